@@ -1,9 +1,11 @@
-# Writes src/store/redis/lua_text.hpp from src/store/redis/lua/*.lua: each script as the server gets it, without comments and
-# needless spaces. The header is part of the repository, so that the sources compile without a build system. Each run of CMake
+# Writes src/store/redis/lua_text.hpp from src/store/redis/lua/*.lua: each script as the server gets it, minified, and
+# its SHA-1. The header is part of the repository, so that the sources compile without a build system. Each run of CMake
 # writes it anew if a script has changed.
 #
 # A line "-- insert NAME" stands for the text of insert/NAME.lua. `cmake -Dwhole=FOLDER -P embed_lua.cmake` writes the scripts
 # with their inserts into that folder, for luacheck.
+cmake_minimum_required(VERSION 3.25)
+include(${CMAKE_CURRENT_LIST_DIR}/minify_lua.cmake)
 set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/store/redis)
 file(GLOB scripts ${lua_source}/lua/*.lua)
 file(GLOB inserts ${lua_source}/lua/insert/*.lua)
@@ -29,14 +31,10 @@ foreach(script ${scripts})
   if(whole)
     file(WRITE ${whole}/${name}.lua "${text}")
   endif()
-  string(REGEX REPLACE "\n[ \n]+" "\n" text "\n${text}")  # indentation and empty lines
-  string(REGEX REPLACE "\n--[^\n]*" "" text "${text}")    # comments, which have lines of their own
-  string(REGEX REPLACE "^\n" "" text "${text}")
-  foreach(operator "=" "==" "~=" "<" ">" "<=" ">=" "+" "*" "/" "..")  # no string of ours has one between spaces
-    string(REPLACE " ${operator} " "${operator}" text "${text}")
-  endforeach()
-  string(REPLACE ", " "," text "${text}")
+  minify_lua("${text}" text)
+  string(SHA1 sha "${text}")
   string(APPEND header "\ninline constexpr std::string_view ${name}_script = R\"lua(${text})lua\";\n")
+  string(APPEND header "inline constexpr std::string_view ${name}_sha = \"${sha}\";\n")
 endforeach()
 string(APPEND header "
 }  // namespace redlease::inline v0::detail::lua

@@ -27,6 +27,7 @@ redlease_script_test(FetchContent.static consume -DWAY=FetchContent -DKIND=stati
 set_tests_properties(package.FetchContent.static PROPERTIES DEPENDS package.add_subdirectory.static)
 redlease_script_test(source source)
 redlease_script_test(hiredis hiredis)
+redlease_script_test(minify_lua minify_lua)
 redlease_script_test(layering layering)
 redlease_script_test(umbrella_cost umbrella)
 redlease_script_test(changelog changelog)

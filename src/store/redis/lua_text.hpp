@@ -220,6 +220,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
+inline constexpr std::string_view acquire_sha = "5a8afe3f1488ee774657ea7cf7aa7efba3f98f04";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall
@@ -265,6 +266,7 @@ local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 return {1,fence_text}
 )lua";
+inline constexpr std::string_view adopt_sha = "9637a9cade53fd996780c8430458c053716a837e";
 
 inline constexpr std::string_view break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -358,6 +360,7 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return unheard and 2 or 1
 )lua";
+inline constexpr std::string_view break_sha = "2bd281e0a45cbc0fe8940fccb9722180e0bb9159";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -376,6 +379,7 @@ local set=call('HSET',key,'fence',fence,'value',ARGV[2])
 if type(set)=='table' then return {REFUSED,'HSET',set.err,key} end
 return {WRITTEN,fence}
 )lua";
+inline constexpr std::string_view fenced_set_sha = "f7258d384728120a22c2c5be9ba2f584cdd330d7";
 
 inline constexpr std::string_view free_script = R"lua(local REFUSED=-2
 local call,key=redis.pcall,KEYS[1]
@@ -386,6 +390,7 @@ local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 return 1
 )lua";
+inline constexpr std::string_view free_sha = "461dc9327fcd94c08d1d4693e3c9287e09dcf36b";
 
 inline constexpr std::string_view inspect_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -415,6 +420,7 @@ local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
 return {holder and 1 or 0,remaining,fence,since or '',now_text,who or '',waiters,first}
 )lua";
+inline constexpr std::string_view inspect_sha = "6640f1b26aec0b372924d8e9b3bddbf0b51f1f93";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(local call=redis.pcall
 local GRANTED,BUSY,TOO_LATE,REFUSED,NO_FENCE=1,0,-1,-2,-3
@@ -477,6 +483,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return {GRANTED,fence_text,now_text}
 )lua";
+inline constexpr std::string_view quorum_acquire_sha = "008b14b5a871834187241daecc3f870e533513ef";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -510,6 +517,7 @@ local waiting=call('PUBSUB','NUMSUB',channel)
 if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
 return 1
 )lua";
+inline constexpr std::string_view quorum_break_sha = "0b485180f5b0a55af1ef8d3fb041dcfa42f5ee50";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -526,6 +534,7 @@ local set=call('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'KEEPTTL')
 if set.err then return {REFUSED,'SET',set.err,meta_key} end
 return {1,wanted}
 )lua";
+inline constexpr std::string_view quorum_raise_sha = "bf8f811e5ce20aa599a74bcea09f52259dbe1c9f";
 
 inline constexpr std::string_view quorum_release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -566,6 +575,7 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
+inline constexpr std::string_view quorum_release_sha = "26d3f57f23a8d41c6bab51cdb4eb63523742917a";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -610,6 +620,7 @@ local set=call('SET',key,token,'PX',ttl)
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
+inline constexpr std::string_view quorum_renew_sha = "e95dc633ebbc0e4070e6395d3148f00d5e8084d7";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -754,6 +765,7 @@ if holder==token then return answer end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
+inline constexpr std::string_view release_sha = "152ff333a2bd94f824a74456d04ec1a5a1d5a24d";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]
@@ -768,9 +780,11 @@ end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
+inline constexpr std::string_view renew_sha = "31e52c6471fb007c7c5870978f2d722fb0d80b13";
 
 inline constexpr std::string_view time_script = R"lua(return redis.pcall('TIME')
 )lua";
+inline constexpr std::string_view time_sha = "0c1e3e123ee8e410a7b7fb8a7459e5a26cd8eb85";
 
 inline constexpr std::string_view touch_script = R"lua(local key=KEYS[1]
 if redis.call('GET',key)~=ARGV[1] then return -2 end
@@ -779,5 +793,6 @@ if left>0 then redis.call('PEXPIRE',key,left) end
 if left<0 then redis.call('SET',key,ARGV[1]) end
 return left
 )lua";
+inline constexpr std::string_view touch_sha = "b055e529a1ca111985e1f629b701d7ee4fe98758";
 
 }  // namespace redlease::inline v0::detail::lua

@@ -1,0 +1,32 @@
+# minify_lua(text out): Lua source without comments, indentation and spaces around operators. String literals stay as they are.
+function(minify_lua text out)
+  set(result "")
+  set(code "")  # since the last literal, without its comments
+  while(NOT text STREQUAL "")
+    string(REGEX MATCH "'([^'\\\\]|\\\\.)*'|\"([^\"\\\\]|\\\\.)*\"|--[^\n]*|\\[=*\\[|\n$" token "${text}\n")
+    if(token MATCHES "^(--)?\\[=*\\[")
+      message(FATAL_ERROR "minify_lua does not read long brackets. Use quotes or line comments instead of ${token}")
+    elseif(token STREQUAL "\n")  # only code is left
+      set(token "")
+      string(LENGTH "${text}" start)
+    else()
+      string(FIND "${text}" "${token}" start)
+    endif()
+    string(SUBSTRING "${text}" 0 ${start} before)
+    string(LENGTH "${before}${token}" end)
+    string(SUBSTRING "${text}" ${end} -1 text)
+    string(APPEND code "${before}")
+    if(token MATCHES "^--")
+      string(APPEND text "\n")  # so that another round writes the code
+      continue()
+    endif()
+    string(REGEX REPLACE " *\n[ \n]*" "\n" code "${code}")
+    string(REGEX REPLACE " ([=~<>]?=|[<>+*/]) " "\\1" code "${code}")
+    string(REGEX REPLACE "(^|[^0-9]) \\.\\. " "\\1.." code "${code}")  # "1..x" would be a malformed number
+    string(REPLACE ", " "," code "${code}")
+    string(APPEND result "${code}${token}")
+    set(code "")
+  endwhile()
+  string(REGEX REPLACE "^\n" "" result "${result}")
+  set(${out} "${result}" PARENT_SCOPE)
+endfunction()
