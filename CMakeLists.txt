@@ -107,17 +107,11 @@ target_sources(redlease PRIVATE
   src/store/quorum/quorum_wait_session.cpp
   src/store/quorum/renewal_call.cpp
   src/store/redis/acquire_command.cpp
-  src/store/redis/connection_doubt.cpp
   src/store/redis/fenced_set_command.cpp
   src/store/redis/inbox.cpp
   src/store/redis/inboxes.cpp
   src/store/redis/inspect_command.cpp
   src/store/redis/pipeline.cpp
-  src/store/redis/plain_doubt.cpp
-  src/store/redis/plain_exchange.cpp
-  src/store/redis/plain_release.cpp
-  src/store/redis/plain_store.cpp
-  src/store/redis/plain_switch.cpp
   src/store/redis/redis_batch_executor.cpp
   src/store/redis/redis_doubt.cpp
   src/store/redis/redis_node.cpp

@@ -277,12 +277,12 @@ mutant 'a second sending that failed proves nothing about the first' store/redis
 mutant 'a retry remembers the latest time of its requests' store/redis/redis_doubt.cpp \
   's/std::max(refused_after_, answer.refused_after)/answer.refused_after/' \
   node_rules_test ADoubt.ThatIsRetriedRemembersTheLatestOfItsTimes
-mutant 'an abandoned request keeps its connection' store/redis/connection_doubt.cpp \
+mutant 'an abandoned request keeps its connection' store/redis/redis_doubt.cpp \
   '/::abandon/,/^}/s/pool_.park(std::move(connection_));/connection_.reset();/' \
   node_rules_test ADoubt.ThatIsAbandonedLeavesItsConnectionOpen
-mutant 'a dropped doubt is withdrawn' store/redis/connection_doubt.cpp 's/if (ended_) return;/return;/' \
+mutant 'a dropped doubt is withdrawn' store/redis/redis_doubt.cpp 's/if (ended_) return;/return;/' \
   node_rules_test ADoubt.ThatIsDroppedIsWithdrawnBehindItsRequest
-mutant '"not held" is final only when the request would be refused' store/redis/connection_doubt.cpp \
+mutant '"not held" is final only when the request would be refused' store/redis/redis_doubt.cpp \
   's/ReleaseOutcome::not_held && sent >= refused_after_;/ReleaseOutcome::not_held;/' \
   node_rules_test ADoubt.IsOverOnlyWhenTheServerWouldRefuseItsRequest
 mutant 'a doubt that cannot be settled in time is told at once' store/redis/redis_doubt.cpp 's/if (refused_after_ > limits.deadline || .*{/if (false) {/' \

@@ -106,6 +106,9 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
     return "The server has this command renamed or disabled (rename-command), or it is a proxy or a sentinel that does "
            "not know it. Leases need it under its own name";
   }
+  if (code == Errc::denied && error_text.find("'eval") != std::string_view::npos) {
+    return "Leases need Lua scripts. Allow them with `ACL SETUSER <user> +eval +evalsha`";
+  }
   return code == Errc::denied
              ? "The user needs +eval +evalsha +get +set +del +pttl +pexpire +time on keys that begin with the lease's "
                "name; for the queue &redlease:inbox:* (unless it may use all channels, as on Redis 6.0) +zadd +zcard "

@@ -15,7 +15,7 @@ if(REDLEASE_FUZZ)
     store/quorum/quorum_commands.cpp store/quorum/quorum_grants.cpp store/quorum/quorum_nodes.cpp
     store/quorum/renewal_call.cpp
     store/redis/acquire_command.cpp store/redis/fenced_set_command.cpp store/redis/inspect_command.cpp
-    store/redis/pipeline.cpp store/redis/plain_exchange.cpp store/redis/release_command.cpp
+    store/redis/pipeline.cpp store/redis/release_command.cpp
     store/redis/renew_command.cpp store/redis/replica_acks.cpp store/redis/script_call.cpp
     wire/connect.cpp wire/connection.cpp wire/dialer.cpp wire/handshake.cpp wire/resolve.cpp wire/resp.cpp
     wire/sentinels.cpp wire/server_errors.cpp wire/tcp.cpp wire/tls.cpp wire/tls_transport.cpp)

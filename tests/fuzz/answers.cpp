@@ -9,7 +9,6 @@
 #include "store/redis/acquire_command.hpp"
 #include "store/redis/fenced_set_command.hpp"
 #include "store/redis/inspect_command.hpp"
-#include "store/redis/plain_exchange.hpp"
 #include "store/redis/release_command.hpp"
 #include "store/redis/renew_command.hpp"
 #include "store/redis/replica_acks.hpp"
@@ -90,27 +89,10 @@ void acquire_at_quorum(Connection& connection, Deadline sent) {
   (void)adopting.renewal(sent);
 }
 
-// A lease without scripts: the bytes answer TIME, two GET and PTTL.
-void look(std::string_view bytes) {
-  const auto looked = look_at(*fuzz::connected(bytes), key, {}, Clock::real());
-  check_result(looked, false);
-  if (!looked.has_value()) return;
-  const PlainLook& seen = looked.value();
-  (void)seen.busy();
-  (void)seen.info();
-  const std::int64_t fence = seen.next_fence({});
-  check(fence > Remembered(seen.meta, token).last_fence, "fences grow", seen.meta.value_or(""));
-  check(seen.remember_for(fence) > Millis(0), "a fence is remembered");
-  if (fence > largest_number) return;  // a store does not grant it
-  const Remembered granted(seen.grant(fence, token, "host:1 label"), token);
-  check(granted.known && granted.last_fence == fence && granted.since == seen.now, "a grant can be read again");
-}
-
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
   const std::string bytes = fuzz::replies_in(fuzz::text_of(data, size));
-  look(bytes);
   const auto connection = fuzz::answered(bytes);
   if (!connection) return 0;
   const bool error_reply = connection->reply().is_error();

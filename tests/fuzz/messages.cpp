@@ -1,11 +1,10 @@
-// The texts that clients and scripts leave for each other: grants, entries of the queue, what is remembered of a lease.
+// The texts that clients and scripts leave for each other: grants and entries of the queue.
 // The lines of the input are a token, a key, a holder, a label, an inbox, a number, and then such a text from a
 // stranger.
 #include <algorithm>
 #include <string>
 
 #include "fuzz/fuzz.hpp"
-#include "store/redis/plain_exchange.hpp"
 #include "store/redis/queue_entry.hpp"
 
 using namespace redlease;
@@ -28,14 +27,6 @@ void read_a_strangers(const std::string& text, std::string_view token, std::stri
   check(!GrantMessage::is_for(text, token) || text.starts_with(token), "a message begins with its token", text);
   check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '), "an entry ends with its holder", text);
   (void)HolderText(text);
-  const Remembered remembered(text, token);
-  check(!remembered.known || remembered.mark_at < text.size(), "the mark is in the text", text);
-  PlainLook look;
-  look.now = 1'700'000'000'000'000;
-  look.meta = text;
-  look.holder = token;
-  (void)look.busy();
-  check(look.info().held, "a key with a holder is held", text);
 }
 
 }  // namespace
@@ -66,18 +57,5 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   QueueEntry::write(entry, token, request, Millis(number), inbox);
   check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
   check(HolderText(" " + who_asks(request)).who == who, "a holder can be read", who);
-
-  PlainLook look;
-  look.now = number;
-  look.holder = token;
-  look.meta = look.grant(number, token, who_asks(request));
-  const Remembered remembered(look.meta, token);
-  check(remembered.known && !remembered.given_back && remembered.last_fence == number && remembered.since == number,
-        "a grant is remembered", *look.meta);
-  check(look.busy().holder == who, "and its holder", *look.meta);
-  const LeaseInfo info = look.info();
-  check(info.holder == holder && info.label == label && info.held_for == Millis(0), "and since when", *look.meta);
-  look.meta->at(remembered.mark_at) = '-';
-  check(look.busy().given_back && look.busy().holder == who, "a grant can be marked as given back", *look.meta);
   return 0;
 }

@@ -6,8 +6,6 @@ redlease_test(redis_store_test pipeline_test.cpp redis_store_test.cpp)
 redlease_test(script_rules_test script_rules_test.cpp)
 redlease_test(node_rules_test
   acked_renewals_test.cpp node_rules_test.cpp one_connection_test.cpp pipeline_rules_test.cpp)
-redlease_test(plain_store_test plain_doubt_test.cpp plain_race_test.cpp plain_store_test.cpp)
-target_compile_definitions(plain_store_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(slow_link_test shared_questions_test.cpp slow_link_test.cpp)
 redlease_test(faults_test
   acl_test.cpp cut_test.cpp pool_test.cpp proxy_test.cpp server_reply_test.cpp server_state_test.cpp tls_advice_test.cpp)

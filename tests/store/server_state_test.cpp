@@ -4,7 +4,6 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
-#include "scriptless_server.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -245,10 +244,6 @@ TEST_F(ServerState, WithoutEvalOrEvalshaItIsUnsupportedAndNothingWasExecuted) {
     RawClient raw(lame.url());
     Client of_lame(lame.url());
     AcquireResult result = of_lame.acquire(key, {.wait = forever});
-    if (ScriptlessServer::needs_no_scripts(raw)) {
-      EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-      continue;
-    }
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, renamed)) << error.detail;

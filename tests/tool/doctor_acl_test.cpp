@@ -1,7 +1,6 @@
 // Users who may do less than docs/acl.md says: each rule that is missing is named, and granting it mends the finding.
 #include <algorithm>
 
-#include "store/scriptless_server.hpp"
 #include "tool/doctor.hpp"
 
 namespace redlease {
@@ -139,43 +138,16 @@ TEST_F(DoctorUsers, ACommandThatWasRenamedIsNotCalledAllowed) {
   EXPECT_EQ(examine(mended.unix_url()).status("acl.lease"), "ok");
 }
 
-// Always the server in this process, whose answers are those of Valkey 9 to a user without scripts.
-TEST(DoctorWithoutScripts, LeasesThatWorkByNativeCommandsAreTriedAndNothingStays) {
-  testing_support::ScriptlessServer server([](const ScriptedServer::Command&) {});
-  const Examined examined = examine(server.url());
-  expect_found(examined, "acl.lease", "ok", "leases work without them");
-  expect_found(examined, "acl.queue", "warn", "no queue");
-  EXPECT_EQ(examined.status("lease.cycle"), "ok") << examined.finding("lease.cycle");
-  EXPECT_EQ(examined.status("lease.scratch"), "ok") << examined.finding("lease.scratch");
-  EXPECT_EQ(server.truth.keys(), Words{});
-  const auto bench = run_tool({"bench", "--for", "4s", "--json"}, {.url = server.url()});
-  EXPECT_EQ(bench.exit, 0) << bench.err;
-  const Json figures = Json::parse(bench.out, nullptr, false);
-  for (const auto* what : {"cycle", "hand_over"}) EXPECT_GT(figures.at(what).at("count"), 0) << what;
-  EXPECT_EQ(server.truth.keys(), Words{});
-}
-
-TEST(DoctorWithoutScripts, AQuorumIsRefused) {
-  testing_support::ScriptlessServer server([](const ScriptedServer::Command&) {});
-  RedisServer one, other;
-  const Examined examined = examine("quorum:" + server.url() + "," + one.unix_url() + "," + other.unix_url());
-  for (const Json& check : examined.json.at("servers").at(0).at("checks")) {
-    if (check.at("id") == "acl.lease") {
-      EXPECT_EQ(check.at("status"), "fail") << check;
-    }
-  }
-  EXPECT_EQ(examined.exit, 2);
-}
-
-TEST(DoctorWithoutScripts, ItSaysWhichServersNeedNone) {
+TEST(RefusedScripts, DoctorAndAcquireNameTheAclRule) {
   RedisServer server;
   RawClient raw(server.unix_url());
-  if (testing_support::ScriptlessServer::needs_no_scripts(raw)) return;  // this one needs none
   Words rules = everything();
   std::erase(rules, "+eval");
   std::erase(rules, "+evalsha");
   make_user(raw, "~*", rules);
-  expect_found(examine(url_as_limited(server)), "acl.lease", "fail", "Valkey 9.0 with +delifeq");
+  expect_found(examine(url_as_limited(server)), "acl.lease", "fail", "+eval +evalsha");
+  const auto acquired = run_tool({"acquire", "k"}, {.url = url_as_limited(server)});
+  EXPECT_NE(acquired.err.find("ACL SETUSER <user> +eval +evalsha"), std::string::npos) << acquired.err;
 }
 
 }  // namespace

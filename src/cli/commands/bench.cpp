@@ -122,7 +122,7 @@ class Bench {
     std::stop_source enough;
     const std::stop_callback stopped(stop_, [&] { enough.request_stop(); });
     const auto done = [&] { return enough.stop_requested() || LeaseClock::now() >= end; };
-    // A quorum has no queue that shows the other thread, nor has a server that refuses scripts.
+    // A quorum has no queue that shows the other thread.
     std::atomic<bool> queue{!context_.on_quorum()};
     const auto waiting = [&] {
       const Millis patience = std::max(to_be_seen, std::chrono::ceil<Millis>(trips_to_be_seen * trip_));

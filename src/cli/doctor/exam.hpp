@@ -134,7 +134,6 @@ class Exam {
   std::string_view wrong_server;  ///< id of the check that found this server unfit for leases; empty: none did
   bool keys_refused{false};       ///< whatever is asked of them
   bool scripts_silent{false};     ///< no answer comes to any
-  bool scripts{true};             ///< false: refused, and leases work by native commands that compare
   bool may_lease{false};          ///< no rule without which there are no leases is known to be missing
   bool may_queue{false};
   bool leased{false};                          ///< the scratch lease was had

@@ -35,16 +35,6 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
-// Without scripts: see PlainStore. The last two are alternatives.
-constexpr std::array<Rule, 7> native_rules{{
-    {"+time", "TIME", Kind::array},
-    {"+get", "GET K", Kind::nil},
-    {"+set", "SET K x IFEQ x KEEPTTL", Kind::nil},
-    {"+pttl", "PTTL K", Kind::integer},
-    {"+pexpire", "PEXPIRE K 1000", Kind::integer},
-    {"+delifeq", "DELIFEQ K x", Kind::integer},
-    {"+delex", "DELEX K IFEQ x", Kind::integer},
-}};
 constexpr std::array<Rule, 11> queue_rules{{
     {"+ping", "PING", Kind::status},
     {"+zadd", "ZADD Q XX 1 x", Kind::integer},
@@ -171,17 +161,6 @@ Verdict judged(const Exam& exam, const Asked& asked, Status worst, std::string_v
   return unknown(fmt::format("no answer that tells: {}", fmt::join(asked.unknown, " ")));
 }
 
-bool alone(const Exam& exam) { return exam.options().cluster == nullptr && !exam.options().in_quorum; }
-
-// Whether the library can go without scripts here. Clusters and quorums need them.
-bool works_by_native_commands(Exam& exam) {
-  if (!alone(exam)) return false;
-  const std::size_t needed = native_rules.size() - 2;
-  const auto deletes = std::span(native_rules).subspan(needed);
-  return ask(exam, std::span(native_rules).first(needed)).all() &&
-         (ask(exam, deletes.first(1)).all() || ask(exam, deletes.last(1)).all());
-}
-
 Verdict lease(Exam& exam) {
   constexpr std::string_view risk = "leases are refused (denied), or can not be renewed or given back";
   // Whether keys with this beginning are allowed is told by an EVAL that names them, if EVAL itself is allowed.
@@ -202,21 +181,7 @@ Verdict lease(Exam& exam) {
   const Asked asked = ask(exam, lease_rules);
   exam.may_lease = !asked.short_of_some() && asked.unknown.empty();
   if (asked.all()) return ok("everything that leases need is allowed");
-  const auto lacks = [&](std::string_view rule) {
-    return contains(asked.refused, rule) || contains(asked.not_there, rule);
-  };
-  if (!lacks("+eval") && !lacks("+evalsha")) return judged(exam, asked, Status::fail, risk);
-  if (works_by_native_commands(exam)) {
-    exam.scripts = false;
-    exam.may_lease = true;
-    return ok("scripts are refused, and leases work without them, by native commands that compare");
-  }
-  Verdict verdict = judged(exam, asked, Status::fail, risk);
-  if (alone(exam)) {
-    verdict.mend +=
-        "; or use a server on which leases need no scripts: Valkey 9.0 with +delifeq, or Redis 8.4 with +delex";
-  }
-  return verdict;
+  return judged(exam, asked, Status::fail, risk);
 }
 
 // The answers to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
@@ -225,11 +190,6 @@ Verdict see_lease() { return unknown("not tried: see acl.lease"); }
 
 Verdict queue(Exam& exam) {
   if (in_vain(exam)) return see_lease();
-  if (!exam.scripts) {
-    return warn("without scripts there is no queue",
-                "waiters ask again and again, and are served in no particular order; leases are as safe as ever",
-                "allow scripts: the rules are in docs/acl.md");
-  }
   const Asked asked = ask(exam, queue_rules);
   exam.may_queue = !asked.short_of_some() && asked.unknown.empty();
   if (asked.all()) return ok("everything that waiting in turn needs is allowed");
@@ -240,7 +200,6 @@ Verdict queue(Exam& exam) {
 
 Verdict wake(Exam& exam) {
   if (exam.scripts_silent) return see_lease();
-  if (!exam.scripts) return ok("not needed, since there is no queue");
   Asked asked = ask(exam, wake_rules);
   asked.add(subscribe_rule, exam.ask_apart(words_of(exam, subscribe_rule.command)));
   if (asked.all()) return ok("waiters can be woken");
@@ -268,7 +227,6 @@ Verdict optional(Exam& exam, std::span<const Rule> rules, std::string_view yes, 
 
 Verdict fenced(Exam& exam) {
   if (in_vain(exam)) return see_lease();
-  if (!exam.scripts) return ok("fenced_set needs scripts, which matters only where it is used");
   return optional(exam, fenced_rules, "fenced_set is allowed",
                   "fenced_set is not allowed, which matters only where it is used");
 }

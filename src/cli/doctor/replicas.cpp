@@ -28,7 +28,7 @@ std::optional<bool> scripts_obey(Exam& exam, bool replicas_are_missing) {
                                      "1", key})
                          : exam.ask({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"});
   if (!reply) return std::nullopt;
-  return reply->kind != Reply::Kind::integer || reply->integer == 1;  // where scripts are refused, leases need none
+  return reply->kind != Reply::Kind::integer || reply->integer == 1;  // acl.lease reports refused scripts
 }
 
 Verdict replicas(Exam& exam) {

@@ -41,27 +41,15 @@ std::optional<Reply> Exam::on_scratch(const std::string& script) {
 void Exam::expire_scratch() {
   wrote_scratch_ = true;
   // The lease itself has its ttl.
-  if (scripts) {
-    on_scratch("for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], 60000) end return 1");
-    return;
-  }
-  std::vector<Words> commands;
-  for (const std::string& name : scratch_names()) {
-    if (name != scratch_key()) commands.push_back({"PEXPIRE", name, "60000"});
-  }
-  ask_all(commands);
+  on_scratch("for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], 60000) end return 1");
 }
 
 bool Exam::remove_scratch() {
   const std::stop_token stop = std::exchange(stop_, {});
   const Deadline end = std::exchange(end_, Deadline::max());
-  if (scripts && on_scratch("return redis.call('DEL', unpack(KEYS))")) {
+  if (on_scratch("return redis.call('DEL', unpack(KEYS))")) {
     wrote_scratch_ = false;
   } else {
-    // Without scripts, users may delete nothing, but end a key's time.
-    std::vector<Words> ends;
-    for (const std::string& name : scratch_names()) ends.push_back({"PEXPIRE", name, "0"});
-    if (!scripts) ask_all(ends);
     // A server that refuses to remove them has mostly refused to write them as well.
     const std::string why = trouble();
     std::vector<Words> looks;

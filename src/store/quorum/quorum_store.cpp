@@ -11,7 +11,6 @@
 #include "../../base/fork.hpp"
 #include "../redis/fenced_set_command.hpp"
 #include "../redis/inspect_command.hpp"
-#include "../redis/plain_exchange.hpp"
 #include "../redis/redis_node.hpp"
 #include "../redis/release_command.hpp"
 #include "../redis/scripts.hpp"

@@ -14,10 +14,51 @@ namespace redlease::inline v0::detail {
 
 RedisDoubt::RedisDoubt(RedisNode& node, std::unique_ptr<Connection> connection, const AcquireRequest& request,
                        Deadline refused_after, std::string queue_entry, bool several)
-    : ConnectionDoubt(node.pool(), std::move(connection), request, refused_after),
-      node_(node),
+    : node_(node),
+      pool_(node.pool()),
+      connection_(std::move(connection)),
+      key_(request.key),
+      token_(request.token),
+      refused_after_(refused_after),
+      op_timeout_(request.op_timeout),
       queue_entry_(std::move(queue_entry)),
       several_(several) {}
+
+RedisDoubt::~RedisDoubt() {
+  if (ended_) return;
+  try {
+    if (can_retry() && connection_->send(withdrawal(), {deadline_in(op_timeout_), {}})) {
+      pool_.park(std::move(connection_));
+    }
+  } catch (...) {
+    // Out of memory: the lease ends with its ttl.
+  }
+}
+
+// Reads first, to find out whether the server closed the connection: a write would then be lost without an error.
+bool RedisDoubt::can_retry() noexcept { return connection_ && (connection_->drain_owed(), !connection_->dead()); }
+
+Released RedisDoubt::withdraw(const Limits& limits) {
+  if (can_retry()) {
+    Released released = withdraw_behind(limits);
+    if (connection_ == nullptr || !connection_->dead()) return released;
+  }
+  return withdraw_elsewhere(limits);
+}
+
+bool RedisDoubt::is_final(const Released& released, Deadline sent) noexcept {
+  const bool gone = released.outcome == ReleaseOutcome::not_held && sent >= refused_after_;
+  const bool final = gone || released.outcome == ReleaseOutcome::released;
+  ended_ = ended_ || final;
+  return final;
+}
+
+void RedisDoubt::abandon() noexcept {
+  ended_ = true;
+  // The connection stays open until the server has answered, since some servers drop the commands of a closed
+  // connection.
+  pool_.park(std::move(connection_));
+}
 
 const std::string& RedisDoubt::withdrawal() {
   std::string& frame = connection_->frame();
@@ -77,6 +118,9 @@ Released RedisDoubt::withdraw_elsewhere(const Limits& limits) {
   }
 }
 
+namespace {
+
+// Gives back a lease that too few replicas have. Returns the error, or a Doubtful if that fails.
 Acquisition given_back(std::unique_ptr<Doubt> doubt, Error too_few, const Limits& limits) {
   const Released released = doubt->withdraw(limits);
   if (nothing_left(released.outcome)) {
@@ -89,6 +133,8 @@ Acquisition given_back(std::unique_ptr<Doubt> doubt, Error too_few, const Limits
   too_few.detail += concat({"; and giving the lease back failed: ", released.error.detail});
   return Doubtful{std::move(doubt), std::move(too_few)};
 }
+
+}  // namespace
 
 Acquisition acknowledged(RedisNode& node, const AcquireRequest& request, Acquisition outcome, const Limits& limits,
                          Deadline refused_after, const std::string& queue_entry, bool several) {

@@ -7,7 +7,6 @@
 #include "../../base/concat.hpp"
 #include "../../base/helper_names.hpp"
 #include "../../wire/server_errors.hpp"
-#include "plain_exchange.hpp"
 #include "scripts.hpp"
 #include "shared_questions.hpp"
 
@@ -22,7 +21,27 @@ constexpr int most_tries = 3;
 
 constexpr Millis longest_ack_wait{60'000};
 
+Error touch_error(Connection& connection, const Reply& reply) {
+  const std::string_view text = quotable(reply.text);
+  if (connection.cluster() != nullptr && connection.cluster()->redirection(text)) {
+    // The next request goes to the node that it names.
+    return {Errc::not_ready, concat({connection.server(), " answered ", text})};
+  }
+  if (is_from_replica(text) && connection.saw_replica()) {
+    return {Errc::connection_closed, concat({connection.server(), " is a replica now; nothing was executed"})};
+  }
+  return advised({classify(text).code, concat({connection.server(), " answered ", text})}, text);
+}
+
 }  // namespace
+
+std::optional<Error> too_late(const Limits& limits, std::string_view server) {
+  if (limits.stop.stop_requested()) {
+    return Error{Errc::cancelled, concat({"a stop was requested before anything was sent to ", server})};
+  }
+  if (LeaseClock::now() < limits.deadline) return std::nullopt;
+  return Error{Errc::timed_out, concat({"the limit passed before anything was sent to ", server})};
+}
 
 bool Resend::saw_failure(const ScriptAnswer& answer, bool in_time) noexcept {
   doubted_ = doubted_ || answer.delivery == Delivery::in_doubt;
@@ -65,34 +84,36 @@ std::optional<Error> RedisNode::await_acks(const AckedLease& lease, const Limits
   if (!lent.has_value()) return lent.error();
   Connection& connection = *lent.value();
   std::string& frame = connection.frame();
-  std::size_t commands = 2;
-  if (lease.scripts) {
-    if (connection.asking()) append_command(frame, {"ASKING"}), ++commands;
-    append_touch(frame, lease.key, lease.token);
-  } else {
-    append_command(frame, {"SET", lease.key, lease.token, "IFEQ", lease.token, "KEEPTTL"}), ++commands;
-    append_command(frame, {"PTTL", lease.key});
-  }
+  if (connection.asking()) append_command(frame, {"ASKING"});
+  append_touch(frame, lease.key, lease.token);
   const Deadline now = LeaseClock::now();
   const auto time = std::min<LeaseClock::duration>(limits.deadline - std::min(now, limits.deadline), longest_ack_wait);
   append_wait(frame, acks_, time_for_replicas(time));
-  const PlainAnswer answer = run_plain(connection, frame, commands, limits, clock_);
-  if (connection.broken() && !connection.dead()) pool_.get().park(lent.value().keep());
-  if (!answer.answered) return answer.error;
-  const Reply& left = answer.replies[commands - 2];
-  if (left.is_error() && connection.cluster() != nullptr && connection.cluster()->redirection(left.text)) {
-    // The next request goes to the node that it names.
-    return Error{Errc::not_ready, concat({server(), " answered ", quotable(left.text)})};
+  if (auto error = too_late(limits, server())) return error;
+  const std::size_t commands = connection.asking() ? 3 : 2;
+  if (!connection.send(frame, limits, commands)) return connection.error();
+  Reply left;
+  LeaseClock::duration passed{};
+  const Reply* reply = nullptr;
+  for (std::size_t pending = commands; pending > 0; --pending) {
+    reply = connection.next_owed(limits);
+    if (reply == nullptr) {
+      Error error = connection.why_silent(limits.stop.stop_requested());
+      if (connection.broken() && !connection.dead()) pool_.get().park(lent.value().keep());
+      return error;
+    }
+    if (pending == 2) {  // the reply to the touch; that of WAIT may take long
+      left = *reply;
+      passed = clock_.now() - lease.counted_from;
+    }
   }
-  if (left.is_error()) return lease.scripts ? refusal(connection, left) : plain_refusal(connection, left);
+  if (left.is_error()) return touch_error(connection, left);
   // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
-  const bool there = lease.scripts || answer.replies[0].kind == Reply::Kind::status;
-  const auto passed = answer.all_but_last - lease.counted_from;  // the last reply, of WAIT, may take long
-  if (!there || !has_its_ttl(left.integer, lease.ttl, passed)) {
+  if (!has_its_ttl(left.integer, lease.ttl, passed)) {
     return Error{Errc::too_few_acks,
                  concat({server(), " no longer has it as it was granted, perhaps after a failover"})};
   }
-  return too_few_acks(answer.replies.back(), acks_, server());
+  return too_few_acks(*reply, acks_, server());
 }
 
 SharedQuestions& RedisNode::questions() { return questions_.get(); }

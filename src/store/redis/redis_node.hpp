@@ -39,6 +39,9 @@ class Resend {
   bool doubted_{false};
 };
 
+// The error of a call whose limits were reached before it sent anything. Empty: there is time left.
+std::optional<Error> too_late(const Limits&, std::string_view server);
+
 // "acquire "invoices": …"
 Error named(std::string_view verb, std::string_view key, Error);
 

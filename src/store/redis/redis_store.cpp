@@ -5,52 +5,19 @@
 
 #include "../../base/address_text.hpp"
 #include "../../base/concat.hpp"
-#include "../../wire/server_errors.hpp"
 #include "fenced_set_command.hpp"
 #include "inspect_command.hpp"
-#include "plain_store.hpp"
-#include "plain_switch.hpp"
+#include "redis_batch_executor.hpp"
 #include "redis_doubt.hpp"
 #include "redis_node.hpp"
+#include "redis_wait_session.hpp"
 #include "release_command.hpp"
 #include "renew_command.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
 
-namespace {
-
-const Error* why(const Acquisition& outcome) noexcept { return std::get_if<Error>(&outcome); }
-const Error* why(const Renewal& renewal) noexcept { return &renewal.error; }
-const Error* why(const Released& released) noexcept { return &released.error; }
-template <class T>
-const Error* why(const Result<T>& result) noexcept {
-  return result.has_value() ? nullptr : &result.error();
-}
-
-void set_why(Renewal& renewal, Error error) { renewal.error = std::move(error); }
-void set_why(Released& released, Error error) { released.error = std::move(error); }
-template <class Outcome>  // an Acquisition or a Result
-void set_why(Outcome& outcome, Error error) {
-  outcome = std::move(error);
-}
-
-}  // namespace
-
 struct RedisStore::State {
-  // Runs a script. If the server refuses scripts, calls the store that needs none, from then on at once.
-  template <class Run, class Instead>
-  auto call(std::string_view key, const Limits& limits, Run run, Instead instead) -> decltype(run()) {
-    if (plain.on()) return instead();
-    auto outcome = run();
-    const Error* const error = why(outcome);
-    if (error == nullptr || !is_refusal(error->code)) return outcome;
-    Error refusal = *error;
-    if (plain.takes_over(key, refusal, limits)) return instead();
-    set_why(outcome, std::move(refusal));
-    return outcome;
-  }
-
   Acquisition acquire(const AcquireRequest& request, const Limits& limits) {
     RedisNode::Asked asked = node.ask(request, limits, Pool::Turn::last);
     Acquisition& outcome = asked.answer.outcome;
@@ -79,7 +46,6 @@ struct RedisStore::State {
   }
 
   RedisNode node;
-  PlainStore plain{node};
 };
 
 RedisStore::RedisStore(Endpoint endpoint, std::size_t max_connections, std::shared_ptr<Observer> observer,
@@ -98,80 +64,51 @@ RedisNode& RedisStore::node() const noexcept { return state_->node; }
 std::string_view RedisStore::server() const noexcept { return state_->node.server(); }
 
 Acquisition RedisStore::acquire(const AcquireRequest& request, const Limits& limits) {
-  return state_->call(
-      request.key, limits, [&] { return state_->acquire(request, limits); },
-      [&] { return state_->plain.acquire(request, limits); });
+  return state_->acquire(request, limits);
 }
 
 Renewal RedisStore::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  return state_->call(
-      key, limits, [&] { return state_->renew<RenewCommand>(key, token, ttl, limits); },
-      [&] { return state_->plain.renew(key, token, ttl, limits); });
+  return state_->renew<RenewCommand>(key, token, ttl, limits);
 }
 
 Renewal RedisStore::adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  return state_->call(
-      key, limits, [&] { return state_->renew<AdoptCommand>(key, token, ttl, limits); },
-      [&] { return state_->plain.adopt(key, token, ttl, limits); });
+  return state_->renew<AdoptCommand>(key, token, ttl, limits);
 }
 
 Released RedisStore::release(std::string_view key, std::string_view token, const Limits& limits) {
-  return state_->call(
-      key, limits,
-      [&] {
-        return state_->release({key, token, Leaving::release}, limits);
-      },
-      [&] { return state_->plain.release(key, token, limits); });
+  return state_->release({key, token, Leaving::release}, limits);
 }
 
 Released RedisStore::hand_over(std::string_view key, std::string_view token, const Limits& limits) {
-  return state_->call(
-      key, limits,
-      [&] {
-        return state_->release({key, token, Leaving::hand_over}, limits);
-      },
-      [&] { return state_->plain.release(key, token, limits); });
+  return state_->release({key, token, Leaving::hand_over}, limits);
 }
 
 Released RedisStore::release_after(std::string_view key, std::string_view token, Millis min_hold,
                                    const Limits& limits) {
-  return state_->call(
-      key, limits,
-      [&] {
-        return state_->release({key, token, Leaving::release, {}, min_hold}, limits);
-      },
-      [&] { return state_->plain.release_after(key, token, min_hold, limits); });
+  return state_->release({key, token, Leaving::release, {}, min_hold}, limits);
 }
 
 Result<LeaseInfo> RedisStore::inspect(std::string_view key, const Limits& limits) {
-  return state_->call(
-      key, limits, [&] { return state_->node.run(InspectCommand(key), limits); },
-      [&] { return state_->plain.inspect(key, limits); });
+  return state_->node.run(InspectCommand(key), limits);
 }
 
 Result<bool> RedisStore::break_lease(std::string_view key, const Limits& limits) {
-  return state_->call(
-      key, limits, [&] { return state_->node.run(BreakCommand(key), limits, AfterDoubt::tell); },
-      [&] { return state_->plain.break_lease(key, limits); });
+  return state_->node.run(BreakCommand(key), limits, AfterDoubt::tell);
 }
 
 Result<Fenced> RedisStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
                                       const Limits& limits) {
-  return state_->call(
-      key, limits, [&] { return state_->node.run(FencedSetCommand(key, value, fence), limits, AfterDoubt::tell); },
-      [&] { return state_->plain.fenced_set(key, value, fence, limits); });
+  return state_->node.run(FencedSetCommand(key, value, fence), limits, AfterDoubt::tell);
 }
 
 Result<Unit> RedisStore::ping(const Limits& limits) { return state_->node.ping(limits); }
 
 std::unique_ptr<BatchExecutor> RedisStore::batch_executor() {
-  if (state_->plain.on()) return state_->plain.batch_executor();
-  return std::make_unique<SwitchingExecutor>(state_->plain);
+  return std::make_unique<RedisBatchExecutor>(node().dialer(), node().clock(), node().acks());
 }
 
 std::unique_ptr<WaitSession> RedisStore::wait_session(const AcquireRequest& request) {
-  if (state_->plain.on()) return state_->plain.wait_session(request);
-  return std::make_unique<SwitchingSession>(state_->plain, request);
+  return std::make_unique<RedisWaitSession>(node(), request);
 }
 
 }  // namespace redlease::inline v0

@@ -29,7 +29,6 @@ struct AckedLease {
   std::string_view key, token;
   Millis ttl{};
   Deadline counted_from{};  // when the request left that made it last for ttl
-  bool scripts{true};       // the server runs scripts
 };
 
 // Appends a command that writes the lease's expiry again, unchanged. The reply is the time that is left in ms, -1 if it
@@ -37,8 +36,8 @@ struct AckedLease {
 // has written, so this must go before them.
 void append_touch(std::string& frame, std::string_view key, std::string_view token);
 
-// Whether the server still has the lease with the ttl that was granted or renewed. `left`: the reply to a touch, or to
-// PTTL. `passed`: the time since the request left.
+// Whether the server still has the lease with the ttl that was granted or renewed. `left`: the reply to a touch.
+// `passed`: the time since the request left.
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 
 // Appends the command that waits, for at most `limit`, until everything that the server had executed when this
