@@ -26,6 +26,9 @@ set_property(CACHE REDLEASE_BUILD_TOOL REDLEASE_TLS PROPERTY STRINGS AUTO ON OFF
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 find_package(Threads REQUIRED)
 find_package(hiredis 0.14 MODULE REQUIRED)
+if(NOT TARGET fmt::fmt)  # a project around this one may have its own
+  find_package(fmt 8 REQUIRED)
+endif()
 set(tls_libraries "")
 set(tls_definitions REDLEASE_NO_TLS)
 if(REDLEASE_TLS)
@@ -50,7 +53,6 @@ add_library(redlease)
 add_library(redlease::redlease ALIAS redlease)
 target_sources(redlease PRIVATE
   src/base/clock.cpp
-  src/base/concat.cpp
   src/base/endpoint.cpp
   src/base/error.cpp
   src/base/event_queue.cpp
@@ -191,7 +193,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
     src/wire/tcp.cpp
     PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endif()
-target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
+target_link_libraries(redlease PRIVATE fmt::fmt hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
 set_target_properties(redlease PROPERTIES
   CXX_EXTENSIONS OFF
@@ -223,7 +225,7 @@ add_library(redlease::header_only ALIAS redlease_header_only)
 target_include_directories(redlease_header_only INTERFACE include)
 target_compile_features(redlease_header_only INTERFACE cxx_std_20)
 target_compile_definitions(redlease_header_only INTERFACE ${tls_definitions})
-target_link_libraries(redlease_header_only INTERFACE hiredis::hiredis ${tls_libraries} Threads::Threads)
+target_link_libraries(redlease_header_only INTERFACE fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
 
 add_subdirectory(src/testing)
 

@@ -17,7 +17,7 @@ if(library_type STREQUAL "SHARED_LIBRARY")
   add_library(redlease_whole SHARED ${sources})
   target_include_directories(redlease_whole PUBLIC ${PROJECT_SOURCE_DIR}/include PRIVATE ${PROJECT_SOURCE_DIR}/src)
   target_compile_features(redlease_whole PUBLIC cxx_std_20)
-  target_link_libraries(redlease_whole PUBLIC hiredis::hiredis OpenSSL::SSL Threads::Threads)
+  target_link_libraries(redlease_whole PUBLIC fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
   set_target_properties(redlease_whole PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 4)
   add_library(redlease::under_test ALIAS redlease_whole)
 else()
@@ -42,7 +42,7 @@ function(redlease_test name)
   target_precompile_headers(${name} REUSE_FROM redlease_test_precompiled)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE
-    redlease_test_support redlease::under_test hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto
+    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto
     GTest::gtest GTest::gtest_main)
   if(test_in_one_process)  # for tests that share something which takes long to start
     add_test(NAME ${name} COMMAND ${name})
@@ -54,7 +54,7 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base plan wire store sentinel cluster quorum queue service lease safety process fuzz CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base plan wire store sentinel cluster quorum queue service lease safety process deployment fuzz CACHE STRING "The folders of tests to build")
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
   add_subdirectory(${folder})
 endforeach()

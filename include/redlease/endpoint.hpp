@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,6 +38,9 @@ struct Endpoint {
   /// Some nodes of a cluster, which name all others. If there are any, `host` and `port` are not used. The other
   /// members are for every node.
   std::vector<Endpoint> cluster{};
+
+  /// If set, provides the login instead of `user` and `password`: see ClientOptions::credentials.
+  std::function<Credentials(const Endpoint&)> credentials{};
 };
 
 /// Reads a URL that begins with redis://, rediss://, unix://, redis+sentinel://, rediss+sentinel://, redis+cluster://

@@ -54,6 +54,15 @@ REDLEASE_EXPORT std::optional<std::string_view> flaw(const LeaseOptions&) noexce
 REDLEASE_EXPORT Millis op_timeout_of(const LeaseOptions&, bool on_disk = false) noexcept;
 
 class Observer;
+struct Endpoint;
+
+/// A login at a server: see ClientOptions::credentials.
+struct Credentials {
+  std::string user{};      ///< empty: the default user
+  std::string password{};  ///< or a cloud's access token
+  /// How long the server accepts them, from now. None: until it refuses them.
+  std::optional<Millis> valid_for{};
+};
 
 /// For rediss:// URLs. All files are PEM, and an empty name means none. Without ca_file, the system's certificates are
 /// trusted. Without server_name, the server's certificate must name the URL's host. Give cert_file and key_file
@@ -95,6 +104,11 @@ struct ClientOptions {
   /// The clock for lease deadlines. Null: Clock::real(). Must outlive the Client and its leases. The thread that renews
   /// calls now() too, so now() must not block.
   const Clock* clock{nullptr};
+  /// How long the server remembers a name's last fencing token after its release.
+  Millis fence_retention{600'000};
+
+  /// Provides the login for a server, instead of the URL.
+  std::function<Credentials(const Endpoint&)> credentials{};
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.

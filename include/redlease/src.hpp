@@ -1,14 +1,13 @@
 #pragma once
 // All of redlease's sources, for programs that do not link its library. Include it in exactly one source file, and
-// <redlease/redlease.hpp> wherever leases are used. Link hiredis and, unless REDLEASE_NO_TLS is defined, OpenSSL:
+// <redlease/redlease.hpp> wherever leases are used. Link hiredis, fmt and, unless REDLEASE_NO_TLS is defined, OpenSSL:
 //
-//   g++ -std=c++20 main.cpp src.cpp -lhiredis -lssl -lcrypto
+//   g++ -std=c++20 main.cpp src.cpp -lhiredis -lfmt -lssl -lcrypto
 #ifdef REDLEASE_LIBRARY
 #error "This program links redlease's library, which has all that src.hpp defines. Use only one of the two."
 #endif
 
 #include "../../src/base/clock.cpp"
-#include "../../src/base/concat.cpp"
 #include "../../src/base/endpoint.cpp"
 #include "../../src/base/error.cpp"
 #include "../../src/base/event_queue.cpp"

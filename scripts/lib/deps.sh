@@ -1,8 +1,8 @@
 # Installs what is missing, and asks nobody for anything when all is there. Sourced.
 
 # package, and the command that makes it unnecessary ("-": only the package itself will do)
-build_packages="g++:g++ cmake:cmake ninja-build:ninja libhiredis-dev:- libssl-dev:-"
-tool_packages="libcli11-dev:- libfmt-dev:- nlohmann-json3-dev:-"
+build_packages="g++:g++ cmake:cmake ninja-build:ninja libfmt-dev:- libhiredis-dev:- libssl-dev:-"
+tool_packages="libcli11-dev:- nlohmann-json3-dev:-"
 server_packages="redis-server:redis-server"
 peer_packages="python3-redis:- php-cli:php php-redis:- php-symfony-lock:-"
 packaging_packages="dpkg-dev:dpkg-shlibdeps file:file git:git"

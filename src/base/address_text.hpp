@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "concat.hpp"
+#include <fmt/format.h>
 #include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
@@ -21,18 +21,18 @@ inline std::string address_text(const Endpoint& endpoint) {
 // The `display` of an Endpoint: "redis://10.0.0.5:6379/0", "redis+sentinel://10.0.0.5:26379,10.0.0.6:26379/main/0".
 inline std::string display_of(const Endpoint& endpoint) {
   const std::string db = std::to_string(endpoint.db);
-  if (endpoint.kind == Endpoint::Kind::unix_socket) return concat({"unix://", endpoint.path, "?db=", db});
+  if (endpoint.kind == Endpoint::Kind::unix_socket) return fmt::format("unix://{}?db={}", endpoint.path, db);
   const bool is_cluster = !endpoint.cluster.empty();
   const std::vector<Endpoint>& servers = is_cluster ? endpoint.cluster : endpoint.sentinels;
-  if (servers.empty()) return concat({address_text(endpoint), "/", db});
+  if (servers.empty()) return fmt::format("{}/{}", address_text(endpoint), db);
   std::string hosts;
   for (const Endpoint& server : servers) {
     const std::string address = address_text(server);
-    hosts += concat({hosts.empty() ? "" : ",", std::string_view(address).substr(address.find("//") + 2)});
+    hosts += fmt::format("{}{}", hosts.empty() ? "" : ",", std::string_view(address).substr(address.find("//") + 2));
   }
   const std::string_view scheme = endpoint.kind == Endpoint::Kind::tls ? "rediss" : "redis";
-  return is_cluster ? concat({scheme, "+cluster://", hosts})
-                    : concat({scheme, "+sentinel://", hosts, "/", endpoint.primary, "/", db});
+  return is_cluster ? fmt::format("{}+cluster://{}", scheme, hosts)
+                    : fmt::format("{}+sentinel://{}/{}/{}", scheme, hosts, endpoint.primary, db);
 }
 
 // Fills in each `display` that is missing, as in an Endpoint that a program has filled in itself.

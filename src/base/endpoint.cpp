@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <fmt/format.h>
 #include "address_text.hpp"
-#include "concat.hpp"
 #include "number.hpp"
 #include "tls_support.hpp"
 #include "url_list.hpp"
@@ -19,18 +19,18 @@ namespace {
 // Error messages must not quote any part of the URL that could belong to a password. A password with a raw '/', '?' or
 // ':' in it, or a forgotten '@', makes parts of it look like a port, a database or a path.
 [[noreturn]] void refuse(const std::string& what) {
-  throw std::invalid_argument(concat(
-      {"redlease: not a server URL: ", what,
-       ". Write redis://[user[:password]@]host[:port][/db], rediss:// likewise (TLS), "
-       "redis+sentinel://host[:port],host[:port]/name for the primary that sentinels watch, "
-       "redis+cluster://host[:port],host[:port] for a cluster of which these are some nodes, "
-       "unix://[user[:password]@]/path[?db=n], quorum: and several of these with commas between them, or memory: "
-       "for leases within this process; for example redis://127.0.0.1:6379/0"}));
+  throw std::invalid_argument(
+      fmt::format("redlease: not a server URL: {}. Write redis://[user[:password]@]host[:port][/db], rediss:// "
+                  "likewise (TLS), redis+sentinel://host[:port],host[:port]/name for the primary that sentinels watch, "
+                  "redis+cluster://host[:port],host[:port] for a cluster of which these are some nodes, "
+                  "unix://[user[:password]@]/path[?db=n], quorum: and several of these with commas between them, or "
+                  "memory: for leases within this process; for example redis://127.0.0.1:6379/0",
+                  what));
 }
 
 // For a URL that a Client takes, where one server must be named.
 [[noreturn]] void refuse_here(const std::string& what) {
-  throw std::invalid_argument(concat({"redlease: ", what, ". Name one server, for example redis://127.0.0.1:6379/0"}));
+  throw std::invalid_argument(fmt::format("redlease: {}. Name one server, for example redis://127.0.0.1:6379/0", what));
 }
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -54,7 +54,7 @@ std::string percent_decoded(std::string_view text, const char* where) {
     const int high = i + 2 < text.size() ? hex_value(text[i + 1]) : -1;
     const int low = i + 2 < text.size() ? hex_value(text[i + 2]) : -1;
     if (high < 0 || low < 0) {
-      refuse(concat({"a '%' in the ", where, " is not followed by two hexadecimal digits (write % itself as %25)"}));
+      refuse(fmt::format("a '%' in the {} is not followed by two hexadecimal digits (write % itself as %25)", where));
     }
     if (high == 0 && low == 0) refuse("%00 in the " + std::string(where));
     out += static_cast<char>(high * 16 + low);
@@ -78,7 +78,7 @@ void read_userinfo(std::string_view text, Endpoint& endpoint) {
 void use_tls(Endpoint& endpoint) {
   if (!has_tls) {
     throw std::invalid_argument(
-        concat({"redlease: URLs with rediss:// or sentinel_tls=yes cannot be used: ", tls_missing}));
+        fmt::format("redlease: URLs with rediss:// or sentinel_tls=yes cannot be used: {}", tls_missing));
   }
   endpoint.kind = Endpoint::Kind::tls;
 }
@@ -113,7 +113,7 @@ std::string_view read_query(std::string_view text, Endpoint& endpoint) {
     const std::string_view key = item.substr(0, item.find('='));
     const std::string_view value = item.substr(std::min(item.size(), key.size() + 1));
     if (key.empty()) refuse("the query after '?' has an empty key");
-    if (std::ranges::find(seen, key) != seen.end()) refuse(concat({"the query gives ", key, " twice"}));
+    if (std::ranges::find(seen, key) != seen.end()) refuse(fmt::format("the query gives {} twice", key));
     if (key == "db" && endpoint.kind == Endpoint::Kind::unix_socket) {
       endpoint.db = db_number(value);
     } else if (key == "db") {
@@ -257,8 +257,7 @@ void read_unix(std::string_view rest, Endpoint& endpoint) {
   endpoint.path = percent_decoded(path, "path");
   if (endpoint.path == "/") refuse("the path of the socket is missing, as in unix:///run/redis.sock");
   if (constexpr std::size_t most = sizeof(sockaddr_un{}.sun_path) - 1; endpoint.path.size() > most) {
-    refuse(concat({"the path of the socket has ", std::to_string(endpoint.path.size()), " bytes, and the system takes ",
-                   std::to_string(most)}));
+    refuse(fmt::format("the path of the socket has {} bytes, and the system takes {}", endpoint.path.size(), most));
   }
 }
 
@@ -315,8 +314,8 @@ std::vector<Endpoint> parse_quorum(std::string_view url) {
     } catch (const std::invalid_argument& refused) {
       const bool list = server.find(',') != server.npos;
       throw std::invalid_argument(
-          concat({refused.what(), ". This is server ", std::to_string(servers.size() + 1), " of the quorum",
-                  list ? "; each needs its own redis://, as in quorum:redis://a,redis://b,redis://c" : ""}));
+          fmt::format("{}. This is server {} of the quorum{}", refused.what(), servers.size() + 1,
+                      list ? "; each needs its own redis://, as in quorum:redis://a,redis://b,redis://c" : ""));
     }
   }
   return servers;

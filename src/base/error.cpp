@@ -1,6 +1,5 @@
 #include "redlease/error.hpp"
 
-#include "concat.hpp"
 #include "immortal.hpp"
 
 namespace redlease::inline v0 {

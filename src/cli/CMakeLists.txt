@@ -1,9 +1,8 @@
 find_package(CLI11 2.1 QUIET GLOBAL)
-find_package(fmt 8 QUIET GLOBAL)
 find_package(nlohmann_json 3.10 QUIET GLOBAL)
-if(NOT CLI11_FOUND OR NOT fmt_FOUND OR NOT nlohmann_json_FOUND)
-  set(needs "it needs CLI11 2.1, fmt 8 and nlohmann_json 3.10. Debian and Ubuntu have them as "
-    "libcli11-dev, libfmt-dev and nlohmann-json3-dev.")
+if(NOT CLI11_FOUND OR NOT nlohmann_json_FOUND)
+  set(needs "it needs CLI11 2.1 and nlohmann_json 3.10. Debian and Ubuntu have them as "
+    "libcli11-dev and nlohmann-json3-dev.")
   if(REDLEASE_BUILD_TOOL STREQUAL "AUTO")
     message(STATUS "The redlease tool is not built: " ${needs})
     return()

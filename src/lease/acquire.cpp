@@ -2,7 +2,7 @@
 #include <string>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "core.hpp"
 #include "redlease/lease.hpp"
@@ -105,9 +105,10 @@ void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, cons
 AcquireResult LeaseMaker::too_late(const AcquireSpec& spec, const OwnerToken& token, const Limits& limits) {
   // If this process was paused beyond the limit, there is still time for a quick answer.
   const Deadline until = std::min(std::max(limits.deadline, deadline_in(Millis(25))), deadline_in(spec.op_timeout));
-  Error error{Errc::timed_out,
-              concat({"acquire ", in_quotes(spec.key.str()), " at ", spec.core->store->server(),
-                      ": the lease was granted, but its time was over when the answer was read; it "})};
+  Error error{
+      Errc::timed_out,
+      fmt::format("acquire {} at {}: the lease was granted, but its time was over when the answer was read; it ",
+                  in_quotes(spec.key.str()), spec.core->store->server())};
   Claim late = claim(spec, token, {std::make_unique<LateGrant>(spec, token), error});
   if (nothing_left(withdraw(late, {until, limits.stop}))) {
     error.detail += "was given back. Was this process paused?";

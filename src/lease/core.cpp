@@ -6,7 +6,7 @@
 #include <array>
 #include <stdexcept>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 
 namespace redlease::inline v0 {
@@ -73,12 +73,12 @@ std::string full_name(const Core& core, std::string_view name) {
   std::string full = core.prefix;
   full += name;
   if (full.size() > LeaseKey::max_size) {
-    throw std::invalid_argument(concat(
-        {"redlease: prefix and name have ", std::to_string(full.size()), " bytes together; at most 512 are allowed"}));
+    throw std::invalid_argument(
+        fmt::format("redlease: prefix and name have {} bytes together; at most 512 are allowed", full.size()));
   }
   if (is_helper_name(full)) {
     throw std::invalid_argument(
-        concat({"redlease: prefix and name together end like a helper key (", in_quotes(full), ")"}));
+        fmt::format("redlease: prefix and name together end like a helper key ({})", in_quotes(full)));
   }
   return full;
 }

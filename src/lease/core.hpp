@@ -13,7 +13,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/fork.hpp"
 #include "../base/helper_names.hpp"
 #include "../service/keeper.hpp"
@@ -65,7 +65,7 @@ struct Core {
 template <class Options>
 const Options& checked(const Options& options) {
   constexpr std::string_view type = std::is_same_v<Options, LeaseOptions> ? "LeaseOptions" : "ClientOptions";
-  if (const auto what = flaw(options)) throw std::invalid_argument(concat({"redlease: ", type, "::", *what}));
+  if (const auto what = flaw(options)) throw std::invalid_argument(fmt::format("redlease: {}::{}", type, *what));
   return options;
 }
 

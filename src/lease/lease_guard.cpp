@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/immortal.hpp"
 #include "core.hpp"
@@ -20,13 +20,12 @@ Lease lease_of(AcquireResult result, const Core& core, const LeaseKey& key) {
   return std::move(result).match(
       [](Lease lease) { return lease; },
       [&](const Busy& busy) -> Lease {
-        std::string detail = concat({"lease ", in_quotes(key.str()), " at ", core.store->server(),
-                                     busy.given_back ? " was given back by " : " is held by ",
-                                     busy.holder.empty() ? "another" : in_quotes(busy.holder)});
+        std::string detail = fmt::format("lease {} at {}{}{}", in_quotes(key.str()), core.store->server(),
+                                         busy.given_back ? " was given back by " : " is held by ",
+                                         busy.holder.empty() ? "another" : in_quotes(busy.holder));
         if (busy.remaining) {
-          detail += concat({busy.given_back ? " and stays busy for another " : " for another ",
-                            std::to_string(busy.remaining->count()),
-                            busy.given_back ? " ms, its min_hold" : " ms unless renewed"});
+          detail += fmt::format("{}{}{}", busy.given_back ? " and stays busy for another " : " for another ",
+                                busy.remaining->count(), busy.given_back ? " ms, its min_hold" : " ms unless renewed");
         }
         throw AcquireError(AcquireOutcome::busy, {Errc::busy, std::move(detail)});
       },
@@ -40,7 +39,7 @@ Lease lease_of(AcquireResult result, const Core& core, const LeaseKey& key) {
 
 LeaseLost lost(const LeaseKey& key, std::string_view why) {
   return LeaseLost(
-      {Errc::lost, concat({"lease ", in_quotes(key.str()), " is no longer held: ", why, ". Stop the work"})});
+      {Errc::lost, fmt::format("lease {} is no longer held: {}. Stop the work", in_quotes(key.str()), why)});
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/immortal.hpp"
 #include "../base/out_of_memory.hpp"
@@ -63,7 +63,8 @@ void Lease::State::remember(Error error) noexcept {
 
 void Lease::State::explain(std::string_view why) noexcept {
   try {
-    remember({Errc::lost, concat({"lease ", in_quotes(context.key.str()), " at ", core().store->server(), ": ", why})});
+    remember(
+        {Errc::lost, fmt::format("lease {} at {}: {}", in_quotes(context.key.str()), core().store->server(), why)});
   } catch (const std::bad_alloc&) {
     remember({Errc::lost, out_of_memory});
   }
@@ -99,17 +100,17 @@ void Lease::State::pass_to(std::shared_ptr<Core> client, const LeaseOptions& opt
     renewal = extend(*client->store, new_ttl, {deadline_in(limit), {}});
     const std::string_view there = client->store->server();
     if (renewal.outcome == RenewOutcome::lost) {
-      std::string why = concat(
-          {"lease ", in_quotes(context.key.str()), ", acquired at ", core().store->server(), ", is not at ", there});
+      std::string why = fmt::format("lease {}, acquired at {}, is not at {}", in_quotes(context.key.str()),
+                                    core().store->server(), there);
       why += ", where this guard's Client looks for it: it was lost, or these are two servers or databases. ";
       why += "Use a Client of the same one";
       throw LeaseLost({Errc::lost, std::move(why)});
     }
     if (renewal.outcome != RenewOutcome::renewed) {
-      throw LeaseLost({Errc::lost, concat({"lease ", in_quotes(context.key.str()),
-                                           " was acquired by another Client, and could "
-                                           "not be renewed by this guard's: ",
-                                           renewal.error.detail})});
+      throw LeaseLost(
+          {Errc::lost,
+           fmt::format("lease {} was acquired by another Client, and could not be renewed by this guard's: {}",
+                       in_quotes(context.key.str()), renewal.error.detail)});
     }
     if (!held()) return;  // the answer came too late
     const auto held_for = now() - acquired;
@@ -211,7 +212,7 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
     LeaseStore& store = *core().store;
     if (at_the_end && LeaseClock::now() < core().silent_until.load() && core().keeper.get().open()) {
       constexpr std::string_view why = " has just not answered another release. This one is sent in the background";
-      released.error = {Errc::timed_out, concat({"release ", in_quotes(name()), ": ", store.server(), why})};
+      released.error = {Errc::timed_out, fmt::format("release {}: {}{}", in_quotes(name()), store.server(), why)};
     } else {
       released = least       ? store.release_after(context.full_key(), token.str(), *least, limits)
                  : contended ? store.hand_over(context.full_key(), token.str(), limits)

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 
 namespace redlease::inline v0 {
@@ -154,11 +154,10 @@ AcquireResult Wait::end(bool stopped) {
     const auto limit = std::min<LeaseClock::duration>(spec_.op_timeout, farewell(session_->round_trip(), stopped));
     Released left = session_->leave({deadline_in(limit), {}});
     if (!nothing_left(left.outcome)) {
-      left.error.detail =
-          concat({"acquire ", in_quotes(spec_.key.str()),
-                  ": the wait is over, but the lease may still be granted, since what the wait left at the "
-                  "server could not be withdrawn: ",
-                  left.error.detail});
+      left.error.detail = fmt::format(
+          "acquire {}: the wait is over, but the lease may still be granted, since what the wait left at the server "
+          "could not be withdrawn: {}",
+          in_quotes(spec_.key.str()), left.error.detail);
       doubt_.emplace(std::move(left.error));
     }
   }
@@ -166,8 +165,8 @@ AcquireResult Wait::end(bool stopped) {
   LeaseMaker::clean_up(spec_, token, {session_->refused_after(), session_->queue_entry()}, begun);
   if (!stopped) return *std::move(last_);
   return Unavailable{
-      {Errc::cancelled, concat({"acquire ", in_quotes(spec_.key.str()), " at ", spec_.core->store->server(),
-                                ": a stop was requested; nothing of it is on the server"})}};
+      {Errc::cancelled, fmt::format("acquire {} at {}: a stop was requested; nothing of it is on the server",
+                                    in_quotes(spec_.key.str()), spec_.core->store->server())}};
 }
 
 void Wait::tell(void (Observer::*method)(const Event&) noexcept, Deadline begun, const Error* error) const noexcept {

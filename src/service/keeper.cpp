@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/out_of_memory.hpp"
 #include "../base/thread.hpp"
@@ -263,9 +263,9 @@ void Keeper::adopt(Orphan orphan, Deadline first, Outbox& out) {
 void Keeper::give_up(const Orphan& orphan, Errc code, std::string_view why, Outbox& out) noexcept {
   if (!observer_) return;
   tell(out, &Observer::orphan_withdrawn, orphan.key, {}, shared_error([&] {
-         return Error{code,
-                      concat({"what a lost call or a lost lease may have left of ", in_quotes(orphan.key), " at ",
-                              store_->server(), " was not withdrawn: ", why, ". It ends with its ttl at the latest"})};
+         return Error{code, fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: "
+                                        "{}. It ends with its ttl at the latest",
+                                        in_quotes(orphan.key), store_->server(), why)};
        }));
 }
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/fork.hpp"
 #include "../base/out_of_memory.hpp"
 #include "decimal.hpp"
@@ -24,14 +24,14 @@ constexpr std::size_t frame_room = 2'048;  // fits a renewal with the longest ke
 std::string on_command(std::string_view frame) {
   const auto begin = frame.find("\r\n", frame.find("\r\n") + 2);  // after the word count and the first word's size
   if (begin == frame.npos) return {};
-  return concat({" on ", frame.substr(begin + 2, frame.find("\r\n", begin + 2) - begin - 2)});
+  return fmt::format(" on {}", frame.substr(begin + 2, frame.find("\r\n", begin + 2) - begin - 2));
 }
 
 }  // namespace
 
 Error no_answer(std::string_view server, bool stopped) {
-  if (stopped) return {Errc::cancelled, concat({"a stop was requested while waiting for ", server})};
-  return {Errc::timed_out, concat({server, " did not answer within the limit"})};
+  if (stopped) return {Errc::cancelled, fmt::format("a stop was requested while waiting for {}", server)};
+  return {Errc::timed_out, fmt::format("{} did not answer within the limit", server)};
 }
 
 // Another thread may shut the socket down until the callback is gone, so ~Connection removes it first.
@@ -120,18 +120,18 @@ bool Connection::send(std::string_view frame, const Limits& limits, std::size_t 
 Delivery Connection::call(std::string_view frame, const Limits& limits, std::size_t commands) {
   Exchange exchange(frame.size(), owed_ + commands - 1);
   if (limits.stop.stop_requested()) {
-    error_ = Error{Errc::cancelled, concat({"a stop was requested before anything was sent to ", server_})};
+    error_ = Error{Errc::cancelled, fmt::format("a stop was requested before anything was sent to {}", server_)};
     return exchange.delivery();
   }
   called_at_ = LeaseClock::now();
   if (called_at_ >= limits.deadline) {
-    error_ = Error{Errc::timed_out, concat({"the limit had passed before anything was sent to ", server_})};
+    error_ = Error{Errc::timed_out, fmt::format("the limit had passed before anything was sent to {}", server_)};
     return exchange.delivery();
   }
   dead_ = true;  // in case of an exception, as in send()
   if (owed_ == 0 && !reader_.empty()) {
-    error_ =
-        Error{Errc::bad_reply, concat({server_, " had sent something that nobody asked for; nothing was sent to it"})};
+    error_ = Error{Errc::bad_reply,
+                   fmt::format("{} had sent something that nobody asked for; nothing was sent to it", server_)};
     return exchange.delivery();
   }
   const Io written = transport_->write(frame, limits);
@@ -172,8 +172,9 @@ bool Connection::await(Exchange& exchange, const Limits& limits, std::string_vie
 
 void Connection::no_reply() {
   dead_ = true;
-  error_ = Error{Errc::bad_reply, concat({server_, " answered something that is no reply (", reader_.trouble(),
-                                          "). Is it a Redis or Valkey server?"})};
+  error_ =
+      Error{Errc::bad_reply, fmt::format("{} answered something that is no reply ({}). Is it a Redis or Valkey server?",
+                                         server_, reader_.trouble())};
 }
 
 void Connection::fail(const Io& io, const Exchange& exchange, std::string_view frame) {
@@ -185,13 +186,12 @@ void Connection::fail(const Io& io, const Exchange& exchange, std::string_view f
     case IoStatus::timed_out:
     case IoStatus::cancelled: error_ = no_answer(server_, io.status == IoStatus::cancelled); break;
     case IoStatus::closed:
-      error_ = Error{Errc::connection_closed, concat({server_, " closed the connection", on_command(frame)})};
+      error_ = Error{Errc::connection_closed, fmt::format("{} closed the connection{}", server_, on_command(frame))};
       break;
     case IoStatus::failed:
     case IoStatus::ok:
-      error_ =
-          Error{is_tls_error(io.error) ? Errc::tls_failed : Errc::connection_closed,
-                concat({"the connection to ", server_, " broke", on_command(frame), " (", io.error.message(), ")"})};
+      error_ = Error{is_tls_error(io.error) ? Errc::tls_failed : Errc::connection_closed,
+                     fmt::format("the connection to {} broke{} ({})", server_, on_command(frame), io.error.message())};
   }
 }
 

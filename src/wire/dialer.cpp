@@ -8,7 +8,7 @@
 #include <system_error>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/nap.hpp"
 #include "handshake.hpp"
 #include "sentinels.hpp"
@@ -34,7 +34,7 @@ std::optional<Error> refusal_as_primary(Connection& connection, const Limits& li
   const Reply& role = connection.reply();
   if (role.kind != Reply::Kind::array || role.elements == 0 || role.items[0].text == "master") return std::nullopt;
   return Error{Errc::not_ready,
-               concat({connection.server(), " is a replica, though the sentinels name it as the primary"})};
+               fmt::format("{} is a replica, though the sentinels name it as the primary", connection.server())};
 }
 
 // An attempt to connect to a hung server ends when the caller stops it, or when another server has replaced this one.
@@ -107,7 +107,8 @@ Result<Primary> Dialer::find_primary(const Limits& limits) {
   try {
     return sentinels_.get().primary(limits);
   } catch (const std::system_error& error) {
-    return Error{Errc::connect_failed, concat({"no thread or descriptor to ask the sentinels with: ", error.what()})};
+    return Error{Errc::connect_failed,
+                 fmt::format("no thread or descriptor to ask the sentinels with: {}", error.what())};
   }
 }
 
@@ -131,7 +132,7 @@ Result<std::unique_ptr<Connection>> Dialer::dial_primary(const Limits& limits) {
     if (!is_passing(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;
-      error->detail += concat({" (the primary of ", endpoint_.display, ")"});
+      error->detail += fmt::format(" (the primary of {})", endpoint_.display);
       return *std::move(error);
     }
     nap({next, limits.stop});

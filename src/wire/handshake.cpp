@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -72,7 +72,7 @@ bool Handshake::saw_reply(const Reply& reply) {
 std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) const {
   const Errc code = classify(text).code;
   const auto error = [&](Errc as, std::string_view what, std::string_view what_to_do) {
-    return Error{as, concat({to_.display, what, " (", text, "); nothing was executed. ", what_to_do})};
+    return Error{as, fmt::format("{}{} ({}); nothing was executed. {}", to_.display, what, text, what_to_do)};
   };
   // With these codes the server is not ready or does not know the command, whatever its arguments.
   const bool any = code == Errc::not_ready || code == Errc::unsupported;
@@ -104,9 +104,9 @@ Error Handshake::saw_end(Error error) {
   closed_on_optional_ = on_this && is_optional(step);
   if (on_this && !closed_on_optional_) {
     const bool select = step == Step::select;
-    return {Errc::unsupported, concat({to_.display, " closes the connection on ", select ? "SELECT" : "AUTH",
-                                       "; nothing was executed. Proxies do so with what they do not know: leave the ",
-                                       select ? "database" : "user", " out of the URL"})};
+    return {Errc::unsupported, fmt::format("{} closes the connection on {}; nothing was executed. Proxies do so with "
+                                           "what they do not know: leave the {} out of the URL",
+                                           to_.display, select ? "SELECT" : "AUTH", select ? "database" : "user")};
   }
   error.detail += "; nothing was executed";
   if (!said_.empty()) {

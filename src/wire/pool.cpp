@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/mutex.hpp"
 #include "../base/nap.hpp"
 #include "round_trip.hpp"
@@ -57,13 +57,13 @@ void Pool::saw_round_trip(LeaseClock::duration took) noexcept { shelves_->round_
 
 Error Pool::none_free(const Limits& limits) const {
   if (limits.stop.stop_requested()) {
-    return {Errc::cancelled, concat({"a stop was requested while waiting for a free connection to ", dialer_.server(),
-                                     "; nothing was sent"})};
+    return {Errc::cancelled,
+            fmt::format("a stop was requested while waiting for a free connection to {}; nothing was sent",
+                        dialer_.server())};
   }
-  return {
-      Errc::too_many_connections,
-      concat({"all ", std::to_string(bound_), " connections to ", dialer_.server(),
-              " were in use until the limit, and ClientOptions::max_connections allows no more; nothing was sent"})};
+  return {Errc::too_many_connections, fmt::format("all {} connections to {} were in use until the limit, and "
+                                                  "ClientOptions::max_connections allows no more; nothing was sent",
+                                                  bound_, dialer_.server())};
 }
 
 // Takes an idle connection, or reserves the right to make a new one: `idle` is then null.

@@ -13,7 +13,7 @@
 #include <thread>
 #include <utility>
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/mutex.hpp"
 #include "../base/thread.hpp"
 
@@ -114,7 +114,7 @@ std::shared_ptr<Pending> join_or_start(const std::string& host, Lookup lookup) {
 }
 
 Error failure(Errc code, const std::string& host, const std::string& why) {
-  return {code, concat({"the host name '", host, "' could not be resolved: ", why, "; nothing was sent"})};
+  return {code, fmt::format("the host name '{}' could not be resolved: {}; nothing was sent", host, why)};
 }
 
 Result<std::vector<SocketAddress>> with_port(const Found& found, const std::string& host, std::uint16_t port) {

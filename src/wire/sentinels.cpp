@@ -6,8 +6,8 @@
 #include <system_error>
 #include <utility>
 
+#include <fmt/format.h>
 #include "../base/address_text.hpp"
-#include "../base/concat.hpp"
 #include "../base/helper_names.hpp"
 #include "../base/nap.hpp"
 #include "../base/number.hpp"
@@ -75,11 +75,12 @@ Result<Primary> Sentinels::primary(const Limits& limits) {
     if (nobody_knows()) return why_unknown();
     if (limits.stop.stop_requested()) {
       return Error{Errc::cancelled,
-                   concat({"a stop was requested while ", group_.display, " was asked for the primary"})};
+                   fmt::format("a stop was requested while {} was asked for the primary", group_.display)};
     }
     if (LeaseClock::now() >= limits.deadline) {
       if (primary_) break;
-      return Error{Errc::timed_out, concat({"no sentinel of ", group_.display, " named the primary within the limit"})};
+      return Error{Errc::timed_out,
+                   fmt::format("no sentinel of {} named the primary within the limit", group_.display)};
     }
     const Deadline until = settled_at_;  // the first answer changes it
     told_.wait_for(mutex_, limits.stop, slice(std::min(limits.deadline, until)),
@@ -106,11 +107,11 @@ Error Sentinels::why_unknown() const {
   std::string reasons;
   std::error_code code = sentinels_.front().error.code;
   for (const Sentinel& each : sentinels_) {
-    reasons += concat({reasons.empty() ? "" : "; ", each.error.detail});
+    reasons += fmt::format("{}{}", reasons.empty() ? "" : "; ", each.error.detail);
     // One sentinel that may come back is reason enough to go on waiting.
     if (is_passing(each.error.code)) code = each.error.code;
   }
-  return {code, concat({"no sentinel names the primary ", in_quotes(group_.primary), ": ", reasons})};
+  return {code, fmt::format("no sentinel names the primary {}: {}", in_quotes(group_.primary), reasons)};
 }
 
 void Sentinels::follow(Sentinel& sentinel, const std::stop_token& stop) noexcept {
@@ -161,20 +162,22 @@ Result<Sentinels::Answer> Sentinels::asked(Connection& connection, std::string_v
   if (reply->is_error()) {
     const std::string text(quotable(reply->text));
     const Errc code = classify(text).code;
-    return Error{code,
-                 concat({connection.server(), " answered ", text, code == Errc::denied ? "" : ". Is it a sentinel?"})};
+    return Error{code, fmt::format("{} answered {}{}", connection.server(), text,
+                                   code == Errc::denied ? "" : ". Is it a sentinel?")};
   }
   if (reply->kind == Reply::Kind::nil) {
-    return Error{Errc::resolve_failed, concat({connection.server(), " watches no primary of that name"})};
+    return Error{Errc::resolve_failed, fmt::format("{} watches no primary of that name", connection.server())};
   }
   if (reply->kind != Reply::Kind::array || reply->elements != 2) {
-    return Error{Errc::bad_reply, concat({connection.server(), " gave no address. Is it a sentinel?"})};
+    return Error{Errc::bad_reply, fmt::format("{} gave no address. Is it a sentinel?", connection.server())};
   }
   const std::string &host = reply->items[0].text, &port_text = reply->items[1].text;
   const auto port = number_in<std::uint16_t>(port_text);
   if (host.empty() || port.value_or(0) == 0) {
-    return Error{Errc::bad_reply, concat({connection.server(), " says that the primary is at '", host, "', port '",
-                                          port_text, "'. See replica-announce-ip and replica-announce-port"})};
+    return Error{
+        Errc::bad_reply,
+        fmt::format("{} says that the primary is at '{}', port '{}'. See replica-announce-ip and replica-announce-port",
+                    connection.server(), host, port_text)};
   }
   Answer answer{host, *port, 0};
   reply = connection.next_owed(limits);

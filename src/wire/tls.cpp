@@ -1,6 +1,6 @@
 #include "tls.hpp"
 
-#include "../base/concat.hpp"
+#include <fmt/format.h>
 #include "../base/tls_support.hpp"
 #ifndef REDLEASE_NO_TLS
 #include <arpa/inet.h>
@@ -18,7 +18,7 @@ namespace {
 using Context = std::unique_ptr<SSL_CTX, OpensslFree>;
 
 Error failure(Errc code, const Endpoint& endpoint, const std::string& why) {
-  return {code, concat({"no TLS connection to ", endpoint.display, ": ", why})};
+  return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
 }
 
 Error setup_failed(const Endpoint& endpoint) {
@@ -30,7 +30,7 @@ Result<Context> make_context(const Endpoint& endpoint) {
   const auto unusable = [&](const std::string& what, const std::string& file) {
     return failure(
         Errc::tls_failed, endpoint,
-        concat({what, " '", file, "' cannot be used: ", take_openssl_error().message(), "; nothing was sent"}));
+        fmt::format("{} '{}' cannot be used: {}; nothing was sent", what, file, take_openssl_error().message()));
   };
   ::ERR_clear_error();
   Context context(::SSL_CTX_new(::TLS_client_method()));
@@ -154,7 +154,7 @@ bool is_tls_error(const std::error_code&) noexcept { return false; }
 
 // Only an Endpoint that a program has filled in itself comes here: parse_endpoint refuses such a URL.
 Result<std::unique_ptr<Transport>> connect_tls(OwnedFd, const Endpoint& endpoint, const Limits&) {
-  return Error{Errc::tls_failed, concat({"no TLS connection to ", endpoint.display, ": ", tls_missing})};
+  return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
 }
 
 }  // namespace redlease::inline v0::detail

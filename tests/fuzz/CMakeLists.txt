@@ -8,7 +8,7 @@ if(REDLEASE_FUZZ)
   # Only the sources that read input, and those that they need: building all takes longer than fuzzing. Calls that no input
   # reaches may lead to other sources, so the linker ignores what is missing. An input that does reach one ends as a crash.
   set(sources
-    base/clock.cpp base/concat.cpp base/endpoint.cpp base/error.cpp base/fork.cpp base/types.cpp
+    base/clock.cpp base/endpoint.cpp base/error.cpp base/fork.cpp base/types.cpp
     plan/quorum_round.cpp
     store/cluster/slots.cpp
     store/quorum/counted_call.cpp store/quorum/fenced_call.cpp store/quorum/lanes.cpp store/quorum/quorum_call.cpp
@@ -24,7 +24,7 @@ if(REDLEASE_FUZZ)
   add_library(${readers} STATIC ${sources})
   target_include_directories(${readers} PUBLIC ${PROJECT_SOURCE_DIR}/include)
   target_compile_features(${readers} PUBLIC cxx_std_20)
-  target_link_libraries(${readers} PUBLIC hiredis::hiredis OpenSSL::SSL Threads::Threads)
+  target_link_libraries(${readers} PUBLIC fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
   set_target_properties(${readers} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12)
 endif()
 
@@ -32,7 +32,7 @@ endif()
 function(fuzz_target name)
   add_executable(fuzz_${name} ${name}.cpp)
   target_include_directories(fuzz_${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(fuzz_${name} PRIVATE ${readers} hiredis::hiredis)
+  target_link_libraries(fuzz_${name} PRIVATE ${readers} fmt::fmt hiredis::hiredis)
   if(REDLEASE_FUZZ)
     target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer -no-pie LINKER:--unresolved-symbols=ignore-all)
     add_dependencies(fuzz fuzz_${name})

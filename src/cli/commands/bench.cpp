@@ -49,13 +49,10 @@ void clean_up(const Endpoint& server, const std::string& key) {
   auto connection = Dialer(server).open(limits);
   if (!connection.has_value()) return;
   std::string frame;
-  // With a script, as the library writes leases: some servers refuse plain writes but allow scripts. Others refuse
-  // scripts, and their users may end a key's time, but not delete it.
+  // With a script, as the library writes leases: some servers refuse plain writes but allow scripts.
   append_command(
       frame, {"EVAL", "return redis.call('DEL', unpack(KEYS))", "4", key, names.meta(), names.queue(), names.seen()});
-  append_command(frame, {"PEXPIRE", key, "0"});
-  append_command(frame, {"PEXPIRE", names.meta(), "0"});
-  (void)connection.value()->call(frame, limits, 3);
+  (void)connection.value()->call(frame, limits);
 }
 
 // Deletes the scratch key and its helper keys. The scratch key would expire soon, but its fence would stay for a

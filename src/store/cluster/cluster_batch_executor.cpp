@@ -4,7 +4,6 @@
 #include <exception>
 #include <utility>
 
-#include "../../base/concat.hpp"
 #include "../../base/out_of_memory.hpp"
 #include "../redis/redis_node.hpp"
 #include "route.hpp"

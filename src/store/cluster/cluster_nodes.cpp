@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
 #include "../../base/address_text.hpp"
-#include "../../base/concat.hpp"
 #include "../../base/nap.hpp"
 #include "../../base/out_of_memory.hpp"
 #include "../../base/thread.hpp"
@@ -44,13 +44,15 @@ std::optional<Error> ClusterNodes::await_slots(const Limits& limits) {
   while (!known_) {
     if (rounds_ != begun) return error_;
     if (limits.stop.stop_requested()) {
-      return Error{Errc::cancelled, concat({"a stop was requested while ", terms_.seeds.display,
-                                            " was asked which node has the key; nothing was executed"})};
+      return Error{Errc::cancelled,
+                   fmt::format("a stop was requested while {} was asked which node has the key; nothing was executed",
+                               terms_.seeds.display)};
     }
     if (LeaseClock::now() >= limits.deadline) {
       if (error_.code) return error_;  // of the nodes that were asked so far
-      return Error{Errc::timed_out, concat({"no node of ", terms_.seeds.display,
-                                            " told within the limit which node has the key; nothing was executed"})};
+      return Error{Errc::timed_out,
+                   fmt::format("no node of {} told within the limit which node has the key; nothing was executed",
+                               terms_.seeds.display)};
     }
     start_asking();
     told_.wait_for(mutex_, limits.stop, slice(limits.deadline),
@@ -190,7 +192,7 @@ std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
       }
       slow = slow || error->code == Errc::timed_out;
       if (all) {
-        all->detail += concat({"; ", error->detail});
+        all->detail += fmt::format("; {}", error->detail);
         // One node that may come back is reason enough to go on waiting.
         if (is_passing(error->code)) all->code = error->code;
       } else {
@@ -213,9 +215,9 @@ std::optional<Error> ClusterNodes::ask_one(const Endpoint& node, const Limits& l
   const bool answered = connection.call(frame, limits) == Delivery::answered;
   if (answered && !connection.reply().is_error()) {
     const auto ranges = slot_ranges(connection.reply());
-    if (!ranges) return Error{Errc::bad_reply, concat({node.display, " did not answer CLUSTER SLOTS with slots"})};
+    if (!ranges) return Error{Errc::bad_reply, fmt::format("{} did not answer CLUSTER SLOTS with slots", node.display)};
     if (ranges->empty()) {  // it has left the cluster, or not joined it yet
-      return Error{Errc::not_ready, concat({node.display, " knows no node that has slots; nothing was executed"})};
+      return Error{Errc::not_ready, fmt::format("{} knows no node that has slots; nothing was executed", node.display)};
     }
     learn(node, *ranges);
     return std::nullopt;
@@ -225,8 +227,9 @@ std::optional<Error> ClusterNodes::ask_one(const Endpoint& node, const Limits& l
     const Errc code = classify(text).code;
     if (code != Errc::denied) {
       return Error{code == Errc::server_error ? Errc::unsupported : code,
-                   concat({node.display, " answered CLUSTER SLOTS with ", text,
-                           "; nothing was executed. If it is no cluster node, its URL begins with redis://"})};
+                   fmt::format("{} answered CLUSTER SLOTS with {}; nothing was executed. If it is no cluster node, its "
+                               "URL begins with redis://",
+                               node.display, text)};
     }
   } else if (connection.error().code != Errc::bad_reply) {
     return connection.error();

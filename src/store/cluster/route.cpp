@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/nap.hpp"
 #include "../redis/redis_node.hpp"
 
@@ -75,18 +75,18 @@ Error Route::told(Error error, std::uint16_t slot_number) {
   const std::string slot = std::to_string(slot_number);
   switch (redirection->kind) {
     case Redirection::Kind::moved:
-      error.detail += concat({". The cluster's nodes do not agree yet who has slot ", slot, ": try again"});
+      error.detail += fmt::format(". The cluster's nodes do not agree yet who has slot {}: try again", slot);
       break;
     case Redirection::Kind::ask:
     case Redirection::Kind::try_again:
-      error.detail += concat({". Slot ", slot,
-                              " is moving to another node, and until all of it is there its leases can only be renewed "
-                              "and released: try again, and see whether the move was broken off (redis-cli --cluster "
-                              "check)"});
+      error.detail += fmt::format(
+          ". Slot {} is moving to another node, and until all of it is there its leases can only be renewed and "
+          "released: try again, and see whether the move was broken off (redis-cli --cluster check)",
+          slot);
       break;
     case Redirection::Kind::down:
-      error.detail += concat(
-          {". The cluster does not serve slot ", slot, ": CLUSTER INFO and CLUSTER NODES say which node is missing"});
+      error.detail += fmt::format(
+          ". The cluster does not serve slot {}: CLUSTER INFO and CLUSTER NODES say which node is missing", slot);
   }
   return error;
 }

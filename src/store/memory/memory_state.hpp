@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/fork.hpp"
 #include "../../base/helper_names.hpp"
 #include "memory_table.hpp"
@@ -26,17 +26,18 @@ struct MemoryStore::State {
     const bool cancelled = limits.stop.stop_requested();
     if (!cancelled && LeaseClock::now() < limits.deadline) return std::nullopt;
     return Error{cancelled ? Errc::cancelled : Errc::timed_out,
-                 concat({"a call to ", server, " was not begun; nothing was changed"})};
+                 fmt::format("a call to {} was not begun; nothing was changed", server)};
   }
 
   Error holds(std::string_view key, std::string_view what) const {
-    return {Errc::not_a_lease, concat({"the key ", in_quotes(key), " in ", server, " holds ", what,
-                                       "; nothing was changed. Choose another name"})};
+    return {Errc::not_a_lease, fmt::format("the key {} in {} holds {}; nothing was changed. Choose another name",
+                                           in_quotes(key), server, what)};
   }
   Error holds_no_lease(std::string_view key) const { return holds(key, "a fenced value, not a lease"); }
   Error no_fence_left(std::string_view key) const {
-    return {Errc::server_error, concat({"the fence of ", in_quotes(key), " in ", server,
-                                        " cannot grow beyond 2^53 - 2; nothing was granted. Choose another name"})};
+    return {Errc::server_error,
+            fmt::format("the fence of {} in {} cannot grow beyond 2^53 - 2; nothing was granted. Choose another name",
+                        in_quotes(key), server)};
   }
 
   const Clock& clock;

@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 
 namespace redlease::inline v0::detail {
 
 std::string too_few_servers(std::size_t servers, std::size_t of, std::string_view did) {
-  return concat({std::to_string(servers), " of ", std::to_string(of), " servers ", did, ", and ",
-                 std::to_string(majority_of(of)), " are needed"});
+  return fmt::format("{} of {} servers {}, and {} are needed", servers, of, did, majority_of(of));
 }
 
 Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
@@ -31,7 +30,8 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
     const bool silent = vote == Ballot::Vote::open;
     if ((is_slow(i) && !slow_ones_matter) || (!silent && errors_[i].detail.empty())) continue;
     const std::string reason = silent ? nodes_.server(i) + " did not answer in time" : errors_[i].detail;
-    if (reasons.find(reason) == std::string::npos) reasons += concat({reasons.empty() ? ". " : "; ", reason});
+    if (reasons.find(reason) == std::string::npos)
+      reasons += fmt::format("{}{}", reasons.empty() ? ". " : "; ", reason);
     const std::error_code code = silent ? make_error_code(Errc::timed_out) : errors_[i].code;
     common = common.value_or(code) == code ? code : std::error_code();
   }
@@ -41,9 +41,10 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
        {Errc::denied, Errc::not_a_lease, Errc::unsupported, Errc::server_error, Errc::not_ready, Errc::cancelled}) {
     final = final || (common && *common == code);
   }
-  return {final ? *common : make_error_code(Errc::no_quorum),
-          concat({open > 0 ? "at most " : "",
-                  too_few_servers(ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means), reasons})};
+  return {
+      final ? *common : make_error_code(Errc::no_quorum),
+      fmt::format("{}{}{}", open > 0 ? "at most " : "",
+                  too_few_servers(ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means), reasons)};
 }
 
 CountedCall::CountedCall(const QuorumNodes& nodes, Judge judge, Until until)

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../redis/acquire_command.hpp"
 #include "main_holder.hpp"
 #include "renewal_call.hpp"
@@ -55,7 +55,7 @@ void FencedCall::saw(std::size_t node, ScriptAnswer&& answer, Connection* connec
   if (reply.items[0].integer == 1) {
     return round_.saw_raised(node, static_cast<FencingToken>(to_number(reply.items[1].text)));
   }
-  errors_.set(node, {Errc::lost, concat({nodes_.server(node), " lost it again at once"})});
+  errors_.set(node, {Errc::lost, fmt::format("{} lost it again at once", nodes_.server(node))});
   round_.saw_failure(node, false, LeaseClock::now());
 }
 

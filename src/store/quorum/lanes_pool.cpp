@@ -4,7 +4,7 @@
 #include <new>
 #include <string>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/nap.hpp"
 
 namespace redlease::inline v0::detail {
@@ -28,15 +28,15 @@ std::optional<Error> LanesPool::reserve(const Limits& limits, std::uint64_t pref
   const MutexLock lock(mutex_);
   for (Deadline now = LeaseClock::now(); lent_ == bound_; now = LeaseClock::now()) {
     if (limits.stop.stop_requested()) {
-      return Error{Errc::cancelled, concat({"a stop was requested while waiting for free connections to ",
-                                            nodes_.name(), "; nothing was sent"})};
+      return Error{Errc::cancelled,
+                   fmt::format("a stop was requested while waiting for free connections to {}; nothing was sent",
+                               nodes_.name())};
     }
     if (now >= limits.deadline) {
-      return Error{
-          Errc::too_many_connections,
-          concat({"all ", std::to_string(bound_), " connections to each server of ", nodes_.name(),
-                  " were in use until the limit, and ClientOptions::max_connections allows no more; nothing was ",
-                  "sent"})};
+      return Error{Errc::too_many_connections,
+                   fmt::format("all {} connections to each server of {} were in use until the limit, and "
+                               "ClientOptions::max_connections allows no more; nothing was sent",
+                               bound_, nodes_.name())};
     }
     returned_.wait_for(mutex_, limits.stop, slice(limits.deadline, now),
                        [&]() REDLEASE_REQUIRES(mutex_) { return lent_ < bound_; });

@@ -4,7 +4,7 @@
 #include <new>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/out_of_memory.hpp"
 #include "../redis/release_command.hpp"
 #include "../redis/renew_command.hpp"
@@ -114,7 +114,7 @@ void QuorumBatchExecutor::flush(const Limits& limits) {
 
 // The failure of one server is not the whole reason.
 Error QuorumBatchExecutor::too_few(const Error& latest, std::size_t servers, std::string_view did) const {
-  return {latest.code, concat({too_few_servers(servers, lanes_.size(), did), ": ", latest.detail})};
+  return {latest.code, fmt::format("{}: {}", too_few_servers(servers, lanes_.size(), did), latest.detail)};
 }
 
 void QuorumBatchExecutor::take_attempt(News& news) {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../wire/decimal.hpp"
 #include "../../wire/server_errors.hpp"
 
@@ -52,7 +52,7 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
   who.uptime = std::chrono::seconds(to_number(field(info, "uptime_in_seconds")));
   who.append_only = field(info, "aof_enabled") == "1";
   if (field(info, "role") == "slave") {
-    who.primary = concat({field(info, "master_host"), ":", field(info, "master_port")});
+    who.primary = fmt::format("{}:{}", field(info, "master_host"), field(info, "master_port"));
   }
   return who;
 }
@@ -94,11 +94,10 @@ Result<NodeIdentity> QuorumNodes::identify(std::size_t node, Connection& connect
   if (who.run_id.empty()) {
     if (quarantine_ == Millis(0)) return who;
     const std::string said = reply.is_error() ? std::string(quotable(reply.text)) : "no run_id";
-    return Error{
-        reply.is_error() ? classify(said).code : Errc::unsupported,
-        concat({server(node), " does not answer INFO (", said,
-                "), so a quorum cannot see whether it has restarted and forgotten its leases. Allow +info, or ",
-                "set ClientOptions::quarantine to 0 on all clients"})};
+    return Error{reply.is_error() ? classify(said).code : Errc::unsupported,
+                 fmt::format("{} does not answer INFO ({}), so a quorum cannot see whether it has restarted and "
+                             "forgotten its leases. Allow +info, or set ClientOptions::quarantine to 0 on all clients",
+                             server(node), said)};
   }
   who.forgets = !who.append_only || !always_syncs(connection, limits);
   if (connection.broken()) return connection.error();
@@ -126,8 +125,9 @@ std::optional<Error> QuorumNodes::admit(std::size_t node, const NodeIdentity& wh
   own.forgets = who.forgets;
   heard(node, now);
   if (!who.primary.empty()) {
-    return Error{Errc::unsupported, concat({server(node), " is a replica of ", who.primary,
-                                            ". A quorum needs independent servers: give it only primaries"})};
+    return Error{Errc::unsupported,
+                 fmt::format("{} is a replica of {}. A quorum needs independent servers: give it only primaries",
+                             server(node), who.primary)};
   }
   return std::nullopt;
 }
@@ -171,9 +171,11 @@ void QuorumNodes::look_again() {
 std::optional<Error> QuorumNodes::no_vote(std::size_t node) const {
   const std::size_t same = nodes_[node].same_as;
   if (same == size()) return std::nullopt;
-  return Error{Errc::unsupported, concat({server(std::min(node, same)), " and ", server(std::max(node, same)),
-                                          " are the same server, so neither has a vote. A quorum needs independent ",
-                                          "servers: name each once"})};
+  return Error{
+      Errc::unsupported,
+      fmt::format(
+          "{} and {} are the same server, so neither has a vote. A quorum needs independent servers: name each once",
+          server(std::min(node, same)), server(std::max(node, same)))};
 }
 
 std::optional<Error> QuorumNodes::quarantined(std::size_t node) const {
@@ -181,8 +183,11 @@ std::optional<Error> QuorumNodes::quarantined(std::size_t node) const {
   if (until == Deadline::min()) return std::nullopt;
   const Deadline now = LeaseClock::now();
   if (now >= until) return std::nullopt;
-  return Error{Errc::not_ready, concat({server(node), " grants nothing for another ", whole_seconds(until - now),
-                                        ": it started a short time ago and may have forgotten leases that are held"})};
+  return Error{
+      Errc::not_ready,
+      fmt::format(
+          "{} grants nothing for another {}: it started a short time ago and may have forgotten leases that are held",
+          server(node), whole_seconds(until - now))};
 }
 
 void QuorumNodes::owe(std::size_t node, Owed owed) noexcept {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../answers.hpp"
 #include "../redis/release_command.hpp"
 
@@ -98,11 +98,12 @@ bool QuorumState::take_back(Lanes& on, std::string_view key, std::string_view to
 std::optional<Error> QuorumState::too_long(Millis ttl) const {
   const Millis quarantine = nodes.quarantine();
   if (quarantine == Millis(0) || ttl <= quarantine) return std::nullopt;
-  return Error{Errc::unsupported,
-               concat({"the lease would last ", std::to_string(ttl.count()),
-                       " ms, longer than ClientOptions::quarantine (", std::to_string(quarantine.count()),
-                       " ms), so a server that restarts could grant it again. Choose a shorter ttl and min_hold, or a ",
-                       "longer quarantine on all clients; nothing was sent"})};
+  return Error{
+      Errc::unsupported,
+      fmt::format(
+          "the lease would last {} ms, longer than ClientOptions::quarantine ({} ms), so a server that restarts could "
+          "grant it again. Choose a shorter ttl and min_hold, or a longer quarantine on all clients; nothing was sent",
+          ttl.count(), quarantine.count())};
 }
 
 Released QuorumState::release(Lanes& on, std::string_view key, std::string_view token, bool unsettled,

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
 #include "../../base/address_text.hpp"
-#include "../../base/concat.hpp"
 #include "../../base/fork.hpp"
 #include "../redis/fenced_set_command.hpp"
 #include "../redis/inspect_command.hpp"
@@ -31,25 +31,30 @@ namespace {
 using Vote = Ballot::Vote;
 
 std::vector<Endpoint> checked(std::vector<Endpoint> servers) {
-  const auto refuse = [](std::string_view what) { throw std::invalid_argument(concat({"redlease: a quorum ", what})); };
+  const auto refuse = [](std::string_view what) {
+    throw std::invalid_argument(fmt::format("redlease: a quorum {}", what));
+  };
   const std::string named = std::to_string(servers.size());
   if (servers.size() < 3) {
-    refuse(concat({"needs at least 3 servers, and this names ", named,
-                   ": with fewer it does not outlast the failure of one (a comma ends a URL only before redis://, ",
-                   "rediss:// or unix://)"}));
+    refuse(
+        fmt::format("needs at least 3 servers, and this names {}: with fewer it does not outlast the failure of one (a "
+                    "comma ends a URL only before redis://, rediss:// or unix://)",
+                    named));
   }
   if (servers.size() > most_nodes) refuse("has at most 15 servers");
   if (servers.size() % 2 == 0) {
-    refuse(concat({"needs an odd number of servers, and this names ", named,
-                   ": the last one makes it slower and outlasts no further failure"}));
+    refuse(
+        fmt::format("needs an odd number of servers, and this names {}: the last one makes it slower and outlasts no "
+                    "further failure",
+                    named));
   }
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i] = with_display(std::move(servers[i]));
     if (!servers[i].sentinels.empty() || !servers[i].cluster.empty()) {
-      refuse(concat({"cannot use ", servers[i].display, ", since a failover there may forget leases"}));
+      refuse(fmt::format("cannot use {}, since a failover there may forget leases", servers[i].display));
     }
     for (std::size_t j = 0; j < i; ++j) {
-      if (servers[i].display == servers[j].display) refuse(concat({"names ", servers[i].display, " twice"}));
+      if (servers[i].display == servers[j].display) refuse(fmt::format("names {} twice", servers[i].display));
     }
   }
   return servers;

@@ -4,7 +4,7 @@
 #include <span>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "queue_entry.hpp"
 #include "scripts.hpp"
 
@@ -56,9 +56,9 @@ Busy busy_of(const Reply& reply) {
 }
 
 Error no_higher_fence(std::string_view server) {
-  return {Errc::server_error, concat({server,
-                                      " has no fencing token above the last one (2^53 - 2); nothing was granted. "
-                                      "Choose another name"})};
+  return {Errc::server_error,
+          fmt::format("{} has no fencing token above the last one (2^53 - 2); nothing was granted. Choose another name",
+                      server)};
 }
 
 AcquireCommand::AcquireCommand(const NotAfter& not_after, const AcquireRequest& request, const WaiterWords* waiter)
@@ -97,8 +97,9 @@ AcquireAnswer AcquireCommand::decode(ScriptAnswer&& answer, Deadline refused_aft
       return busy;
     }
     case -1:
-      return {.outcome = Error{Errc::timed_out, concat({"the request reached ", answer.server,
-                                                        " too late and was refused; nothing was executed"})},
+      return {.outcome = Error{Errc::timed_out,
+                               fmt::format("the request reached {} too late and was refused; nothing was executed",
+                                           answer.server)},
               .refused_after = refused_after,
               .server_time = to_number(reply.items[1].text),
               .again = true};

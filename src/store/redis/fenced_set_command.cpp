@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "scripts.hpp"
 
 namespace redlease::inline v0::detail {
@@ -19,8 +19,9 @@ Result<Fenced> FencedSetCommand::decode(ScriptAnswer&& answer) {
   if (answer.reply->elements == 2) {
     return Fenced{items[0].integer == 1, static_cast<FencingToken>(to_number(items[1].text))};
   }
-  return Error{Errc::not_a_lease, concat({"the key at ", answer.server,
-                                          " holds something that fenced_set did not write; it was left alone"})};
+  return Error{
+      Errc::not_a_lease,
+      fmt::format("the key at {} holds something that fenced_set did not write; it was left alone", answer.server)};
 }
 
 }  // namespace redlease::inline v0::detail

@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/poll.hpp"
 #include "../../wire/dialer.hpp"
 #include "../../wire/server_errors.hpp"
@@ -46,7 +46,7 @@ WaitSession::Subscribed Subscription::connect(const Limits& limits) {
   if (!opened.has_value()) return WaitSession::Subscribed::no;
   std::unique_ptr<Connection> connection = std::move(opened).value();
   std::string& frame = connection->frame();
-  append_command(frame, {"SUBSCRIBE", concat({channel_prefix, name_})});
+  append_command(frame, {"SUBSCRIBE", fmt::format("{}{}", channel_prefix, name_)});
   if (connection->call(frame, limits) != Delivery::answered) {
     error_ = connection->error();
     // Once: the server may be restarting. Twice in a row: it is a proxy that does not know SUBSCRIBE.
@@ -58,8 +58,8 @@ WaitSession::Subscribed Subscription::connect(const Limits& limits) {
   if (connection->reply().is_error()) {
     const std::string text(quotable(connection->reply().text));
     const Errc code = classify(text).code;
-    error_ = advised({code, concat({dialer_.server(), " refused SUBSCRIBE ", channel_prefix, name_, " (", text,
-                                    "); waiters take their turns by asking"})},
+    error_ = advised({code, fmt::format("{} refused SUBSCRIBE {}{} ({}); waiters take their turns by asking",
+                                        dialer_.server(), channel_prefix, name_, text)},
                      text);
     return code == Errc::not_ready ? WaitSession::Subscribed::no : WaitSession::Subscribed::refused;
   }
@@ -74,7 +74,7 @@ const std::string* Subscription::next(const Limits& limits, WaitSession::Silence
     try {
       if (!event_fd_) event_fd_.emplace();
     } catch (const std::system_error& error) {  // out of descriptors: the inbox counts as lost
-      error_ = {Errc::connection_closed, concat({"no descriptor to wait with: ", error.what()})};
+      error_ = {Errc::connection_closed, fmt::format("no descriptor to wait with: {}", error.what())};
       connection_.reset();
       silence = WaitSession::Silence::inbox_lost;
       return nullptr;

@@ -4,7 +4,7 @@
 #include <system_error>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/out_of_memory.hpp"
 #include "../../base/poll.hpp"
 #include "../../base/thread.hpp"
@@ -89,7 +89,7 @@ void Pipeline::connect(LeaseClock::duration limit) {
   try {
     connector_ = start_thread("redlease-dial", [this, limit](const std::stop_token& stop) { dial(limit, stop); });
   } catch (const std::system_error& error) {
-    opened({{Errc::connect_failed, concat({"no thread to connect to ", server_, " on: ", error.what()})}});
+    opened({{Errc::connect_failed, fmt::format("no thread to connect to {} on: {}", server_, error.what())}});
   }
   connecting_ = true;  // last, since the above may throw
 }
@@ -137,7 +137,7 @@ std::optional<Pipeline::Attempt> Pipeline::attempt() {
   connect_at_ = deadline_in(pause_);
   attempt.error = opened->error();
   if (cut_short_ && attempt.error->code == Errc::cancelled) {  // not by the caller
-    attempt.error = {Errc::timed_out, concat({server_, " did not answer in time when the connection was made"})};
+    attempt.error = {Errc::timed_out, fmt::format("{} did not answer in time when the connection was made", server_)};
   }
   trouble_ = attempt.error;
   return attempt;
@@ -249,7 +249,7 @@ void Pipeline::tell_late(Listener& listener) {
       }
       if (!error) {
         error = shared_error([&] {
-          return Error{Errc::unknown_outcome, concat({server_, " did not answer within the limit, and may yet"})};
+          return Error{Errc::unknown_outcome, fmt::format("{} did not answer within the limit, and may yet", server_)};
         });
       }
       sent.late = true;

@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/out_of_memory.hpp"
 #include "release_command.hpp"
 #include "renew_command.hpp"
@@ -127,8 +127,8 @@ void RedisBatchExecutor::give_up_unasked() {
   const auto error = shared_error([&]() -> Error {
     if (first->on == pipeline_.connection()) return OutOfMemory();
     return {Errc::too_few_acks,
-            concat({pipeline_.server(),
-                    " could not be asked which replicas have the renewal, because the connection broke"})};
+            fmt::format("{} could not be asked which replicas have the renewal, because the connection broke",
+                        pipeline_.server())};
   });
   confirm(unasked, error);
 }

@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/nap.hpp"
 #include "../../wire/server_errors.hpp"
 #include "../answers.hpp"
@@ -76,8 +76,8 @@ Acquisition RedisDoubt::retry(const AcquireRequest& request, const Limits& limit
   }
   // Whatever happened to this request, the first one may have been executed.
   Error error = named("acquire", key_,
-                      {Errc::unknown_outcome, concat({"the first request may have been executed; asking again: ",
-                                                      error_in(std::move(answer.outcome)).detail})});
+                      {Errc::unknown_outcome, fmt::format("the first request may have been executed; asking again: {}",
+                                                          error_in(std::move(answer.outcome)).detail)});
   return Doubtful{
       std::make_unique<RedisDoubt>(node_, std::move(connection_), request,
                                    std::max(refused_after_, answer.refused_after), std::move(queue_entry_), true),
@@ -110,9 +110,9 @@ Released RedisDoubt::withdraw_elsewhere(const Limits& limits) {
               {},
               named("withdraw", key_,
                     {Errc::unknown_outcome,
-                     concat({"nothing of it was found at ", node_.server(),
-                             ", but its connection broke and the server may still carry it out for a moment. Withdraw "
-                             "it with a later deadline"})})};
+                     fmt::format("nothing of it was found at {}, but its connection broke and the server may still "
+                                 "carry it out for a moment. Withdraw it with a later deadline",
+                                 node_.server())})};
     }
     nap({refused_after_, limits.stop});
   }
@@ -130,7 +130,7 @@ Acquisition given_back(std::unique_ptr<Doubt> doubt, Error too_few, const Limits
     return too_few;
   }
   too_few.code = Errc::unknown_outcome;
-  too_few.detail += concat({"; and giving the lease back failed: ", released.error.detail});
+  too_few.detail += fmt::format("; and giving the lease back failed: {}", released.error.detail);
   return Doubtful{std::move(doubt), std::move(too_few)};
 }
 

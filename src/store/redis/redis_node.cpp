@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/helper_names.hpp"
 #include "../../wire/server_errors.hpp"
 #include "scripts.hpp"
@@ -25,22 +25,22 @@ Error touch_error(Connection& connection, const Reply& reply) {
   const std::string_view text = quotable(reply.text);
   if (connection.cluster() != nullptr && connection.cluster()->redirection(text)) {
     // The next request goes to the node that it names.
-    return {Errc::not_ready, concat({connection.server(), " answered ", text})};
+    return {Errc::not_ready, fmt::format("{} answered {}", connection.server(), text)};
   }
   if (is_from_replica(text) && connection.saw_replica()) {
-    return {Errc::connection_closed, concat({connection.server(), " is a replica now; nothing was executed"})};
+    return {Errc::connection_closed, fmt::format("{} is a replica now; nothing was executed", connection.server())};
   }
-  return advised({classify(text).code, concat({connection.server(), " answered ", text})}, text);
+  return advised({classify(text).code, fmt::format("{} answered {}", connection.server(), text)}, text);
 }
 
 }  // namespace
 
 std::optional<Error> too_late(const Limits& limits, std::string_view server) {
   if (limits.stop.stop_requested()) {
-    return Error{Errc::cancelled, concat({"a stop was requested before anything was sent to ", server})};
+    return Error{Errc::cancelled, fmt::format("a stop was requested before anything was sent to {}", server)};
   }
   if (LeaseClock::now() < limits.deadline) return std::nullopt;
-  return Error{Errc::timed_out, concat({"the limit passed before anything was sent to ", server})};
+  return Error{Errc::timed_out, fmt::format("the limit passed before anything was sent to {}", server)};
 }
 
 bool Resend::saw_failure(const ScriptAnswer& answer, bool in_time) noexcept {
@@ -62,7 +62,7 @@ ScriptAnswer Resend::conclude(ScriptAnswer answer) const {
 }
 
 Error named(std::string_view verb, std::string_view key, Error error) {
-  error.detail = concat({verb, " ", in_quotes(key), ": ", error.detail});
+  error.detail = fmt::format("{} {}: {}", verb, in_quotes(key), error.detail);
   return error;
 }
 
@@ -111,7 +111,7 @@ std::optional<Error> RedisNode::await_acks(const AckedLease& lease, const Limits
   // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
   if (!has_its_ttl(left.integer, lease.ttl, passed)) {
     return Error{Errc::too_few_acks,
-                 concat({server(), " no longer has it as it was granted, perhaps after a failover"})};
+                 fmt::format("{} no longer has it as it was granted, perhaps after a failover", server())};
   }
   return too_few_acks(*reply, acks_, server());
 }
@@ -138,7 +138,7 @@ Result<Unit> RedisNode::ping(const Limits& limits) {
   }
   if (connection.reply().is_error()) {
     const std::string& text = connection.reply().text;
-    return advised({classify(text).code, concat({server(), " answered PING with ", text})}, text);
+    return advised({classify(text).code, fmt::format("{} answered PING with {}", server(), text)}, text);
   }
   return Unit{};
 }

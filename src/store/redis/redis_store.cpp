@@ -3,8 +3,8 @@
 #include <utility>
 #include <variant>
 
+#include <fmt/format.h>
 #include "../../base/address_text.hpp"
-#include "../../base/concat.hpp"
 #include "fenced_set_command.hpp"
 #include "inspect_command.hpp"
 #include "redis_batch_executor.hpp"
@@ -38,9 +38,9 @@ struct RedisStore::State {
     if (released.unheard) {
       node.inboxes().refused(
           named("release", command.key(),
-                {Errc::denied, concat({node.server(),
-                                       " refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the next "
-                                       "in the queue is not told; its turn is kept until it asks"})}));
+                {Errc::denied, fmt::format("{} refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the "
+                                           "next in the queue is not told; its turn is kept until it asks",
+                                           node.server())}));
     }
     return released;
   }

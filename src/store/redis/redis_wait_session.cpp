@@ -4,7 +4,7 @@
 #include <utility>
 #include <variant>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/nap.hpp"
 #include "../../wire/decimal.hpp"
 #include "../../wire/server_errors.hpp"
@@ -133,9 +133,10 @@ WaitSession::Answer RedisWaitSession::answer(AcquireAnswer came, const Limits& l
     arrival_ = came.arrival;
     if (inbox_ && !came.place->heard) inbox_->saw_unheard();
     if (came.hearing_unknown) {
-      inboxes_.refused(named(
-          "acquire", request_.key,
-          {Errc::denied, concat({node_.server(), " does not tell whether a waiter can be reached (PUBSUB NUMSUB)"})}));
+      inboxes_.refused(
+          named("acquire", request_.key,
+                {Errc::denied,
+                 fmt::format("{} does not tell whether a waiter can be reached (PUBSUB NUMSUB)", node_.server())}));
     }
     return Queued{std::move(*busy), *came.place};
   }

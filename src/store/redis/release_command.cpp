@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "scripts.hpp"
 
 namespace redlease::inline v0::detail {
@@ -13,14 +13,15 @@ Released gone_after_doubt(std::string_view server) {
   return {ReleaseOutcome::unknown,
           {},
           {Errc::unknown_outcome,
-           concat({"the connection to ", server,
-                   " broke behind the first release; the second found the lease no longer there, so either the first "
-                   "gave it back or it was lost before"})}};
+           fmt::format("the connection to {} broke behind the first release; the second found the lease no longer "
+                       "there, so either the first gave it back or it was lost before",
+                       server)}};
 }
 
 Error no_owner_token(std::string_view server, std::size_t size) {
-  return {Errc::not_a_lease, concat({"the key at ", server, " holds a value of ", std::to_string(size),
-                                     " bytes, and an owner token has 1 to 256; it was left alone"})};
+  return {Errc::not_a_lease,
+          fmt::format("the key at {} holds a value of {} bytes, and an owner token has 1 to 256; it was left alone",
+                      server, size)};
 }
 
 ReleaseCommand::ReleaseCommand(std::string_view key, std::string_view token, Leaving leaving,

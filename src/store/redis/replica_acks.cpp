@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../wire/decimal.hpp"
 #include "../../wire/server_errors.hpp"
 #include "lua_text.hpp"
@@ -20,8 +20,8 @@ Error refused(std::string_view text, const Acks& acks, std::string_view server) 
   // Old servers do not know WAITAOF. Servers without an append-only file refuse it in words of their own.
   const bool lacks_disk = acks.on_disk && (code == Errc::unsupported || code == Errc::server_error);
   Error error{lacks_disk ? Errc::unsupported : code,
-              concat({server, " refuses ", command_of(acks), " (", text, "), so ",
-                      acks.on_disk ? "ClientOptions::on_disk" : "ClientOptions::acks", " cannot be kept there"})};
+              fmt::format("{} refuses {} ({}), so {} cannot be kept there", server, command_of(acks), text,
+                          acks.on_disk ? "ClientOptions::on_disk" : "ClientOptions::acks")};
   if (!lacks_disk) return advised(std::move(error), text);
   error.detail += ". It needs `appendonly yes`, and Redis 7.2 or newer or Valkey";
   return error;
@@ -57,21 +57,21 @@ std::optional<Error> too_few_acks(const Reply& reply, const Acks& acks, std::str
   const bool pair = reply.kind == Reply::Kind::array && reply.elements == 2 &&
                     std::all_of(reply.items.begin(), reply.items.begin() + 2, is_number);
   if (acks.on_disk ? !pair : !is_number(reply)) {
-    return Error{Errc::bad_reply, concat({server, " answered ", command_of(acks), " with something unexpected"})};
+    return Error{Errc::bad_reply, fmt::format("{} answered {} with something unexpected", server, command_of(acks))};
   }
   if (acks.on_disk && reply.items[0].integer < 1) {
-    return Error{Errc::too_few_acks,
-                 concat({server,
-                         " has not written it to disk in time, as ClientOptions::on_disk asks for. With `appendfsync "
-                         "everysec` this takes up to two seconds, so use a ttl of 9 s or more; "
-                         "with `appendfsync no` the server never says so"})};
+    return Error{
+        Errc::too_few_acks,
+        fmt::format(
+            "{} has not written it to disk in time, as ClientOptions::on_disk asks for. With `appendfsync everysec` "
+            "this takes up to two seconds, so use a ttl of 9 s or more; with `appendfsync no` the server never says so",
+            server)};
   }
   const long long replicas = acks.on_disk ? reply.items[1].integer : reply.integer;
   if (replicas >= static_cast<long long>(acks.replicas)) return std::nullopt;
-  return Error{Errc::too_few_acks,
-               concat({Decimal(replicas), " of the ", Decimal(acks.replicas),
-                       " replicas that ClientOptions::acks asks for have confirmed to ", server,
-                       " in time that they have it", acks.on_disk ? " on disk" : "", " (are they connected?)"})};
+  return Error{Errc::too_few_acks, fmt::format("{} of the {} replicas that ClientOptions::acks asks for have confirmed "
+                                               "to {} in time that they have it{} (are they connected?)",
+                                               replicas, acks.replicas, server, acks.on_disk ? " on disk" : "")};
 }
 
 }  // namespace redlease::inline v0::detail

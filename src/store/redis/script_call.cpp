@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/helper_names.hpp"
 #include "../../wire/decimal.hpp"
 #include "../../wire/server_errors.hpp"
@@ -26,14 +26,14 @@ Error refused_within(const Reply& reply, std::string_view server) {
   const std::string& command = reply.items[1].text;
   const std::string& text = reply.items[2].text;
   const Errc code = classify_refusal(text);
-  std::string detail = concat(
-      {server, " refused ", command, " ", in_quotes(reply.items[3].text), " inside the script (", text,
-       command == "ZREM" ? "); a place in the queue may be left" : "); nothing was granted, changed or given back"});
+  std::string detail = fmt::format(
+      "{} refused {} {} inside the script ({}{}", server, command, in_quotes(reply.items[3].text), text,
+      command == "ZREM" ? "); a place in the queue may be left" : "); nothing was granted, changed or given back");
   return advised({code, std::move(detail)}, text);
 }
 
 Error no_longer_primary(std::string_view server) {
-  return {Errc::connection_closed, concat({server, " is a replica now; nothing was executed"})};
+  return {Errc::connection_closed, fmt::format("{} is a replica now; nothing was executed", server)};
 }
 
 }  // namespace
@@ -93,7 +93,7 @@ ScriptAnswer answer_of(Connection& connection, Deadline sent) {
     if (connection.cluster() != nullptr) {
       if (const std::error_code redirection = connection.cluster()->redirection(text)) {
         answer.delivery = Delivery::not_executed;
-        answer.error = {redirection, concat({answer.server, " answered ", text, "; nothing was executed"})};
+        answer.error = {redirection, fmt::format("{} answered {}; nothing was executed", answer.server, text)};
         return answer;
       }
     }
@@ -101,8 +101,8 @@ ScriptAnswer answer_of(Connection& connection, Deadline sent) {
     const bool executed = meaning.proof == Proof::may_have_run;
     answer.delivery = executed ? Delivery::in_doubt : Delivery::not_executed;
     answer.error =
-        advised({meaning.code, concat({answer.server, " answered ", text,
-                                       executed ? "; the script may have run in part" : "; nothing was executed"})},
+        advised({meaning.code, fmt::format("{} answered {}{}", answer.server, text,
+                                           executed ? "; the script may have run in part" : "; nothing was executed")},
                 text);
   }
   return answer;

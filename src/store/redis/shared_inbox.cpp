@@ -7,7 +7,7 @@
 #include <system_error>
 #include <utility>
 
-#include "../../base/concat.hpp"
+#include <fmt/format.h>
 #include "../../base/nap.hpp"
 #include "../../base/thread.hpp"
 
@@ -93,7 +93,7 @@ WaitSession::Subscribed SharedInbox::Ticket::await(const Limits& limits) {
       try {
         all.thread_ = start_thread("redlease-inbox", [&all](const std::stop_token& stop) { all.run(stop); });
       } catch (const std::system_error& error) {
-        error_ = {Errc::connect_failed, concat({"no thread to listen on: ", error.what()})};
+        error_ = {Errc::connect_failed, fmt::format("no thread to listen on: {}", error.what())};
         return WaitSession::Subscribed::no;
       }
       all.running_ = true;

@@ -1,0 +1,4 @@
+# Situations of real deployments, through the public API and with real servers only.
+file(GLOB sources CONFIGURE_DEPENDS *_test.cpp)
+redlease_test(deployment_test ${sources} ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
+target_link_libraries(deployment_test PRIVATE redlease_wall_clocks)
