@@ -205,9 +205,9 @@ script 'quorum: a token that was given back is granted nothing' quorum_acquire "
   script_rules_test QuorumScripts.GrantNothingToATokenThatWasGivenBack
 script 'quorum: the holder gets its fence again' quorum_acquire '/^  if since then return/d' \
   script_rules_test QuorumScripts.GrantOneLeaseWithTheFenceOfACommonTime
-script 'quorum: a fence is made of the common time' quorum_acquire 's/ or ARGV\[6\] + 0/ or now/' \
+script 'quorum: a fence is made of the common time' quorum_acquire '/^now = proposed$/d' \
   script_rules_test QuorumScripts.GrantOneLeaseWithTheFenceOfACommonTime
-script 'quorum: without a common time a fence is made of whole seconds' quorum_acquire "s/ARGV\[6\] == '0' and seconds \* 1000000/ARGV[6] == '0' and now/" \
+script 'quorum: a time that is far ahead makes no fence' quorum_acquire 's/ or proposed > now + tolerance//' \
   script_rules_test QuorumScripts.GrantOneLeaseWithTheFenceOfACommonTime
 script 'quorum: only the holder is raised' quorum_raise '/^if holder ~= token/d' \
   script_rules_test QuorumScripts.RaiseOnlyTheHoldersFenceAndNeverLowerIt

@@ -55,6 +55,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
     state->aside = std::make_unique<Lease::State::Aside>(Lease::State::Aside{
         .refused_after = unanswered.refused_after, .queue_entry = std::string(unanswered.queue_entry)});
   }
+  state->partial = granted.partial;
   state->contended = contended;
   state->min_hold = spec.min_hold;
   state->count_from(granted.counted_from);

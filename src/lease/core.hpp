@@ -132,6 +132,7 @@ struct Lease::State {
   Phase phase;
   bool loss_told : 1 {false};
   bool contended : 1 {false};        // we waited for it, so others may be waiting too
+  bool partial : 1 {false};          // see Granted::partial
   bool unexplained : 1 {false};      // the last operation failed, and there was no memory for its error
   bool unused : 1 {false};           // its owner says that no work has begun
   bool taken_over : 1 {false};       // by a guard, after work may have begun

@@ -69,7 +69,9 @@ struct LeaseGuard::State {
                           .stop_before = options.stop_before,
                           .cap = options.max_hold ? deadline_after(lease.acquired, *options.max_hold) : Deadline::max(),
                           .renew = options.renew};
-    return {terms, lease.deadline, std::hash<std::string>{}(lease.token.str())};
+    RenewalPlan renewals(terms, lease.deadline, std::hash<std::string>{}(lease.token.str()));
+    if (lease.partial) renewals.repair(lease.acquired);
+    return renewals;
   }
 
   Keeper& keeper() const { return lease.core().keeper.get(); }

@@ -28,9 +28,11 @@ void AcquireRound::saw(std::size_t node, Vote vote, Deadline now) noexcept {
   settle();
 }
 
-void AcquireRound::saw_granted(std::size_t node, FencingToken fence, Deadline now) noexcept {
+void AcquireRound::saw_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
   const auto number = static_cast<std::uint64_t>(fence);
-  nodes_[node] = {.granted = number, .stored = number};
+  // A repeated request names no time.
+  nodes_[node] = {
+      .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
   saw(node, Vote::yes, now);
 }
 
@@ -48,12 +50,20 @@ void AcquireRound::saw_raised(std::size_t node, FencingToken stored) noexcept {
   settle();
 }
 
+std::uint64_t AcquireRound::min_fence() const noexcept {
+  std::uint64_t lowest = ~std::uint64_t{0};
+  for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
+    if (ballot_.vote(i) == Vote::yes) lowest = std::min(lowest, nodes_[i].clock);
+  }
+  return lowest;
+}
+
 // Looks for a fence that a majority stores and that none of them had to exceed when it granted the lease. So it is
 // higher than all fences that this majority had stored before.
 void AcquireRound::settle() noexcept {
   if (fence_) return;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
-    if (ballot_.vote(i) != Vote::yes) continue;
+    if (ballot_.vote(i) != Vote::yes || nodes_[i].stored < min_fence()) continue;
     const std::uint64_t fence = nodes_[i].stored;
     std::size_t agree = 0;
     for (std::size_t j = 0; j < ballot_.nodes(); ++j) {
@@ -66,7 +76,7 @@ void AcquireRound::settle() noexcept {
 
 std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
   if (ballot_.vote(node) != Vote::yes || !ballot_.carried()) return std::nullopt;
-  std::uint64_t target = fence_ ? static_cast<std::uint64_t>(*fence_) : 0;
+  std::uint64_t target = fence_ ? static_cast<std::uint64_t>(*fence_) : min_fence();
   for (std::size_t i = 0; !fence_ && i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) == Vote::yes) target = std::max(target, nodes_[i].stored);
   }

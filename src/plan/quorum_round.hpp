@@ -14,6 +14,12 @@ inline constexpr std::size_t most_nodes = 15;
 
 constexpr std::size_t majority_of(std::size_t nodes) noexcept { return nodes / 2 + 1; }
 
+/// The fence that stands for this time, in microseconds since the epoch. See lua/insert/next_fence.lua.
+constexpr std::uint64_t fence_of_time(std::int64_t micros) noexcept {
+  const auto time = static_cast<std::uint64_t>(micros);
+  return (time / 1'000'000 << 20) + time % 1'000'000;
+}
+
 /// Until when to wait for the other servers, if a majority has answered by `now`.
 Deadline patience_until(Deadline begun, Deadline now) noexcept;
 
@@ -57,6 +63,9 @@ class Ballot {
 /// Each server grants the lease with a fence of its own choice. The lease is acquired once a majority that granted it
 /// also stores one fence: then any later majority has a server that grants a higher one. The servers mostly choose the
 /// same fence, and one round is enough. If they do not, those with lower ones are raised to the highest.
+///
+/// Servers may forget their fences, so the fence must also keep up with their clocks. Each grant names a time, and the
+/// fence is raised to the earliest of them. A minority of fast clocks therefore cannot push it ahead.
 class AcquireRound {
  public:
   enum class Outcome : std::uint8_t {
@@ -70,8 +79,9 @@ class AcquireRound {
   /// `begun`: the time before the first request left.
   AcquireRound(std::size_t nodes, Deadline begun) noexcept : ballot_(nodes), begun_(begun) {}
 
-  /// What a server answered. `holder` identifies the one who holds the lease there.
-  void saw_granted(std::size_t node, FencingToken fence, Deadline now) noexcept;
+  /// What a server answered. `holder` identifies the one who holds the lease there. `fence_time`: in server
+  /// microseconds; 0: none.
+  void saw_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
   void saw_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept;
   /// It will not answer. `executed`: the request may have been executed.
   void saw_failure(std::size_t node, bool executed, Deadline now) noexcept;
@@ -105,8 +115,10 @@ class AcquireRound {
   // The fence that a server granted, what it stores now, and what it is to store.
   struct Node {
     std::uint64_t granted{0}, stored{0}, wanted{0}, holder{0};
+    std::uint64_t clock{0};  // its fence_time as a fence
   };
 
+  std::uint64_t min_fence() const noexcept;
   void saw(std::size_t node, Vote, Deadline now) noexcept;
   void settle() noexcept;
   struct Share {

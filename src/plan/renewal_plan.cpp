@@ -9,6 +9,10 @@ namespace {
 // After a shorter pause than this, a retry could not be answered before the deadline.
 constexpr LeaseClock::duration shortest_pause = std::chrono::microseconds(300);
 
+// Time for rivals to withdraw their grants. A lease that is released sooner costs no renewal.
+constexpr Millis first_repair_backoff{10};
+constexpr std::uint32_t max_repairs = 12;
+
 }  // namespace
 
 RenewalPlan::RenewalPlan(const KeepTerms& terms, Deadline deadline, std::uint64_t seed) noexcept
@@ -82,7 +86,16 @@ bool RenewalPlan::saw_not_ours(std::uint32_t number, LossCause cause, Deadline n
   return true;
 }
 
+void RenewalPlan::repair(Deadline from) noexcept {
+  if (number_ >= max_repairs) return;
+  const Deadline at = deadline_after(from, first_repair_backoff * (1 << number_));
+  if (at >= due_) return;
+  renew_at(at);
+  repairing_ = true;
+}
+
 void RenewalPlan::schedule(Deadline counted_from) noexcept {
+  repairing_ = false;
   const LeaseClock::duration whole = ttl();
   // If margin and stop_before leave little of the ttl, a third of it would be too late.
   const LeaseClock::duration room = term_ - (asked_ ? Millis(0) : Millis(stop_before_));

@@ -60,8 +60,8 @@ class RenewalPlan {
   LeaseClock::duration margin() const noexcept { return Millis(ttl_) - term_; }
   /// Set once the lease is lost.
   std::optional<LossCause> loss() const noexcept { return loss_; }
-  /// How much earlier than due a renewal may be sent, to share a batch with others.
-  LeaseClock::duration early() const noexcept { return Millis(ttl_) / 60; }
+  /// How much earlier than due a renewal may be sent, to share a batch with others. A repair keeps its backoff.
+  LeaseClock::duration early() const noexcept { return repairing_ ? Millis(0) : Millis(ttl_) / 60; }
 
   /// A renewal is sent now. Returns its number, which the saw_ functions take.
   std::uint32_t sent(Deadline now) noexcept;
@@ -80,6 +80,9 @@ class RenewalPlan {
   void saw_unsent(std::uint32_t number, Deadline now) noexcept;
   /// The server no longer has the lease, or another holder has it. Returns false if the reply came too late to count.
   bool saw_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
+  /// Some servers of a quorum may lack the lease, so one failure could end it. Brings the next renewal forward to 10 ms
+  /// after `from`. That backoff doubles with each renewal sent, until the usual time comes first.
+  void repair(Deadline from) noexcept;
 
  private:
   bool in_flight() const noexcept { return limit_ != Deadline::max(); }
@@ -96,7 +99,7 @@ class RenewalPlan {
   std::uint32_t random_;
   std::optional<LossCause> loss_{};
   std::uint8_t failures_{0};
-  bool renew_, asked_{false}, ended_{false};
+  bool renew_ : 1, asked_ : 1 {false}, ended_ : 1 {false}, repairing_ : 1 {false};
 };
 
 }  // namespace redlease::inline v0::detail

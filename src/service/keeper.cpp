@@ -203,6 +203,7 @@ void Keeper::run() noexcept {
     const Deadline now = LeaseClock::now();
     (void)attempt([&] { return executor.flush({deadline_after(now, longest_write), {}}), true; });
     news.answers.clear();
+    news.partial.clear();
     news.no_connection.reset();
     news.connect_time.reset();
     news.server.clear();

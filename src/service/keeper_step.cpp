@@ -51,6 +51,12 @@ Deadline Keeper::step(const BatchExecutor::News& news, Outbox& out) noexcept {
       saw(answer, now, out);
     }
   }
+  for (const std::uint64_t ticket : news.partial) {
+    const Slot& slot = slots_[static_cast<std::uint32_t>(ticket)];
+    if (slot.kept == nullptr || slot.generation != ticket >> 32) continue;
+    slot.kept->plan.repair(now);
+    schedule(*slot.kept);
+  }
   if (std::exchange(starved_, false) || out_of_step_) schedule_all();
   if (news.connect_time || news.no_connection) saw_connect(news, now, out);
   fire(now, out);

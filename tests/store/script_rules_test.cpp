@@ -268,7 +268,7 @@ class QuorumScripts : public ScriptRules {
   }
   std::string renew(const std::string& token, std::uint64_t fence, int seconds_left = 10) {
     return answer(Scripts::quorum_renew,
-                  {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 "});
+                  {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ", "0", "0"});
   }
 };
 
@@ -284,7 +284,7 @@ TEST_F(QuorumScripts, GrantNothingToATokenThatWasGivenBack) {
 }
 
 TEST_F(QuorumScripts, GrantOneLeaseWithTheFenceOfACommonTime) {
-  const std::int64_t time = server_now() + 5'000'000;  // this server's clock is behind the others
+  const std::int64_t time = server_now() + 5'000;  // this server's clock is behind the others
   EXPECT_TRUE(acquire("t", "0", std::to_string(time)).starts_with("[1, "));
   EXPECT_EQ(fence(), fence_at(time));
   EXPECT_TRUE(acquire("t").starts_with("[1, "));
@@ -292,8 +292,8 @@ TEST_F(QuorumScripts, GrantOneLeaseWithTheFenceOfACommonTime) {
   EXPECT_TRUE(acquire("other").starts_with("[0, "));
   truth.del(key);
   truth.del(meta);
-  EXPECT_TRUE(acquire("t").starts_with("[1, "));
-  EXPECT_EQ(fence() % 1'048'576, 0U) << "whole seconds, where the time is unknown";
+  EXPECT_TRUE(acquire("t", "0", seconds_ago(-60)).starts_with("[1, "));
+  EXPECT_LT(fence(), fence_at(server_now())) << "a time that is far ahead is not used";
 }
 
 TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {

@@ -66,6 +66,8 @@ class REDLEASE_EXPORT BatchExecutor {
     std::optional<LeaseClock::duration> connect_time;  ///< how long an attempt to connect took, if one has ended
     std::string server;             ///< of a store with several servers: the one that the attempt was for
     std::optional<Error> one_down;  ///< why that attempt failed, if the other servers are enough
+    /// Tickets of renewals that are done, but not at every server that is up. See Granted::partial.
+    std::vector<std::uint64_t> partial{};
   };
 
   virtual ~BatchExecutor() = default;

@@ -29,6 +29,7 @@ struct AcquireRequest {
 struct Granted {
   FencingToken fence{};     ///< higher than that of every earlier grant of the name
   Deadline counted_from{};  ///< read before the first byte of the request left; the ttl begins here for the holder
+  bool partial{false};      ///< some servers of the store may lack the lease: a guard renews it early to repair that
 };
 
 class Doubt;

@@ -15,10 +15,13 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
+// The tolerance of lua/quorum_acquire.lua.
+constexpr std::int64_t max_ahead_micros = 10'000;
+
 // Reads the fence, if the lease was granted.
 bool is_grant_answer(const Reply& reply, std::int64_t& fence) noexcept {
   const long long code = reply.elements > 0 ? reply.items[0].integer : 0;
-  return (code == 1 && has_shape(reply, "itt") && (fence = to_number(reply.items[1].text)) > 0) ||
+  return (code == 1 && has_shape(reply, "ittt") && (fence = to_number(reply.items[1].text)) > 0) ||
          (code == 0 && has_shape(reply, "iitt")) || (code == -1 && has_shape(reply, "it")) ||
          (code == -3 && has_shape(reply, "i"));
 }
@@ -73,7 +76,10 @@ void FencedCall::raise_others(Lanes& lanes) {
 
 AcquireCall::AcquireCall(const QuorumNodes& nodes, const AcquireRequest& request, Deadline limit,
                          std::int64_t server_time)
-    : FencedCall(nodes, request.key, request.token), limit_(limit), acquire_(request, server_time) {}
+    : FencedCall(nodes, request.key, request.token),
+      limit_(limit),
+      proposed_time_(server_time),
+      acquire_(request, server_time) {}
 
 Error AcquireCall::error() const {
   Error error = FencedCall::error("granted it");
@@ -113,9 +119,16 @@ void AcquireCall::saw_first(std::size_t node, ScriptAnswer&& answer, Connection*
     connection->saw_server_time(connection->called_at(), now, to_number(time.text));
   };
   switch (reply.items[0].integer) {
-    case 1:
+    case 1: {
       learn_time(reply.items[2]);
-      return round_.saw_granted(node, FencingToken{static_cast<std::uint64_t>(fence)}, now);
+      const std::int64_t fence_time = to_number(reply.items[3].text);
+      if (fence_time > 0 && fence_time == proposed_time_) {
+        const std::int64_t ahead = fence_time - std::clamp<std::int64_t>(to_number(reply.items[2].text), 0, fence_time);
+        const Deadline reached = deadline_after(now, std::chrono::microseconds(std::min(ahead, max_ahead_micros)));
+        fence_reached_at_ = std::min(fence_reached_at_.value_or(reached), reached);
+      }
+      return round_.saw_granted(node, FencingToken{static_cast<std::uint64_t>(fence)}, now, fence_time);
+    }
     case 0: {
       busy_[node] = busy_of(reply);
       return round_.saw_busy(node, std::hash<std::string_view>{}(reply.items[3].text), now);

@@ -59,6 +59,9 @@ class AcquireCall final : public FencedCall {
   Error error() const;
   // From this time on no server executes the request any more.
   Deadline refused_after() const noexcept { return refused_after_; }
+  // Of `acquired`: when a server's clock has reached the proposed time. The lease is not handed out before: if the
+  // servers lost their data, the next fence could be lower. Usually past, and at most 10 ms away.
+  Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
   const ScriptCall* more(std::size_t node, const Connection&) override;
   std::optional<Error> barred(std::size_t node) override;
@@ -68,6 +71,8 @@ class AcquireCall final : public FencedCall {
   void saw_first(std::size_t node, ScriptAnswer&&, Connection*) override;
 
   const Deadline limit_;
+  const std::int64_t proposed_time_;
+  std::optional<Deadline> fence_reached_at_;
   QuorumAcquireCommand acquire_;
   std::array<Busy, most_nodes> busy_{};
   std::array<bool, most_nodes> too_late_{};

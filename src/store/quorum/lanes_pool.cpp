@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <new>
 #include <string>
+#include <system_error>
 
 #include <fmt/format.h>
 #include "../../base/nap.hpp"
@@ -16,6 +17,12 @@ Result<LanesPool::Lent> LanesPool::take(const Limits& limits, std::uint64_t pref
   if (fresh) {
     try {
       lanes = std::make_unique<Lanes>(nodes_);
+    } catch (const std::system_error& error) {
+      give_back(nullptr, true);
+      return Error{
+          Errc::connect_failed,
+          fmt::format("no descriptor to connect to {} with ({}); nothing was sent. Raise the limit of open files",
+                      nodes_.name(), error.code().message())};
     } catch (...) {
       give_back(nullptr, true);
       throw;

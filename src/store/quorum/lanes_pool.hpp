@@ -49,7 +49,7 @@ class LanesPool {
   };
 
   // Those with this Lanes::serial() if they are not lent, so that a request follows the earlier ones of its lease. 0:
-  // any. Errors: cancelled, too_many_connections.
+  // any. Errors: cancelled, connect_failed, too_many_connections.
   Result<Lent> take(const Limits&, std::uint64_t preferred = 0);
 
  private:

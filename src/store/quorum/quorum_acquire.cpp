@@ -18,6 +18,12 @@ namespace {
 constexpr int holds_after = 6;
 constexpr LeaseClock::duration least_pause = std::chrono::microseconds(500), longest_pause = Millis(32);
 
+// Most of these waits take a few microseconds, far less than the shortest sleep.
+void wait_briefly(const Limits& limits) noexcept {
+  if (limits.deadline > deadline_in(std::chrono::microseconds(50))) return nap(limits);
+  while (LeaseClock::now() < limits.deadline) continue;
+}
+
 }  // namespace
 
 Acquisition acquire_by_majority(QuorumState& state, Lanes& lanes, const AcquireRequest& request, const Limits& limits,
@@ -39,12 +45,16 @@ Acquisition acquire_by_majority(QuorumState& state, Lanes& lanes, const AcquireR
     for (std::size_t i = 0; i < state.nodes.size(); ++i) granted |= call.round().may_have_granted(i) ? 1U << i : 0;
     if (outcome == AcquireRound::Outcome::acquired) {
       grant.fence = call.round().fence();
+      grant.granted_at = LeaseClock::now();
       grant.until = deadline_in(request.ttl);
       grant.unsettled = grant.connections != lanes.serial();
       grant.servers = granted;
       state.grants.put(request.token, std::move(grant));
       call.raise_others(lanes);
-      return Granted{call.round().fence(), counted_from};
+      wait_briefly({std::min(limits.deadline, call.fence_reached_at()), limits.stop});
+      return Granted{.fence = call.round().fence(),
+                     .counted_from = counted_from,
+                     .partial = call.round().ballot().count(Ballot::Vote::yes) < state.nodes.size()};
     }
     const Deadline now = LeaseClock::now();
     const bool contended = call.round().ballot().count(Ballot::Vote::no) > 0;

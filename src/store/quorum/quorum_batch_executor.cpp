@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include "../../base/out_of_memory.hpp"
 #include "../redis/release_command.hpp"
-#include "../redis/renew_command.hpp"
 #include "counted_call.hpp"
 #include "renewal_call.hpp"
 
@@ -17,6 +16,7 @@ using Vote = Ballot::Vote;
 
 bool QuorumBatchExecutor::ready(LeaseClock::duration limit) {
   state_.nodes.look_again();
+  lanes_.set_timeout(limit);
   std::size_t ready = 0;
   bool busy = false, connecting = false;
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
@@ -55,7 +55,7 @@ void QuorumBatchExecutor::add(const Task& task) {
     pending.ticket = task.ticket;
     pending.number = task.number;
     pending.verb = task.verb;
-    pending.taken = pending.told = pending.told_late = false;
+    pending.taken = pending.told = pending.told_late = pending.partial = false;
     pending.late = 0;
     pending.sent = Deadline::max();
     pending.error = nullptr;
@@ -80,6 +80,7 @@ void QuorumBatchExecutor::send(const Task& task, Pending& pending, std::uint64_t
       const bool counts = task.verb == Verb::release || !state_.nodes.no_vote(i);
       if (!counts || !lanes_[i].ready(task.op_timeout, *this)) {
         pending.ballot.saw(i, Vote::unavailable);
+        if (lanes_[i].connecting() && !lanes_[i].trouble()) pending.partial = true;
         if (pending.owed) state_.owe(i, task.key, task.token);
         continue;
       }
@@ -89,20 +90,15 @@ void QuorumBatchExecutor::send(const Task& task, Pending& pending, std::uint64_t
                                   .kind = static_cast<std::uint8_t>(task.verb)});
     }
   };
-  if (task.verb == Verb::renew) {
+  if (task.verb != Verb::release) {
     const Deadline limit = deadline_in(task.op_timeout);
     const QuorumGrants::Grant grant = state_.grants.renewing(task.token, task.ttl);
     state_.grants.asked(task.token, ~0U);
-    QuorumRenewCommand command(task.key, task.token, task.ttl, grant);
+    QuorumRenewCommand command(task.key, task.token, task.ttl, grant, task.verb == Verb::adopt);
     to_all([&](std::size_t i) -> const ScriptCall& { return command.at(NotAfter(*lanes_[i].connection(), limit)); });
-  } else if (task.verb == Verb::adopt) {
-    const AdoptCommand command(task.key, task.token, task.ttl);
-    to_all([&](std::size_t) -> const ScriptCall& { return command; });
-  } else if (task.min_hold) {
-    const ReleaseCommand command(task.key, task.token, Leaving::release, {}, task.min_hold);
-    to_all([&](std::size_t) -> const ScriptCall& { return command; });
   } else {
-    const QuorumReleaseCommand command(task.key, task.token, state_.grants.take(task.token).until != Deadline());
+    const QuorumReleaseCommand command(task.key, task.token, state_.grants.take(task.token).until != Deadline(),
+                                       Waiters::told, task.min_hold);
     to_all([&](std::size_t) -> const ScriptCall& { return command; });
   }
 }
@@ -144,6 +140,8 @@ void QuorumBatchExecutor::wait(Deadline until, News& news) {
     take_attempt(news);
   }
   hand_out(answers_, news);
+  news.partial.swap(partial_);
+  partial_.clear();
 }
 
 // A minority may still have leases that were lost. They are of no use to anybody.
@@ -159,7 +157,7 @@ void QuorumBatchExecutor::put_back() {
     if (LeaseClock::now() >= each.put_back_until) continue;
     const QuorumGrants::Grant grant = state_.grants.renewing(each.token, each.ttl);
     if (grant.fence == FencingToken{0}) continue;  // it was given back meanwhile
-    QuorumRenewCommand command(each.key, each.token, each.ttl, grant);
+    QuorumRenewCommand command(each.key, each.token, each.ttl, grant, each.verb == Verb::adopt);
     for (const auto& [node, fence] : each.granted_since) {
       const Connection* const connection = lanes_[node].connection();
       if (connection == nullptr) continue;
@@ -183,7 +181,7 @@ void QuorumBatchExecutor::answered(const Pipeline::Request& request, Connection&
   Vote vote{};
   try {
     ScriptAnswer answer = answer_of(connection, request.at);
-    const FencingToken since = of->verb == Verb::renew ? granted_since(answer) : FencingToken{0};
+    const FencingToken since = of->verb != Verb::release ? granted_since(answer) : FencingToken{0};
     if (since != FencingToken{0}) of->granted_since.emplace_back(request.number, since);
     vote = vote_on(*of, request.number, std::move(answer), connection, why);
   } catch (const std::bad_alloc&) {
@@ -194,15 +192,9 @@ void QuorumBatchExecutor::answered(const Pipeline::Request& request, Connection&
 
 Vote QuorumBatchExecutor::vote_on(Pending& of, std::size_t node, ScriptAnswer&& came, Connection& connection,
                                   Error& why) {
-  if (of.verb == Verb::renew) {
+  if (of.verb != Verb::release) {
     learn_time(came, connection);
     return vote_of_renewal(std::move(came), state_.nodes, node, why, of.taken);
-  }
-  if (of.verb == Verb::adopt) {
-    Renewal renewal = unless_forgotten(AdoptCommand::decode(std::move(came)), state_.nodes, node);
-    of.taken = of.taken || renewal.cause == LossCause::taken;
-    why = std::move(renewal.error);
-    return vote_of(renewal.outcome);
   }
   Released released = ReleaseCommand::decode(std::move(came), Leaving::withdraw);
   of.taken = of.taken || released.cause == LossCause::taken;
@@ -239,9 +231,11 @@ void QuorumBatchExecutor::count(const Pipeline::Request& request, Vote vote, std
   if (of->owed && (vote == Vote::unknown || vote == Vote::unavailable)) state_.owe(request.number, of->key, of->token);
   if (error) of->error = std::move(error);
   if (!of->told) of->ballot.decided() ? conclude(*of) : tell_if_late(*of);
-  if (of->ballot.carried() && !of->granted_since.empty()) {
+  if (vote == Vote::no) of->partial = true;
+  if (of->verb != Verb::release && of->ballot.carried()) {
     try {
-      renewed_.push_back(*of);
+      if (!of->granted_since.empty()) renewed_.push_back(*of);
+      if (std::exchange(of->partial, false)) partial_.push_back(of->ticket);
     } catch (const std::bad_alloc&) {
       // The next renewal will put it back.
     }
@@ -262,12 +256,11 @@ void QuorumBatchExecutor::conclude(Pending& of) {
     }
   }
   if (of.ballot.carried()) {
-    if (of.verb == Verb::renew) state_.grants.renewed(of.token, of.sent);
+    state_.grants.renewed(of.token, of.sent);
     return tell(of, Said::done);
   }
   if (!of.ballot.refused()) return tell(of, of.ballot.may_be_done() ? Said::unknown : Said::unavailable);
   tell(of, Said::not_ours, cause);
-  if (of.verb != Verb::renew) return;  // after its release the key may still stand for its min_hold
   // A later renewal may have kept the lease.
   if (LeaseClock::now() >= of.given_up && state_.grants.may_be_renewed_after(of.token, of.sent)) return;
   try {

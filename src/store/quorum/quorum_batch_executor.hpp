@@ -38,6 +38,7 @@ class QuorumBatchExecutor final : public BatchExecutor, private Pipeline::Listen
     std::uint32_t number{}, generation{0};
     Verb verb{};
     bool taken{false}, told{false}, told_late{false};
+    bool partial{false};   // a server that is up may lack the lease
     bool owed{false};      // if a server does not answer, it is to do it later
     std::uint8_t late{0};  // servers that are late
     Ballot ballot{0};
@@ -68,6 +69,7 @@ class QuorumBatchExecutor final : public BatchExecutor, private Pipeline::Listen
   Places<Pending> pending_;
   std::vector<std::pair<std::string, std::string>> lost_;  // keys and tokens that a minority may still have
   std::vector<Pending> renewed_;                           // to be put back where they were granted to others since
+  std::vector<std::uint64_t> partial_;                     // for News::partial
   Deadline begun_{Deadline::min()};                        // when the servers were first connected to
   Deadline look_again_at_{Deadline::max()};                // ready() may be true from then on
   Lanes lanes_;

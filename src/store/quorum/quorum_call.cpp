@@ -10,10 +10,6 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// A server that takes longer than this to connect or to answer is taken for hung. Its answer counts all the same if the
-// call waits for it.
-constexpr Millis longest_answer{1'000};
-
 // A connection that was open so short a time ago is used without another look. What happens to it in so short a time
 // may as well happen while the request is on its way.
 constexpr std::chrono::microseconds just_now{100};
@@ -35,7 +31,7 @@ class Deaf final : public Pipeline::Listener {
 };
 
 LeaseClock::duration left_of(const Limits& limits, Deadline now) noexcept {
-  return std::clamp<LeaseClock::duration>(limits.deadline - std::min(now, limits.deadline), {}, longest_answer);
+  return limits.deadline - std::min(now, limits.deadline);
 }
 
 bool over(const Limits& limits, Deadline now) noexcept {
@@ -60,7 +56,7 @@ void introduce(Lanes& lanes, const Limits& limits, Observer* observer) {
     bool all = true;
     for (std::size_t i = 0; i < lanes.size(); ++i) {
       Pipeline& pipeline = lanes[i];
-      all = (pipeline.ready(longest_answer, deaf) || (pipeline.trouble() && !pipeline.connecting())) && all;
+      all = (pipeline.ready(lanes.timeout(), deaf) || (pipeline.trouble() && !pipeline.connecting())) && all;
     }
     if (all) return;
     lanes.poll(until, deaf);
@@ -106,17 +102,20 @@ bool QuorumRun::majority_ready() const noexcept {
 void QuorumRun::send(std::size_t node, LeaseClock::duration left) {
   Pipeline& pipeline = lanes_[node];
   if (stages_[node] == Stage::done) {
-    if (!pipeline.ready(longest_answer, *this)) return;
+    if (!pipeline.ready(lanes_.timeout(), *this)) return;
     if (const ScriptCall* const more = call_.more(node, *pipeline.connection())) add(node, *more, left);
     return;
   }
   if (stages_[node] != Stage::unsent) return;
-  const bool ready = pipeline.ready(longest_answer, *this);
+  const bool ready = pipeline.ready(lanes_.timeout(), *this);
   // Who the server is shows only when it is connected.
   const bool unknown = !ready && pipeline.connecting() && !pipeline.trouble();
   if (auto why = unknown ? std::nullopt : call_.barred(node)) return fail(node, *std::move(why));
   if (ready) return add(node, call_.call(node, *pipeline.connection()), left);
-  if (pipeline.trouble() && (!pipeline.connecting() || majority_ready())) fail(node, *pipeline.trouble());
+  if (!pipeline.trouble()) return;
+  // A timeout may have been that of an earlier, shorter call.
+  const bool may_connect = pipeline.connecting() || pipeline.trouble()->code == Errc::timed_out;
+  if (!may_connect || majority_ready()) fail(node, *pipeline.trouble());
 }
 
 void QuorumRun::add(std::size_t node, const ScriptCall& call, LeaseClock::duration left) {
@@ -152,9 +151,9 @@ bool send_behind(Lanes& lanes, std::size_t node, const ScriptCall& call, Pipelin
   Pipeline& pipeline = lanes[node];
   Deaf deaf;
   Pipeline::Listener& others = listener != nullptr ? *listener : deaf;
-  if (pipeline.connection() == nullptr || !pipeline.ready(longest_answer, others)) return false;
-  pipeline.add(call,
-               {.ticket = nobody, .op_timeout = longest_answer, .number = static_cast<std::uint32_t>(node), .kind = 0});
+  if (pipeline.connection() == nullptr || !pipeline.ready(lanes.timeout(), others)) return false;
+  pipeline.add(
+      call, {.ticket = nobody, .op_timeout = lanes.timeout(), .number = static_cast<std::uint32_t>(node), .kind = 0});
   pipeline.flush({}, {Deadline::min(), {}}, others);
   return pipeline.connection() != nullptr;
 }

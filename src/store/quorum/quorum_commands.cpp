@@ -1,9 +1,19 @@
 #include "quorum_commands.hpp"
 
+#include <algorithm>
+
 #include "../redis/queue_entry.hpp"
 #include "../redis/scripts.hpp"
 
 namespace redlease::inline v0::detail {
+
+namespace {
+
+Millis millis_between(Deadline from, Deadline to) noexcept {
+  return std::chrono::floor<Millis>(std::max(from, to) - from);
+}
+
+}  // namespace
 
 QuorumAcquireCommand::QuorumAcquireCommand(const AcquireRequest& request, std::int64_t server_time)
     : names_(request.key),
@@ -28,11 +38,13 @@ const ScriptCall& QuorumRaiseCommand::to(FencingToken fence) noexcept {
 }
 
 QuorumRenewCommand::QuorumRenewCommand(std::string_view key, std::string_view token, Millis ttl,
-                                       const QuorumGrants::Grant& grant)
+                                       const QuorumGrants::Grant& grant, bool min_hold)
     : names_(key),
-      ttl_(ttl.count()),
+      // A key that is put back must last for the rest of its min_hold too.
+      ttl_((min_hold ? std::max(ttl, millis_between(LeaseClock::now(), grant.until)) : ttl).count()),
+      age_(millis_between(grant.granted_at, LeaseClock::now()).count()),
       its_fence_(grant.fence),
-      words_{key, names_.meta(), token, ttl_, {}, {}, grant.who},
+      words_{key, names_.meta(), token, ttl_, {}, {}, grant.who, age_, min_hold ? "1" : "0"},
       call_{Scripts::quorum_renew, 2, words_} {}
 
 const ScriptCall& QuorumRenewCommand::at(const NotAfter& not_after, FencingToken fence) noexcept {
@@ -42,9 +54,15 @@ const ScriptCall& QuorumRenewCommand::at(const NotAfter& not_after, FencingToken
 }
 
 QuorumReleaseCommand::QuorumReleaseCommand(std::string_view key, std::string_view token, bool unsettled,
-                                           Waiters waiters)
+                                           Waiters waiters, std::optional<Millis> min_hold)
     : names_(key),
-      words_{key, names_.meta(), token, unsettled ? "1" : "0", waiters == Waiters::told ? "1" : "0"},
+      min_hold_(min_hold.value_or(Millis(0)).count()),
+      words_{key,
+             names_.meta(),
+             token,
+             unsettled ? "1" : "0",
+             waiters == Waiters::told ? "1" : "0",
+             min_hold ? std::string_view(min_hold_) : ""},
       call_{Scripts::quorum_release, 2, words_} {}
 
 QuorumBreakCommand::QuorumBreakCommand(std::string_view key)

@@ -55,8 +55,10 @@ class QuorumRaiseCommand {
 // lua/quorum_renew.lua
 class QuorumRenewCommand {
  public:
-  QuorumRenewCommand(std::string_view key, std::string_view token, Millis ttl, const QuorumGrants::Grant&);
-  QuorumRenewCommand(std::string_view, std::string_view, Millis, const QuorumGrants::Grant&&) = delete;
+  // `min_hold`: the lease may have one, so its key may outlast its release.
+  QuorumRenewCommand(std::string_view key, std::string_view token, Millis ttl, const QuorumGrants::Grant&,
+                     bool min_hold = false);
+  QuorumRenewCommand(std::string_view, std::string_view, Millis, const QuorumGrants::Grant&&, bool = false) = delete;
   QuorumRenewCommand(const QuorumRenewCommand&) = delete;
   QuorumRenewCommand& operator=(const QuorumRenewCommand&) = delete;
 
@@ -66,10 +68,10 @@ class QuorumRenewCommand {
 
  private:
   const HelperNames names_;
-  const Decimal ttl_;
+  const Decimal ttl_, age_;
   const FencingToken its_fence_;
   std::optional<Decimal> fence_, not_after_;
-  std::array<std::string_view, 7> words_;
+  std::array<std::string_view, 9> words_;
   const ScriptCall call_;
 };
 
@@ -80,7 +82,8 @@ enum class Waiters : bool { told, not_told };
 class QuorumReleaseCommand {
  public:
   // `unsettled`: an earlier request of this token may still be on its way.
-  QuorumReleaseCommand(std::string_view key, std::string_view token, bool unsettled, Waiters = Waiters::told);
+  QuorumReleaseCommand(std::string_view key, std::string_view token, bool unsettled, Waiters = Waiters::told,
+                       std::optional<Millis> min_hold = {});
   QuorumReleaseCommand(const QuorumReleaseCommand&) = delete;
   QuorumReleaseCommand& operator=(const QuorumReleaseCommand&) = delete;
 
@@ -88,7 +91,8 @@ class QuorumReleaseCommand {
 
  private:
   const HelperNames names_;
-  const std::array<std::string_view, 5> words_;
+  const Decimal min_hold_;
+  const std::array<std::string_view, 6> words_;
   const ScriptCall call_;
 };
 

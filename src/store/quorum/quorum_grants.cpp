@@ -30,6 +30,12 @@ QuorumGrants::Grant QuorumGrants::renewing(std::string_view token, Millis ttl) {
   return before;
 }
 
+bool QuorumGrants::has_fence(std::string_view token) noexcept {
+  const MutexLock lock(mutex_);
+  const auto found = grants_.find(token);
+  return found != grants_.end() && found->second.fence != FencingToken{0} && found->second.until > LeaseClock::now();
+}
+
 std::uint64_t QuorumGrants::connections(std::string_view token) noexcept {
   const MutexLock lock(mutex_);
   const auto found = grants_.find(token);

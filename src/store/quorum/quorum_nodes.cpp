@@ -50,6 +50,7 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
   NodeIdentity who;
   who.run_id = field(info, "run_id");
   who.uptime = std::chrono::seconds(to_number(field(info, "uptime_in_seconds")));
+  who.loading = field(info, "loading") == "1";
   who.append_only = field(info, "aof_enabled") == "1";
   if (field(info, "role") == "slave") {
     who.primary = fmt::format("{}:{}", field(info, "master_host"), field(info, "master_port"));
@@ -91,6 +92,10 @@ Result<NodeIdentity> QuorumNodes::identify(std::size_t node, Connection& connect
   const Reply& reply = connection.reply();
   NodeIdentity who;
   if (reply.kind == Reply::Kind::text) who = NodeIdentity::read(reply.text);
+  // A server reports no append-only file while it loads one, so it is judged afterwards.
+  if (who.loading) {
+    return Error{Errc::not_ready, fmt::format("{} is loading its data; nothing was executed. Try again", server(node))};
+  }
   if (who.run_id.empty()) {
     if (quarantine_ == Millis(0)) return who;
     const std::string said = reply.is_error() ? std::string(quotable(reply.text)) : "no run_id";

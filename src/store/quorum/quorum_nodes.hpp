@@ -24,6 +24,7 @@ struct NodeIdentity {
   std::string run_id;   // new with each start; empty: it does not say
   std::string primary;  // of a replica: its primary
   Millis uptime{};
+  bool loading{false};      // it is still reading its data
   bool append_only{false};  // it writes an append-only file
   bool forgets{true};       // a restart after this run may lose leases. read() does not know it
 

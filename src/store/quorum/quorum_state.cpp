@@ -107,12 +107,9 @@ std::optional<Error> QuorumState::too_long(Millis ttl) const {
 }
 
 Released QuorumState::release(Lanes& on, std::string_view key, std::string_view token, bool unsettled,
-                              const Limits& limits, std::uint32_t servers) {
-  return release(on, QuorumReleaseCommand(key, token, unsettled), key, token, limits, unsettled, servers);
-}
-
-Released QuorumState::release(Lanes& on, const ScriptCall& command, std::string_view key, std::string_view token,
-                              const Limits& limits, bool unsettled, std::uint32_t servers) {
+                              const Limits& limits, std::uint32_t servers, std::optional<Millis> min_hold) {
+  const QuorumReleaseCommand command(key, token, unsettled, Waiters::told, min_hold);
+  if (min_hold) servers = 0;  // an owed release would not heed it
   bool taken = false;
   std::size_t forgotten = 0;
   CountedCall call(nodes, command, [&](std::size_t node, ScriptAnswer&& answer, Error& why) {

@@ -37,12 +37,9 @@ struct QuorumState {
   // older request of its token can arrive any more.
   void send_owed(Lanes&, Pipeline::Listener* = nullptr);
   // Releases the token at all servers. `unsettled`: see QuorumReleaseCommand. If one of `servers`, a bit mask of those
-  // that may have the lease, does not answer, that release is owed.
+  // that may have the lease, does not answer, that release is owed, unless there is a min_hold.
   Released release(Lanes&, std::string_view key, std::string_view token, bool unsettled, const Limits&,
-                   std::uint32_t servers = ~0U);
-  // The same with a call of the caller's.
-  Released release(Lanes&, const ScriptCall&, std::string_view key, std::string_view token, const Limits&,
-                   bool unsettled = false, std::uint32_t servers = ~0U);
+                   std::uint32_t servers = ~0U, std::optional<Millis> min_hold = {});
   // The same without waiting for answers. `listener`: see send_behind().
   void withdraw(Lanes&, std::string_view key, std::string_view token, bool unsettled, std::uint32_t servers = ~0U,
                 Waiters = Waiters::told, Pipeline::Listener* = nullptr);

@@ -94,6 +94,7 @@ struct QuorumStore::State {
     if (!error) {
       auto lent = get().lanes.take(limits, token.empty() ? 0 : get().grants.connections(token));
       if (lent.has_value()) {
+        lent.value()->set_timeout(limits.deadline - LeaseClock::now());
         if (lent.value().fresh()) introduce(*lent.value(), limits, get().observer.get());
         return lent;
       }
@@ -101,6 +102,9 @@ struct QuorumStore::State {
     }
     return key.empty() ? *std::move(error) : named(verb, key, *std::move(error));
   }
+  // Renews a lease that this store knows, and puts it back where it is missing. `adopt`: by LeaseStore::adopt's rules.
+  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits&, bool adopt);
+  Released release(std::string_view key, std::string_view token, std::optional<Millis> min_hold, const Limits&);
   // What each server says; an error if none was asked.
   Result<std::vector<Result<LeaseInfo>>> inspect_each(std::string_view key, const Limits&, CountedCall::Until);
 
@@ -132,21 +136,27 @@ Acquisition QuorumStore::acquire(const AcquireRequest& request, const Limits& li
 }
 
 Renewal QuorumStore::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  QuorumState& state = state_->get();
   // Another Client acquired it. To put it back at servers that lose it, its fence is needed.
-  if (state.grants.connections(token) == 0) return adopt(key, token, ttl, limits);
+  if (state_->get().grants.connections(token) == 0) return adopt(key, token, ttl, limits);
+  return state_->renew(key, token, ttl, limits, false);
+}
+
+Renewal QuorumStore::State::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits,
+                                  bool adopt) {
+  QuorumState& state = get();
   if (auto error = state.too_long(ttl)) return not_renewed(named("renew", key, *std::move(error)));
-  auto lanes = state_->take("renew", key, limits, token);
+  auto lanes = take("renew", key, limits, token);
   if (!lanes.has_value()) return not_renewed(lanes.error());
   const QuorumGrants::Grant grant = state.grants.renewing(token, ttl);
   const Deadline counted_from = state.clock.now();
-  RenewalCall call(state.nodes, key, token, ttl, grant, limits.deadline);
+  RenewalCall call(state.nodes, key, token, ttl, grant, limits.deadline, adopt);
   state.run(*lanes.value(), call, limits);
   std::uint32_t asked = 0;
   for (std::size_t i = 0; i < state.nodes.size(); ++i)
     asked |= call.ballot().vote(i) != Vote::unavailable ? 1U << i : 0;
   state.grants.asked(token, asked);
   Renewal renewal = call.renewal(counted_from);
+  if (adopt && renewal.outcome == RenewOutcome::renewed && grant.fence != FencingToken{0}) renewal.fence = grant.fence;
   if (renewal.outcome == RenewOutcome::lost && grant.fence != FencingToken{0}) {
     // What a minority still has is of no use to anybody.
     state.withdraw(*lanes.value(), key, token, true);
@@ -157,6 +167,10 @@ Renewal QuorumStore::renew(std::string_view key, std::string_view token, Millis 
 }
 
 Renewal QuorumStore::adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
+  if (state_->get().grants.has_fence(token)) {
+    Renewal renewal = state_->renew(key, token, ttl, limits, true);
+    if (renewal.outcome != RenewOutcome::renewed || renewal.fence) return renewal;  // else it was forgotten meanwhile
+  }
   if (auto error = state_->get().too_long(ttl)) return not_renewed(named("adopt", key, *std::move(error)));
   auto lanes = state_->take("adopt", key, limits);
   if (!lanes.has_value()) return not_renewed(lanes.error());
@@ -169,21 +183,23 @@ Renewal QuorumStore::adopt(std::string_view key, std::string_view token, Millis 
     state.grants.put(token, {.fence = *renewal.fence,
                              .until = deadline_in(ttl),
                              .connections = lanes.value()->serial(),
-                             .unsettled = true});
+                             .unsettled = true,
+                             .granted_at = LeaseClock::now()});
     call.raise_others(*lanes.value());
   }
   if (renewal.error.code) renewal.error = named("adopt", key, std::move(renewal.error));
   return renewal;
 }
 
-Released QuorumStore::release(std::string_view key, std::string_view token, const Limits& limits) {
-  auto lanes = state_->take("release", key, limits, token);
+Released QuorumStore::State::release(std::string_view key, std::string_view token, std::optional<Millis> min_hold,
+                                     const Limits& limits) {
+  auto lanes = take("release", key, limits, token);
   if (!lanes.has_value()) return not_released(lanes.error());
-  QuorumState& state = state_->get();
+  QuorumState& state = get();
   QuorumGrants::Grant grant = state.grants.take(token);
   const bool known = grant.until != Deadline();
   const bool unsettled = known && (grant.unsettled || grant.connections != lanes.value()->serial());
-  Released released = state.release(*lanes.value(), key, token, unsettled, limits, grant.servers);
+  Released released = state.release(*lanes.value(), key, token, unsettled, limits, grant.servers, min_hold);
   if (!released.error.code) return released;
   if (known) {
     grant.unsettled = true;
@@ -193,16 +209,13 @@ Released QuorumStore::release(std::string_view key, std::string_view token, cons
   return released;
 }
 
+Released QuorumStore::release(std::string_view key, std::string_view token, const Limits& limits) {
+  return state_->release(key, token, std::nullopt, limits);
+}
+
 Released QuorumStore::release_after(std::string_view key, std::string_view token, Millis min_hold,
                                     const Limits& limits) {
-  auto lanes = state_->take("release", key, limits, token);
-  if (!lanes.has_value()) return not_released(lanes.error());
-  QuorumState& state = state_->get();
-  // Not owed to any server: that would not heed min_hold.
-  Released released = state.release(*lanes.value(), ReleaseCommand(key, token, Leaving::release, {}, min_hold), key,
-                                    token, limits, false, 0);
-  if (released.error.code) released.error = named("release", key, std::move(released.error));
-  return released;
+  return state_->release(key, token, min_hold, limits);
 }
 
 Result<std::vector<Result<LeaseInfo>>> QuorumStore::State::inspect_each(std::string_view key, const Limits& limits,

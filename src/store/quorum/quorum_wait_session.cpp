@@ -15,8 +15,6 @@ namespace {
 // Of each waiter that hears of a release. Two that ask at the same time may both fail.
 constexpr std::chrono::microseconds apart{300};
 constexpr std::int64_t most_waiters = 1'000;
-// A connection takes a few round trips, and this thread has nothing else to do meanwhile.
-constexpr Millis longest_subscribe{100};
 constexpr Millis before_next_try{1'000};
 
 }  // namespace
@@ -24,6 +22,7 @@ constexpr Millis before_next_try{1'000};
 QuorumWaitSession::QuorumWaitSession(LeaseStore& store, QuorumState& state, const AcquireRequest& request)
     : state_(state),
       channel_(std::string("free:").append(request.key)),
+      op_timeout_(request.op_timeout),
       asks_(polling_session(store, request)),
       may_subscribe_(--state.inboxes_left >= 0),
       next_node_(std::hash<std::string_view>{}(asks_->token().str()) % state.nodes.size()) {}
@@ -36,9 +35,9 @@ bool QuorumWaitSession::subscribe_somewhere(const Limits& limits) {
   const Deadline now = LeaseClock::now();
   if (!may_subscribe_ || now < subscribe_at_) return false;
   const std::size_t node = next_node_++ % state_.nodes.size();
-  // The observer is not told: far from the server, this is too little time, though the server is well.
+  // The observer is not told: the next request may be due before a distant server has answered.
   subscription_.emplace(state_.nodes.dialer(node), nullptr, channel_);
-  const Limits soon{std::min(limits.deadline, now + longest_subscribe), limits.stop};
+  const Limits soon{std::min(limits.deadline, now + op_timeout_), limits.stop};
   if (subscription_->connect(soon) == Subscribed::yes) return true;
   subscription_.reset();
   subscribe_at_ = now + before_next_try / static_cast<int>(state_.nodes.size());

@@ -34,6 +34,7 @@ class QuorumWaitSession final : public WaitSession {
 
   QuorumState& state_;
   const std::string channel_;
+  const Millis op_timeout_;
   const std::unique_ptr<WaitSession> asks_;
   const bool may_subscribe_;
   std::optional<Subscription> subscription_;

@@ -68,12 +68,12 @@ Renewal renewed_by(const Ballot& ballot, bool taken, Deadline counted_from, Erro
 }
 
 RenewalCall::RenewalCall(const QuorumNodes& nodes, std::string_view key, std::string_view token, Millis ttl,
-                         const QuorumGrants::Grant& grant, Deadline limit)
+                         const QuorumGrants::Grant& grant, Deadline limit, bool min_hold)
     : CountedCall(nodes,
                   [this, &nodes](std::size_t node, ScriptAnswer&& answer, Error& why) {
                     return vote_of_renewal(std::move(answer), nodes, node, why, taken_);
                   }),
-      command_(key, token, ttl, grant),
+      command_(key, token, ttl, grant, min_hold),
       limit_(limit),
       put_back_until_(put_back_until(limit, ttl)) {}
 

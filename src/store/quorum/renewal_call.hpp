@@ -38,7 +38,7 @@ Renewal renewed_by(const Ballot&, bool taken, Deadline counted_from, Error);
 class RenewalCall final : public CountedCall {
  public:
   RenewalCall(const QuorumNodes&, std::string_view key, std::string_view token, Millis ttl, const QuorumGrants::Grant&,
-              Deadline limit);
+              Deadline limit, bool min_hold = false);
 
   Renewal renewal(Deadline counted_from) const;
   void saw(std::size_t node, ScriptAnswer&& answer, Connection* connection) override {

@@ -459,9 +459,12 @@ local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if since then return {GRANTED,old_fence,now_text} end
+if since then return {GRANTED,old_fence,now_text,'0'} end
 end
-now=ARGV[6]=='0' and seconds*1000000 or ARGV[6]+0
+local proposed,tolerance=ARGV[6]+0,10000
+local fence_time=math.abs(proposed - now)<=tolerance and ARGV[6] or now_text
+if proposed==0 or proposed>now+tolerance then proposed=now - 1000000 end
+now=proposed
 seconds=math.floor(now/1000000)
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
@@ -481,9 +484,9 @@ if not holder then
 local set=call('SET',key,token,'PX',ttl)
 if set.err then return {REFUSED,'SET',set.err,key} end
 end
-return {GRANTED,fence_text,now_text}
+return {GRANTED,fence_text,now_text,fence_time}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "008b14b5a871834187241daecc3f870e533513ef";
+inline constexpr std::string_view quorum_acquire_sha = "39b438d1050d66523098f9cd343df2f532c99d29";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -538,11 +541,36 @@ inline constexpr std::string_view quorum_raise_sha = "bf8f811e5ce20aa599a74bcea0
 
 inline constexpr std::string_view quorum_release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
-local key,meta_key,token=KEYS[1],KEYS[2],ARGV[1]
+local key,meta_key,token,min_hold=KEYS[1],KEYS[2],ARGV[1],tonumber(ARGV[4])
 local holder=call('GET',key)
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 if holder and holder~=token then return -1 end
-if ARGV[2]=='1' then
+local hold_for=0
+if holder and (min_hold or ARGV[2]=='1') then
+local meta=call('GET',meta_key)
+if type(meta)=='table' then meta=false end
+local old_fence=string.match(meta or '','^%d+') or ''
+local since_at=#old_fence+#token+3
+local since,mark
+if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
+since,mark=string.match(meta,'^(%d+)([ -])',since_at)
+end
+if mark=='-' then return 3 end
+if min_hold then
+local time=call('TIME')
+if time.err then return {REFUSED,'TIME',time.err,key} end
+local seconds=time[1]+0
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+local now,now_text=seconds*1000000+micros,time[1]..micros
+hold_for=math.min(min_hold,math.ceil(min_hold - (now - (since or now))/1000))
+end
+end
+if hold_for>0 then
+local set=call('PEXPIRE',key,hold_for)
+if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+end
+if ARGV[2]=='1' or hold_for>0 then
 local meta=call('GET',meta_key)
 if type(meta)=='table' then meta=false end
 local old_fence=string.match(meta or '','^%d+') or ''
@@ -563,6 +591,7 @@ end
 end
 end
 if not holder then return 0 end
+if hold_for>0 then return 1 end
 if ARGV[3]=='1' then
 local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
@@ -575,13 +604,24 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_release_sha = "26d3f57f23a8d41c6bab51cdb4eb63523742917a";
+inline constexpr std::string_view quorum_release_sha = "0a389dddc96b5bc4fc88a01035381d4b4f7e8b3c";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
 local key,meta_key,token,ttl,its_fence=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
 local holder=call('GET',key)
 if holder==token then
+if ARGV[7]=='1' then
+local meta=call('GET',meta_key)
+if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
+local old_fence=string.match(meta or '','^%d+') or ''
+local since_at=#old_fence+#token+3
+local since,mark
+if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
+since,mark=string.match(meta,'^(%d+)([ -])',since_at)
+end
+if mark=='-' then return 0 end
+end
 local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
@@ -609,6 +649,7 @@ local now,now_text=seconds*1000000+micros,time[1]..micros
 if now>ARGV[4]+0 then return {0,now_text} end
 local fence=its_fence+0
 if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
+now_text=string.format('%.0f',now - ARGV[6]*1000)
 local clock=seconds*1048576
 local remember_for='2592000000'
 if fence>clock then
@@ -620,7 +661,7 @@ local set=call('SET',key,token,'PX',ttl)
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "e95dc633ebbc0e4070e6395d3148f00d5e8084d7";
+inline constexpr std::string_view quorum_renew_sha = "d364e43ae11d89a7529d2674b1dc65303f98426e";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall

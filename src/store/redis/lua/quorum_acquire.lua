@@ -2,8 +2,8 @@
 --
 -- KEYS: lease, meta
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label",
---   the time in server microseconds from which the fence is made, the same for all servers (0: unknown)
--- Answers: {1, fence, now}               granted, now or before
+--   the proposed time of the fence in server microseconds, the same for all servers (0: unknown)
+-- Answers: {1, fence, now, time}         granted. The final fence must not be older than this time (0: granted before)
 --   {0, remaining ms, holder, token}     busy. Holder: as acquire tells it; the beginning of its token
 --   {-1, now}                            too late; nothing was done
 --   {-2, command, error, key}            the server refused a command
@@ -35,11 +35,16 @@ end
 if mark == '-' then return {BUSY, 0, '', ''} end
 if holder then
   -- insert lengthen
-  if since then return {GRANTED, old_fence, now_text} end
+  if since then return {GRANTED, old_fence, now_text, '0'} end
 end
 
--- The servers of a quorum are to choose the same fence. Without a common time they count whole seconds.
-now = ARGV[6] == '0' and seconds * 1000000 or ARGV[6] + 0
+-- Servers that use the proposed time choose the same fence, which saves a round trip. But it is only the client's
+-- estimate. If it is wrong, the fence stays behind the clock, and the client raises it. A fence from this server's own
+-- clock would exceed the final one wherever the request arrives late.
+local proposed, tolerance = ARGV[6] + 0, 10000
+local fence_time = math.abs(proposed - now) <= tolerance and ARGV[6] or now_text
+if proposed == 0 or proposed > now + tolerance then proposed = now - 1000000 end
+now = proposed
 seconds = math.floor(now / 1000000)
 -- insert next_fence
 -- insert remember_fence
@@ -47,4 +52,4 @@ if not holder then
   local set = call('SET', key, token, 'PX', ttl)
   if set.err then return {REFUSED, 'SET', set.err, key} end
 end
-return {GRANTED, fence_text, now_text}
+return {GRANTED, fence_text, now_text, fence_time}

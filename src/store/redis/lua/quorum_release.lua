@@ -1,19 +1,37 @@
 -- Gives a lease back at one server of a quorum.
 --
 -- KEYS: lease, meta
--- ARGV: token; "1" if an earlier request of this token may still be on its way; "1" to tell those who wait
--- Answers: 1 released; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
+-- ARGV: token; "1" if an earlier request of this token may still be on its way; "1" to tell those who wait;
+--   min_hold in ms ("": none)
+-- Answers: 1 released; 3 released before, and stands only for its min_hold; 0 gone; -1 taken;
+--   {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
-local key, meta_key, token = KEYS[1], KEYS[2], ARGV[1]
+local key, meta_key, token, min_hold = KEYS[1], KEYS[2], ARGV[1], tonumber(ARGV[4])
 
 local holder = call('GET', key)
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
 if holder and holder ~= token then return -1 end
-if ARGV[2] == '1' then
+local hold_for = 0
+if holder and (min_hold or ARGV[2] == '1') then
+  local meta = call('GET', meta_key)
+  if type(meta) == 'table' then meta = false end
+  -- insert remembered
+  if mark == '-' then return 3 end
+  if min_hold then
+    -- insert server_time
+    hold_for = math.min(min_hold, math.ceil(min_hold - (now - (since or now)) / 1000))
+  end
+end
+if hold_for > 0 then
+  local set = call('PEXPIRE', key, hold_for)
+  if type(set) == 'table' then return {REFUSED, 'PEXPIRE', set.err, key} end
+end
+if ARGV[2] == '1' or hold_for > 0 then
   -- insert spend_token
 end
 if not holder then return 0 end
+if hold_for > 0 then return 1 end
 if ARGV[3] == '1' then
   -- insert free_key
 else

@@ -4,7 +4,8 @@
 -- grant, the lease is not put back.
 --
 -- KEYS: lease, meta
--- ARGV: token, ttl in ms, fence (0: do not put it back), not-after in server microseconds, "host:pid label"
+-- ARGV: token, ttl in ms, fence (0: do not put it back), not-after in server microseconds, "host:pid label",
+--   ms since the grant, "1" if the lease may have a min_hold
 -- Answers: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
 --   {0, now, fence} gone, and another was granted it since, with this fence; {-2, command, error, key} the server
 --   refused a command
@@ -14,6 +15,13 @@ local key, meta_key, token, ttl, its_fence = KEYS[1], KEYS[2], ARGV[1], ARGV[2],
 
 local holder = call('GET', key)
 if holder == token then
+  if ARGV[7] == '1' then
+    local meta = call('GET', meta_key)
+    if type(meta) == 'table' then return {REFUSED, 'GET', meta.err, meta_key} end
+    -- insert remembered
+    -- It was released, and stands only for its min_hold.
+    if mark == '-' then return 0 end
+  end
   -- insert lengthen
   return 1
 end
@@ -28,6 +36,8 @@ if mark == '-' then return 0 end
 if now > ARGV[4] + 0 then return {0, now_text} end
 local fence = its_fence + 0
 if (tonumber(old_fence) or 0) > fence then return {0, now_text, old_fence} end
+-- A min_hold counts from the grant, not from now.
+now_text = string.format('%.0f', now - ARGV[6] * 1000)
 local clock = seconds * 1048576
 -- insert remember_for
 local stored = call('SET', meta_key, its_fence .. ' ' .. token .. ' ' .. now_text .. ' ' .. ARGV[5], 'PX', remember_for)
