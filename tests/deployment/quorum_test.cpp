@@ -11,6 +11,7 @@
 #include "../quorum/quorum_calls.hpp"
 #include "redlease/lease_guard.hpp"
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/sanitized.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease::quorum_deployment {
@@ -79,7 +80,7 @@ class QuorumRepair : public ::testing::Test {
 TEST_F(QuorumRepair, BareMajorityIsRepairedLongBeforeTheFirstRenewalIsDue) {
   // A rival has the last server, with a higher fence, and is slow to withdraw.
   Client rival(servers[2].unix_url());
-  Lease minority = rival.try_acquire("job", {.ttl = 60s, .fence_floor = FencingToken{1ULL << 52}}).lease().value();
+  Lease minority = rival.try_acquire("job", {.ttl = 60s, .fence_floor = FencingToken{3ULL << 50}}).lease().value();
   LeaseGuard guard(client, "job", {.ttl = 10min, .wait = 10s});
   std::this_thread::sleep_for(100ms);
   EXPECT_EQ(minority.release(), ReleaseOutcome::released);
@@ -133,6 +134,7 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
 }
 
 TEST(QuorumDescriptors, RunningOutIsAnErrorThatPasses) {
+  if (sanitized) GTEST_SKIP() << "sanitizers need descriptors themselves";
   QuorumServers servers(3);
   Client client(servers.url(), without_quarantine());
   rlimit usual{};

@@ -30,10 +30,10 @@ class QuorumModel {
     NotAfter limit(server.connection(), Deadline::max());
     limit.server_time = now_ + (dice.chance(15) ? static_cast<std::int64_t>(dice.one_of(3)) - 2 : 1'000'000);
     const std::uint64_t what = dice.one_of(100);
-    Compared compared = what < 45   ? acquire(server, token, limit)
+    Compared compared = what < 45   ? acquire(server, token, limit, dice)
                         : what < 65 ? renew(server, token, limit, dice)
                         : what < 80 ? raise(server, token, dice)
-                                    : release(server, token, dice.chance(50));
+                                    : release(server, token, dice);
     compared.asked = std::to_string(now_ - beginning) + " us: " + compared.asked;
     return with_state(server, std::move(compared));
   }
@@ -45,19 +45,23 @@ class QuorumModel {
   static std::string name(Token token) { return "holder" + std::to_string(token); }
   static std::string numbered(const char* what, std::uint64_t number) { return what + std::to_string(number); }
 
-  Compared acquire(StillServer& server, Token token, const NotAfter& limit) {
-    const QuorumServer::Answer answer = lease_.acquire(token, ttl, limit.server_time, now_);
+  Compared acquire(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
+    constexpr std::array<std::int64_t, 7> errors{-3'000'000, -10'001, -10'000, 0, 10'000, 10'001, 3'000'000};
+    const std::int64_t proposed = dice.chance(10) ? 0 : now_ + errors[dice.one_of(errors.size())];
+    const QuorumServer::Answer answer = lease_.acquire(token, ttl, limit.server_time, now_, proposed);
     const std::string who = name(token);
-    server.add(
-        QuorumAcquireCommand({.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who}, 0).at(limit));
+    server.add(QuorumAcquireCommand({.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who}, proposed)
+                   .at(limit));
     if (answer.said == Said::yes) fence_ = answer.fence;
-    const std::string expected = answer.said == Said::yes ? numbered("granted, with fence ", answer.fence)
-                                 : answer.said == Said::busy
-                                     ? "busy, " + (answer.holder == 0 ? "" : name(answer.holder))
-                                     : "too late";
+    const std::string expected =
+        answer.said == Said::yes
+            ? numbered("granted, with fence ", answer.fence) + " of " + std::to_string(answer.fence_time)
+        : answer.said == Said::busy ? "busy, " + (answer.holder == 0 ? "" : name(answer.holder))
+                                    : "too late";
     return {who + " asks" + (limit.server_time < now_ ? ", too late" : ""), expected, [](StillServer& at) {
               const std::vector<Reply>& items = reply(at).items;
-              if (items.at(0).integer == 1) return "granted, with fence " + items.at(1).text;
+              if (items.at(0).integer == 1)
+                return "granted, with fence " + items.at(1).text + " of " + items.at(3).text;
               return items[0].integer == 0 ? "busy, " + items.at(3).text : std::string("too late");
             }};
   }
@@ -65,9 +69,10 @@ class QuorumModel {
   // Also with the fence of another, or with none.
   Compared renew(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
     const std::uint64_t fence = dice.chance(20) ? 0 : fence_ - dice.one_of(2) * std::min<std::uint64_t>(fence_, 1);
-    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_);
+    const bool min_hold = dice.chance(50);
+    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold);
     const QuorumGrants::Grant grant{.who = "host:1 " + name(token), .fence = FencingToken{fence}};
-    server.add(QuorumRenewCommand(key, name(token), ttl, grant).at(limit));
+    server.add(QuorumRenewCommand(key, name(token), ttl, grant, min_hold).at(limit));
     return {name(token) + numbered(" renews, with fence ", fence) + (limit.server_time < now_ ? ", too late" : ""),
             answer.said == Said::yes        ? "renewed"
             : answer.said == Said::put_back ? "put back"
@@ -92,10 +97,14 @@ class QuorumModel {
             }};
   }
 
-  Compared release(StillServer& server, Token token, bool unsettled) {
-    const QuorumServer::Answer answer = lease_.release(token, unsettled, now_);
-    server.add(QuorumReleaseCommand(key, name(token), unsettled));
-    return {name(token) + " releases" + (unsettled ? ", and a request may be on its way" : ""),
+  Compared release(StillServer& server, Token token, Dice& dice) {
+    const bool unsettled = dice.chance(50);
+    std::optional<Millis> min_hold;
+    if (dice.chance(40)) min_hold = ttl * static_cast<int>(dice.one_of(4)) / 2;
+    const QuorumServer::Answer answer = lease_.release(token, unsettled, now_, min_hold);
+    server.add(QuorumReleaseCommand(key, name(token), unsettled, Waiters::told, min_hold));
+    return {name(token) + " releases" + (min_hold ? " after " + ms(*min_hold) : "") +
+                (unsettled ? ", and a request may be on its way" : ""),
             answer.said == Said::yes ? "released" : "not held",
             [](StillServer& at) { return reply(at).integer == 1 ? "released" : "not held"; }};
   }

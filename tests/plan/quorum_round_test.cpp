@@ -285,5 +285,19 @@ TEST(QuorumBallot, CountsAsDefined) {
   }
 }
 
+TEST(QuorumRound, FenceIsRaisedToTheSlowestClockOfTheMajority) {
+  AcquireRound round(3, begun);
+  round.saw_granted(0, FencingToken{low}, begun, 900);
+  round.saw_granted(1, FencingToken{low}, begun, 50);
+  round.saw_granted(1, FencingToken{low}, begun, 0);  // the request was repeated
+  for (const std::size_t node : {0U, 1U}) {
+    EXPECT_FALSE(round.decided(begun));
+    EXPECT_EQ(round.raise(node), FencingToken{50});
+    round.saw_raised(node, FencingToken{50});
+  }
+  ASSERT_EQ(round.outcome(), Outcome::acquired);
+  EXPECT_EQ(round.fence(), FencingToken{50});
+}
+
 }  // namespace
 }  // namespace redlease

@@ -1,6 +1,9 @@
 #include "quorum_server.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+
+#include "plan/quorum_round.hpp"
 
 namespace redlease::testing_support {
 
@@ -13,7 +16,8 @@ void QuorumServer::hold(Token token, Millis ttl, std::int64_t now) noexcept {
   last_ = now / 1'000 + ttl.count();
 }
 
-QuorumServer::Answer QuorumServer::acquire(Token token, Millis ttl, std::int64_t not_after, std::int64_t now) {
+QuorumServer::Answer QuorumServer::acquire(Token token, Millis ttl, std::int64_t not_after, std::int64_t now,
+                                           std::int64_t proposed) {
   forget_expired(now);
   const bool held = holder_ == token;
   if (holder_ != 0 && !held) return {.said = Said::busy, .holder = holder_};
@@ -21,25 +25,26 @@ QuorumServer::Answer QuorumServer::acquire(Token token, Millis ttl, std::int64_t
   const bool known = meta_ && meta_->token == token;
   if (known && meta_->spent) return {.said = Said::busy};
   if (held) lengthen(ttl, now);
-  if (!held || !known) {
-    const auto clock = static_cast<std::uint64_t>(now / 1'000'000 * 1'048'576);
-    meta_ = {std::max(fence() + 1, clock), token};
-  }
+  if (held && known) return {.said = Said::yes, .fence = fence()};
+  constexpr std::int64_t tolerance = 10'000;
+  const std::int64_t time = proposed == 0 || proposed > now + tolerance ? now - 1'000'000 : proposed;
+  meta_ = {std::max(fence() + 1, detail::fence_of_time(time)), token, false, now};
   if (!held) hold(token, ttl, now);
-  return {.said = Said::yes, .fence = fence()};
+  return {.said = Said::yes, .fence = fence(), .fence_time = std::abs(proposed - now) <= tolerance ? proposed : now};
 }
 
 QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t fence, std::int64_t not_after,
-                                         std::int64_t now) {
+                                         std::int64_t now, bool min_hold) {
   forget_expired(now);
   if (holder_ == token) {
+    if (min_hold && meta_->spent) return {.said = Said::not_ours};
     lengthen(ttl, now);
     return {.said = Said::yes};
   }
   const bool spent = meta_ && meta_->token == token && meta_->spent;
   if (holder_ != 0 || fence == 0 || spent || now > not_after) return {.said = Said::not_ours};
   if (this->fence() > fence && !lowers_fences) return {.said = Said::not_ours, .fence = this->fence()};
-  meta_ = {fence, token};
+  meta_ = {fence, token, false, now};
   hold(token, ttl, now);
   return {.said = Said::put_back};
 }
@@ -51,9 +56,17 @@ QuorumServer::Answer QuorumServer::raise(Token token, std::uint64_t fence, std::
   return {.said = Said::yes, .fence = meta_->fence};
 }
 
-QuorumServer::Answer QuorumServer::release(Token token, bool unsettled, std::int64_t now) {
+QuorumServer::Answer QuorumServer::release(Token token, bool unsettled, std::int64_t now,
+                                           std::optional<Millis> min_hold) {
   forget_expired(now);
   if (holder_ != 0 && holder_ != token) return {.said = Said::not_ours};
+  if (holder_ != 0 && (unsettled || min_hold) && meta_->spent) return {.said = Said::not_ours};
+  const Millis hold_for = holder_ != 0 && min_hold ? *min_hold - Millis((now - meta_->since) / 1'000) : Millis(0);
+  if (hold_for > Millis(0)) {
+    hold(token, hold_for, now);
+    meta_->spent = true;
+    return {.said = Said::yes};
+  }
   if (unsettled) meta_ = {fence(), token, true};
   if (holder_ == 0) return {.said = Said::not_ours};
   holder_ = 0;

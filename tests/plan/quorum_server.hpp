@@ -7,7 +7,7 @@
 namespace redlease::testing_support {
 
 // One lease at one server of a quorum: what lua/quorum_*.lua do, without the strings. Times are the server's, in
-// microseconds. Fences follow its own clock, as they do where the client does not know a common time.
+// microseconds.
 // quorum_against_server_test.cpp compares it with a real one.
 class QuorumServer {
  public:
@@ -15,17 +15,18 @@ class QuorumServer {
   enum class Said : std::uint8_t { yes, busy, not_ours, put_back, too_late };
   struct Answer {
     Said said{};
-    std::uint64_t fence{};  // of acquire and raise; of renew: granted to another since; 0: not
-    Token holder{};         // if it is busy; 0: the token was given back before
+    std::uint64_t fence{};      // of acquire and raise; of renew: granted to another since; 0: not
+    Token holder{};             // if it is busy; 0: the token was given back before
+    std::int64_t fence_time{};  // of acquire
   };
 
-  // `not_after`: 0: none.
-  Answer acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now);
+  // `not_after`, `proposed`: 0: none.
+  Answer acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now, std::int64_t proposed);
   // `fence`: 0: the lease is not put back.
-  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now);
+  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false);
   Answer raise(Token, std::uint64_t fence, std::int64_t now);
   // `unsettled`: an earlier request may still be on its way.
-  Answer release(Token, bool unsettled, std::int64_t now);
+  Answer release(Token, bool unsettled, std::int64_t now, std::optional<Millis> min_hold = {});
 
   Token holder(std::int64_t now) const noexcept { return now / 1'000 <= last_ ? holder_ : 0; }
   Millis remaining(std::int64_t now) const noexcept { return Millis(last_ - now / 1'000); }  // while it is held
@@ -40,6 +41,7 @@ class QuorumServer {
     std::uint64_t fence{};
     Token token{};
     bool spent{false};
+    std::int64_t since{};
   };
   void forget_expired(std::int64_t now) noexcept { holder_ = holder(now); }
   void lengthen(Millis ttl, std::int64_t now) noexcept;

@@ -128,7 +128,9 @@ void QuorumWorld::carry_out(Server& server, Message& message) {
   server.lease.raises_anybody = without_ == Without::raise_condition;
   server.lease.lowers_fences = without_ == Without::higher_fence;
   switch (message.verb) {
-    case Verb::acquire: message.answer = server.lease.acquire(message.token, ttl_, not_after, time); break;
+    case Verb::acquire:
+      message.answer = server.lease.acquire(message.token, ttl_, not_after, time, message.proposed);
+      break;
     case Verb::renew: message.answer = server.lease.renew(message.token, ttl_, message.fence, not_after, time); break;
     case Verb::release: message.answer = server.lease.release(message.token, message.unsettled, time); break;
     case Verb::raise: message.answer = server.lease.raise(message.token, message.fence, time);

@@ -27,6 +27,7 @@ enum class Without : std::uint8_t {
   answers,               // a token is used again once its withdrawal was sent behind its requests, and not answered
   elapsed_time,          // the lease counts from the answers
   higher_fence,          // a server puts a lease back with its fence although another was granted a higher one since
+  fence_time,            // a fence is not raised to the clocks if the proposed time was wrong
 };
 
 // How often what happened.
@@ -60,6 +61,7 @@ class QuorumWorld {
     Deadline sent{};       // on the client's clock
     Deadline not_after{};  // on the server's, as is the next
     Deadline server_time{};
+    std::int64_t proposed{};
   };
   enum class Kind : std::uint8_t { arrival, answer, closed, connected, wake, trouble };
   struct Event {
@@ -105,6 +107,7 @@ class QuorumWorld {
     Doing doing{};
     Deadline stalled_until{}, alarm{Deadline::max()};
     std::uint64_t token{0}, round{0}, breaks{0}, connections{0}, earlier{0}, fence{0};
+    std::int64_t slowest_clock{};  // of the servers, when the attempt began
     bool unsettled{false};
     std::optional<AcquireRound> attempt{};
     std::optional<Ballot> renewal{};
@@ -127,6 +130,7 @@ class QuorumWorld {
   // quorum_world_client.cpp: the order rules of QuorumStore
   void step(Client&);
   void saw(Client&, const Message&, Deadline now);
+  static std::int64_t proposed_time(const Client&, Deadline now);
   void begin(Client&, Deadline now);
   void proceed(Client&, Deadline now);
   void conclude(Client&, Deadline now);

@@ -25,6 +25,11 @@ void QuorumWorld::check_fence(const Client& client) {
   if (client.fence <= client.earlier) broken("a fence is lower than one acquired before the attempt began");
   fences_.push_back(client.fence);
   highest_ = std::max(highest_, client.fence);
+  if (weather_ == QuorumWeather::clock_steps) return;
+  // With these bounds, fences grow even if all servers forget them.
+  if (client.fence < fence_of_time(client.slowest_clock - 10'000)) broken("a fence is behind all clocks");
+  const auto behind = [&](const Server& server) { return fence_of_time(server.micros(now_) + 10'000) < client.fence; };
+  if (std::ranges::all_of(servers_, behind)) broken("a fence is ahead of all clocks");
 }
 
 // All clients have ended, and everything has arrived.

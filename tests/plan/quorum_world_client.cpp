@@ -77,11 +77,23 @@ void QuorumWorld::saw(Client& client, const Message& message, Deadline now) {
     case Said::busy: return attempt.saw_busy(message.node, answer.holder, now);
     case Said::yes:
       if (message.verb == Verb::raise) return attempt.saw_raised(message.node, FencingToken{answer.fence});
-      return attempt.saw_granted(message.node, FencingToken{answer.fence}, now);
+      return attempt.saw_granted(message.node, FencingToken{answer.fence}, now,
+                                 without_ == Without::fence_time ? 0 : answer.fence_time);
     case Said::too_late:  // it would be asked again, but this round is over by then
     case Said::put_back:
     case Said::not_ours: return attempt.saw_failure(message.node, false, now);
   }
+}
+
+// As Lanes::server_time.
+std::int64_t QuorumWorld::proposed_time(const Client& client, Deadline now) {
+  std::vector<std::int64_t> times;
+  for (const Link& link : client.links) {
+    const auto& clock = link.lines.back().clock;
+    if (link.up && clock) times.push_back((clock->server_time + (now - clock->sent)).time_since_epoch() / 1us);
+  }
+  std::ranges::sort(times);
+  return times.empty() ? 0 : times[times.size() / 2];
 }
 
 void QuorumWorld::begin(Client& client, Deadline now) {
@@ -91,6 +103,9 @@ void QuorumWorld::begin(Client& client, Deadline now) {
   client.begun = now;
   client.limit = now + op_timeout_;
   client.earlier = highest_;
+  client.slowest_clock = servers_.front().micros(now_);
+  for (const Server& server : servers_) client.slowest_clock = std::min(client.slowest_clock, server.micros(now_));
+  const std::int64_t proposed = proposed_time(client, now);
   client.attempt.emplace(servers_.size(), now);
   client.connections = client.breaks;
   for (std::size_t i = 0; i < servers_.size(); ++i) {
@@ -111,7 +126,12 @@ void QuorumWorld::begin(Client& client, Deadline now) {
     }
     const auto& clock = link.lines.back().clock;
     const Deadline not_after = clock ? clock->server_time + (client.limit - clock->sent) + 50ms : Deadline{};
-    send(client, i, {.verb = Verb::acquire, .round = client.round, .token = client.token, .not_after = not_after});
+    send(client, i,
+         {.verb = Verb::acquire,
+          .round = client.round,
+          .token = client.token,
+          .not_after = not_after,
+          .proposed = proposed});
   }
 }
 
@@ -146,7 +166,7 @@ void QuorumWorld::conclude(Client& client, Deadline now) {
     client.fence = static_cast<std::uint64_t>(attempt.fence());
     client.unsettled = moved;
     client.renewed = false;
-    client.act_at = now + ttl_ / 3;
+    client.act_at = now + (dice_.chance(50) ? 10ms : ttl_ / 3);  // a guard repairs its lease at once
     client.work_until = now + dice_.span(dice_.chance(70) ? ttl_ / 4 : ttl_ * 3);
     note("client", client.id, "holds token", client.token);
     for (std::size_t i = 0; i < servers_.size(); ++i) {

@@ -50,6 +50,7 @@ TEST(QuorumWorlds, FindWhatGoesWrongWithoutARule) {
       {Without::order, bad_network, "two hold at once"},
       {Without::answers, bad_network, "two hold at once"},
       {Without::elapsed_time, bad_network, "two hold at once"},
+      {Without::fence_time, bad_network, "a fence is behind all clocks"},
       {Without::higher_fence, clock_steps, "a fence is lower than one acquired before the attempt began"}};
   for (const Rule& rule : rules) {
     QuorumTally tally;

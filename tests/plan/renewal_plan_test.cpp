@@ -278,5 +278,18 @@ TEST(RenewalPlan, ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline) {
   EXPECT_EQ(course.lost, full(t));
 }
 
+TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {
+  RenewalPlan plan = fresh(terms());
+  Deadline now = start;
+  for (int i = 0; i < 40; ++i) {
+    const Deadline usual = plan.next().at;
+    plan.repair(now);
+    EXPECT_EQ(plan.next().at, i < 9 ? now + 10ms * (1 << i) : usual);
+    EXPECT_EQ(plan.early() == 0ms, i < 9);
+    now = plan.next().at;
+    ASSERT_TRUE(plan.saw_renewed(plan.sent(now), now, now));
+  }
+}
+
 }  // namespace
 }  // namespace redlease
