@@ -39,7 +39,7 @@ foreach(source ${sources})
   endif()
 endforeach()
 # Cron does not pass on a shell's REDLEASE_URL. Without this line, each machine would ask its own server, and run the job.
-file(GLOB pages ${top}/README.md ${top}/docs/*.md ${top}/docs/*.1 ${top}/docs/cookbook/*.md)
+file(GLOB pages ${top}/README.md ${top}/docs/*.md ${top}/docs/cookbook/*.md)
 foreach(page ${pages})
   file(READ ${page} text)
   string(REGEX REPLACE "\nREDLEASE_URL=redis://[^\n]+\n(PATH=[^\n]+\n)?[0-9]+ [0-9]+ \\* " "" others "${text}")

@@ -86,8 +86,21 @@ set_target_properties(redlease_tool redlease_tool_parts PROPERTIES CXX_EXTENSION
 set_target_properties(redlease_tool PROPERTIES OUTPUT_NAME redlease)
 if(REDLEASE_INSTALL)
   install(TARGETS redlease_tool COMPONENT tool)
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/redlease.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT tool)
   install(FILES completions/redlease.bash RENAME redlease COMPONENT tool
     DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
   install(FILES completions/_redlease DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions COMPONENT tool)
+
+  find_program(REDLEASE_LOWDOWN lowdown)
+  if(REDLEASE_LOWDOWN)
+    set(man_page ${CMAKE_CURRENT_BINARY_DIR}/redlease.1)
+    string(TIMESTAMP date "%Y-%m-%d" UTC)  # SOURCE_DATE_EPOCH, if it is set
+    add_custom_command(OUTPUT ${man_page}
+      COMMAND ${CMAKE_COMMAND} -DLOWDOWN=${REDLEASE_LOWDOWN} -DINPUT=${PROJECT_SOURCE_DIR}/docs/tool.md -DOUTPUT=${man_page}
+        -DVERSION=${PROJECT_VERSION} -DDATE=${date} -P ${PROJECT_SOURCE_DIR}/cmake/man_page.cmake
+      DEPENDS ${PROJECT_SOURCE_DIR}/docs/tool.md ${PROJECT_SOURCE_DIR}/cmake/man_page.cmake VERBATIM)
+    add_custom_target(redlease_man_page ALL DEPENDS ${man_page})
+    install(FILES ${man_page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT tool)
+  else()
+    message(STATUS "The man page of redlease is not built: it needs lowdown.")
+  endif()
 endif()

@@ -18,7 +18,8 @@ set_tests_properties(package.build PROPERTIES LABELS package TIMEOUT 1500 PROCES
 redlease_script_test(find_package.static consume -DWAY=find_package -DKIND=static -DPACKAGES=${packages})
 redlease_script_test(find_package.shared consume -DWAY=find_package -DKIND=shared -DPACKAGES=${packages})
 redlease_script_test(debian debian -DPACKAGES=${packages})
-set_tests_properties(package.find_package.static package.find_package.shared package.debian PROPERTIES
+redlease_script_test(man_page man_page -DPACKAGES=${packages})
+set_tests_properties(package.find_package.static package.find_package.shared package.debian package.man_page PROPERTIES
   FIXTURES_REQUIRED packages)
 
 redlease_script_test(add_subdirectory.static consume -DWAY=add_subdirectory -DKIND=static)

@@ -148,32 +148,24 @@ TEST(Completion, OfZshIsSoundAndOffersJustWhatTheToolHas) {
   EXPECT_EQ(described, commands());
 }
 
-TEST(Manual, KnowsEveryCommandAndOption) {
-  const std::string page = content("docs/redlease.1");
+Names options_mentioned(const std::string& text) {
+  const std::regex option("--[a-z][a-z-]*");
+  return {std::sregex_token_iterator(text.begin(), text.end(), option), std::sregex_token_iterator()};
+}
+
+TEST(Manual, DescribesEveryOptionUnderItsCommand) {
+  const std::string page = content("docs/tool.md");
   for (const auto& [command, options] : options_by_command()) {
-    if (command != "every") {
-      EXPECT_NE(page.find("\n.Ss " + command + "\n"), page.npos) << command;
-    }
-    for (const auto& option : options) {
-      EXPECT_TRUE(std::regex_search(page, std::regex("\\bFl " + option.substr(1) + "[ \n]")))
-          << command << " " << option;
-    }
+    const std::string rest = after(page, command == "every" ? "\n## Options\n" : "\n### " + command + "\n");
+    const Names described = options_mentioned(rest.substr(0, rest.find("\n#", 1)));
+    for (const auto& option : options) EXPECT_TRUE(described.contains(option)) << command << " " << option;
   }
 }
 
 TEST(Manual, HasNoOptionThatTheToolLacks) {
-  Names known{"--help", "--version"};
+  Names known{"--help", "--version", "--foreground"};  // the last belongs to timeout(1)
   for (const auto& [command, options] : options_by_command()) known = joined(known, options);
-  std::string page = content("docs/redlease.1");
-  const std::regex option(R"(\bFl -([a-z-]+))");
-  for (std::sregex_iterator it(page.begin(), page.end(), option), end; it != end; ++it) {
-    EXPECT_TRUE(known.contains("--" + (*it)[1].str())) << it->str();
-  }
-}
-
-TEST(Manual, IsSound) {
-  const auto [said, status] = output_of("mandoc -T lint -W warning '" REDLEASE_SOURCE_DIR "/docs/redlease.1'");
-  EXPECT_EQ(status, 0) << said;
+  for (const auto& option : options_mentioned(content("docs/tool.md"))) EXPECT_TRUE(known.contains(option)) << option;
 }
 
 }  // namespace
