@@ -9,7 +9,7 @@
 namespace redlease::inline v0::detail {
 
 /// Decides what one waiter does and when. No I/O, no threads, no clock; the randomness comes from the seed.
-/// docs/proof.md explains the rules.
+/// docs/design.md explains the rules.
 ///
 /// Usage: next(now) returns the next step. Report its result with a saw_ function. The waiter first asks once, in case
 /// the lease is free. If another holder has it, the waiter opens an inbox and asks for a place in the queue. Then it
