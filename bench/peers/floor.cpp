@@ -1,36 +1,30 @@
 // The least that a lock can cost, by bare hiredis: for cycles SET NX PX and a compare-and-delete, for turns a token
 // that is passed on by BLPOP and LPUSH, which is no lock at all. README.md says what a driver does.
 //   peer_floor <port> <key> <ttl>
-#include "floor.hpp"
-
 #include <exception>
 #include <iostream>
 
+#include "../baseline.hpp"
 #include "driver.hpp"
-#include "raw.hpp"
 
 namespace {
 
 void run(const std::string& port, const std::string& key) {
-  bench::Raw raw("redis://127.0.0.1:" + port);
-  bench::PlainLock lock(raw, key);
-  // Whoever starts the drivers puts one token there.
-  bench::Prepared pop({"BLPOP", key + ":token", "0"});
-  bench::Prepared push({"LPUSH", key + ":token", "token"});
+  bench::Connection connection(std::stoi(port));
+  const bench::Cycle lock = bench::plain_lock(connection, key);
   const auto cycles = [&](std::istream& words) {
     std::size_t most = 0;
     words >> most;
-    return bench::time_each(most, [&] { lock.cycle(); });
+    return bench::time_each(most, [&] { bench::replay(connection, lock); });
   };
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;
     words >> end;
     return bench::take_turns(
-        end, [&] { raw.call(pop); }, [&] { raw.call(push); });
+        end, [&] { connection.round_trip(bench::pop_token); }, [&] { connection.round_trip(bench::push_token); });
   };
-  const std::string version =
-      std::to_string(HIREDIS_MAJOR) + '.' + std::to_string(HIREDIS_MINOR) + '.' + std::to_string(HIREDIS_PATCH);
-  bench::drive("hiredis " + version, {{"cycles", cycles}, {"turns", turns}});
+  bench::drive(fmt::format("hiredis {}.{}.{}", HIREDIS_MAJOR, HIREDIS_MINOR, HIREDIS_PATCH),
+               {{"cycles", cycles}, {"turns", turns}});
 }
 
 }  // namespace

@@ -1,0 +1,83 @@
+#pragma once
+// What the benchmarks share. Each starts its own servers. report.py turns their counters into docs/performance.md.
+#include <benchmark/benchmark.h>
+
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <redlease/redlease.hpp>
+#include <redlease/testing/redis_server.hpp>
+#include <span>
+#include <thread>
+#include <vector>
+
+#include "baseline.hpp"
+
+namespace bench {
+
+using namespace std::chrono_literals;
+using benchmark::State;
+using redlease::Client;
+using redlease::LeaseKey;
+using redlease::Millis;
+using redlease::RedisServer;
+
+inline std::string key_name(std::size_t index) { return fmt::format("bench:{:06}", index); }
+
+inline std::string url_of(std::span<const RedisServer> servers) {
+  if (servers.size() == 1) return servers[0].unix_url();
+  std::string url;
+  for (const RedisServer& server : servers) url += (url.empty() ? "quorum:" : ",") + server.unix_url();
+  return url;
+}
+
+[[nodiscard]] inline bool try_cycle(Client& client, const LeaseKey& key) {
+  auto lease = client.try_acquire(key).lease();
+  return lease && lease->release() == redlease::ReleaseOutcome::released;
+}
+
+inline void run_cycle(Client& client, const LeaseKey& key) {
+  require(try_cycle(client, key), "acquire or release of a free name failed");
+}
+
+struct Tally {
+  std::atomic<std::int64_t> succeeded{}, failed{};
+  void add(bool success) { ++(success ? succeeded : failed); }
+};
+
+// Threads that repeat `operation(thread index, stop)` until this is destroyed. Google Benchmark's own threads each run
+// a fixed count, so the load would fall as the first ones finish.
+class Workers {
+ public:
+  Workers(std::size_t count, const std::function<bool(std::size_t, std::stop_token)>& operation) {
+    for (std::size_t i = 0; i < count; ++i) {
+      threads_.emplace_back([this, operation, i](std::stop_token stop) {
+        started_.wait(false);
+        while (!stop.stop_requested()) tally_.add(operation(i, stop));
+      });
+    }
+    started_ = true;
+    started_.notify_all();
+  }
+  ~Workers() {
+    for (std::jthread& thread : threads_) thread.request_stop();
+  }
+  const Tally& tally() const { return tally_; }
+
+ private:
+  Tally tally_;
+  std::atomic<bool> started_{};
+  std::vector<std::jthread> threads_;
+};
+
+// Reports the rate of work that runs in the background. An iteration is one second of it.
+inline void measure_rate(State& state, const Tally& tally, Millis warm_up = 400ms) {
+  std::this_thread::sleep_for(warm_up);
+  const std::int64_t before = tally.succeeded;
+  while (state.KeepRunning()) std::this_thread::sleep_for(1s);
+  state.SetItemsProcessed(tally.succeeded - before);
+  state.counters["failed"] = static_cast<double>(tally.failed);
+}
+
+}  // namespace bench

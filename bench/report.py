@@ -1,0 +1,84 @@
+"""report.py RESULTS.json MACHINE: writes the results of redlease_bench into docs/performance.md and its picture."""
+import json
+import sys
+from statistics import median
+
+from page import draw, duration, number, replace_section, table
+
+with open(sys.argv[1], encoding="utf-8") as file:
+    results = json.load(file)
+runs = [run for run in results["benchmarks"] if run["run_type"] == "iteration"]
+
+
+def values(benchmark, counter="items_per_second"):
+    """The counter in each repetition."""
+    found = [run.get(counter) for run in runs if run["name"].startswith(benchmark + "/")]
+    if not found or None in found:
+        raise SystemExit(f"{benchmark} has no result, so the page stays as it is")
+    return found
+
+
+def rate(value):
+    return f"{number(value)}/s"
+
+
+def compare(work, show, ours, baseline, theirs):
+    ratios = [a / b for a, b in zip(ours, theirs)]
+    spread = f" ({min(ratios):.2f}–{max(ratios):.2f})" if len(ratios) > 1 else ""
+    return [work, show(median(ours)), baseline, show(median(theirs)), f"**{median(ratios):.2f}**{spread}"]
+
+
+def panel(heading, show, bars):
+    return heading, show, [(label, median(samples)) for label, samples in bars.items()]
+
+
+cycle = {side: values("lone_cycle", side) for side in ("redlease", "replay", "plain lock")}
+quorum = [{side: values(f"quorum_cycle/stopped:{n}", side) for side in ("redlease", "replay")} for n in range(3)]
+renewal = {side: values(f"renewal_{side}", "cpu_per_renewal") for side in ("redlease", "pipelined")}
+threads = {side: values(f"threads_{side}") for side in ("redlease", "replay")}
+delayed = {side: values(f"delayed_{side.replace('-', '_')}") for side in ("redlease", "replay", "redis-semaphore")}
+handoff = {side: values(f"handoff_{side.lower()}") for side in ("redlease", "BLPOP")}
+grants = {servers: values(f"many_waiters/servers:{servers}") for servers in (1, 5)}
+memory = {name: median(values("server_memory", name)) for name in ("bytes_per_name", "retention", "steady_bytes")}
+
+columns = ["redlease", "baseline", "its result", "ratio"]
+times = table(["time: lower is better", *columns], [
+    compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
+    compare("one cycle", duration, cycle["redlease"], "plain lock", cycle["plain lock"]),
+    *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
+      for n, sides in enumerate(quorum)),
+    compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
+])
+rates = table(["rate: higher is better", *columns], [
+    compare("cycles, 16 threads", rate, threads["redlease"], "replay, a connection each", threads["replay"]),
+    *(compare("cycles, 256 callers, 1 ms delay", rate, delayed["redlease"], f"{side}, pipelined", delayed[side])
+      for side in ("replay", "redis-semaphore")),
+    compare("hand-offs, 32 processes", rate, handoff["redlease"], "`BLPOP` and `LPUSH`", handoff["BLPOP"]),
+    compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
+])
+load = table(["load on the server", "redlease"], [
+    ["requests per hand-off, worst of 2, 32 and 200 waiters", number(max(values("handoff_requests", "requests")))],
+    ["connections per server, 200 waiters", "{:.0f} (quorum: {:.0f})".format(
+        *(max(values(f"many_waiters/servers:{servers}", "connections")) for servers in (1, 5)))],
+    ["memory at 100 new names a second", f"{number(memory['steady_bytes'] / 1e6)} MB"],
+])
+failed = {run["name"].split("/iterations")[0] for run in runs if run.get("failed")}
+failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
+
+replace_section("performance.md", "overview", f"""\
+- Acquiring and releasing a free lease takes **{duration(median(cycle["redlease"]))}** at a local server.
+- Keeping 100,000 leases takes **{median(renewal["redlease"]) * 100_000 / 10:.1%}** of a core in the client.
+- With the server 1 ms away, one `Client` acquires and releases **{number(median(delayed["redlease"]))}** leases a second.
+- A released name occupies **{memory["bytes_per_name"]:.0f} bytes** on the server for {memory["retention"] / 60:,.0f} minutes.""")
+replace_section("performance.md", "figures",
+                "\n\n".join([sys.argv[2], times, rates, load, f"Failed calls and lost leases: {failures}."]))
+draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
+    panel("Time to acquire and release", duration, cycle),
+    panel("Cycles a second, 16 threads", rate, threads),
+    panel("The same at a quorum of 5", duration, quorum[0]),
+    panel("Cycles a second, 256 callers, 1 ms delay", rate, delayed),
+    panel("The same with 2 of the 5 stopped", duration, quorum[2]),
+    panel("Hand-offs a second, 32 processes", rate, handoff),
+    panel("CPU time per renewal, 100,000 leases", duration, renewal),
+    panel("Grants a second, 200 waiters", rate, {"redlease, quorum of 5": grants[5], "redlease, one server": grants[1]}),
+])

@@ -1,0 +1,109 @@
+// Many callers, each with a name of its own.
+#include <cstdio>
+#include <deque>
+#include <redlease/testing/fault_proxy.hpp>
+
+#include "harness.hpp"
+#include "recording.hpp"
+
+namespace bench {
+namespace {
+
+constexpr std::size_t local_callers = 16, delayed_callers = 256;
+
+// A server behind a proxy that adds 1 ms to each round trip.
+struct DelayedServer {
+  DelayedServer() {
+    redlease::Faults faults;
+    faults.up.delay = 1ms;
+    proxy.on_new(faults);
+  }
+  RedisServer server;
+  redlease::FaultProxy proxy{server.url()};
+};
+
+void measure_callers(State& state, const std::string& url, std::size_t count) {
+  Client client(url);
+  std::vector<LeaseKey> keys;
+  for (std::size_t i = 0; i < count; ++i) keys.emplace_back(key_name(i));
+  const Workers callers(count, [&](std::size_t i, std::stop_token) { return try_cycle(client, keys[i]); });
+  measure_rate(state, callers.tally());
+}
+
+std::vector<Cycle> record_callers(const RedisServer& server, std::size_t count) {
+  Client client(server.unix_url());
+  return record_cycles(server, count, [&](std::size_t i) { run_cycle(client, key_name(i)); });
+}
+
+void threads_redlease(State& state) {
+  const RedisServer server;
+  measure_callers(state, server.unix_url(), local_callers);
+}
+BENCHMARK(threads_redlease)->Iterations(1)->UseRealTime();
+
+void threads_replay(State& state) {
+  const RedisServer server;
+  const auto cycles = record_callers(server, local_callers);
+  std::vector<Connection> connections;
+  while (connections.size() < local_callers) connections.emplace_back(server.socket_path());
+  const Workers callers(local_callers, [&](std::size_t i, std::stop_token) {
+    replay(connections[i], cycles[i]);
+    return true;
+  });
+  measure_rate(state, callers.tally());
+}
+BENCHMARK(threads_replay)->Iterations(1)->UseRealTime();
+
+void delayed_redlease(State& state) {
+  const DelayedServer delayed;
+  measure_callers(state, delayed.proxy.url(), delayed_callers);
+}
+BENCHMARK(delayed_redlease)->Iterations(2)->UseRealTime();
+
+// One thread and one connection. Each caller has one request in flight, and its reply triggers the next.
+void delayed_replay(State& state) {
+  const DelayedServer delayed;
+  const auto cycles = record_callers(delayed.server, delayed_callers);
+  Connection connection(delayed.proxy.port());
+  std::deque<std::pair<const Cycle*, std::size_t>> in_flight;
+  const auto send = [&](const Cycle* cycle, std::size_t step) {
+    connection.append((*cycle)[step]);
+    in_flight.emplace_back(cycle, step);
+  };
+  for (const Cycle& cycle : cycles) send(&cycle, 0);
+  const Workers pipeline(1, [&](std::size_t, std::stop_token) {
+    for (;;) {
+      const Reply reply = connection.receive();
+      const auto [cycle, step] = in_flight.front();
+      in_flight.pop_front();
+      send(cycle, (step + 1) % cycle->size());
+      if (step + 1 < cycle->size()) continue;
+      require_released(reply);
+      return true;
+    }
+  });
+  measure_rate(state, pipeline.tally());
+}
+BENCHMARK(delayed_replay)->Iterations(2)->UseRealTime();
+
+void delayed_redis_semaphore(State& state) {
+  const DelayedServer delayed;
+  const auto command =
+      fmt::format("node '{}/redis_semaphore.js' {} {}", BENCH_SOURCE_DIR, delayed.proxy.port(), delayed_callers);
+  while (state.KeepRunning()) {
+    std::FILE* output = ::popen(command.c_str(), "r");
+    require(output != nullptr, "cannot start a shell");
+    long cycles = 0;
+    double seconds = 0;
+    const int fields = std::fscanf(output, "%ld %lf", &cycles, &seconds);
+    if (::pclose(output) != 0 || fields != 2) {
+      return state.SkipWithError("redis_semaphore.js failed; scripts/bench installs its packages and sets NODE_PATH");
+    }
+    state.SetIterationTime(seconds);
+    state.SetItemsProcessed(cycles);
+  }
+}
+BENCHMARK(delayed_redis_semaphore)->Iterations(1)->UseManualTime();
+
+}  // namespace
+}  // namespace bench

@@ -1,0 +1,104 @@
+// Many waiters for one name. Each holds it for a moment and then waits again.
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <csignal>
+
+#include "harness.hpp"
+#include "recording.hpp"
+
+namespace bench {
+namespace {
+
+bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
+  auto lease = client.acquire("bench:contended", {.wait = redlease::forever}, std::move(stop)).lease();
+  if (!lease) return false;
+  std::this_thread::sleep_for(hold);
+  return lease->release() == redlease::ReleaseOutcome::released;
+}
+
+// Runs `waiter`, which never returns, in 32 processes.
+void measure_processes(State& state, const std::function<void(Tally&)>& waiter) {
+  void* shared = ::mmap(nullptr, sizeof(Tally), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  require(shared != MAP_FAILED, "mmap failed");
+  Tally& tally = *new (shared) Tally;
+  std::vector<pid_t> children(32);
+  for (pid_t& child : children) {
+    child = ::fork();
+    require(child >= 0, "fork failed");
+    if (child > 0) continue;
+    ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    waiter(tally);
+    ::_exit(1);
+  }
+  measure_rate(state, tally);
+  for (const pid_t child : children) {
+    int status = 0;
+    ::kill(child, SIGKILL);
+    require(::waitpid(child, &status, 0) == child && WTERMSIG(status) == SIGKILL, "a waiter ended early");
+  }
+  ::munmap(shared, sizeof(Tally));
+}
+
+void handoff_redlease(State& state) {
+  const RedisServer server;
+  measure_processes(state, [&](Tally& tally) {
+    Client client(server.unix_url());
+    for (;;) tally.add(take_turn(client, 1ms));
+  });
+}
+BENCHMARK(handoff_redlease)->Iterations(1)->UseRealTime();
+
+void handoff_blpop(State& state) {
+  const RedisServer server;
+  Connection(server.socket_path()).round_trip(push_token);
+  measure_processes(state, [&](Tally& tally) {
+    Connection connection(server.socket_path());
+    for (;;) {
+      connection.round_trip(pop_token);
+      std::this_thread::sleep_for(1ms);
+      connection.round_trip(push_token);
+      tally.add(true);
+    }
+  });
+}
+BENCHMARK(handoff_blpop)->Iterations(1)->UseRealTime();
+
+// Separate from the rate, because MONITOR slows the server.
+void handoff_requests(State& state) {
+  const RedisServer server;
+  Client client(server.unix_url());
+  const Workers waiters(static_cast<std::size_t>(state.range(0)),
+                        [&](std::size_t, std::stop_token stop) { return take_turn(client, 1ms, std::move(stop)); });
+  std::this_thread::sleep_for(1s);
+  const auto requests = record_commands(server, [&] { measure_rate(state, waiters.tally(), 0ms); });
+  state.counters["requests"] = static_cast<double>(requests.size()) / static_cast<double>(state.items_processed());
+}
+BENCHMARK(handoff_requests)
+    ->ArgName("waiters")
+    ->Arg(2)
+    ->Arg(32)
+    ->Arg(200)
+    ->Iterations(1)
+    ->Repetitions(1)
+    ->UseRealTime();
+
+void many_waiters(State& state) {
+  const std::vector<RedisServer> servers(static_cast<std::size_t>(state.range(0)));
+  Client client(url_of(servers), {.quarantine = 0ms});
+  const Workers waiters(200,
+                        [&](std::size_t, std::stop_token stop) { return take_turn(client, 20ms, std::move(stop)); });
+  measure_rate(state, waiters.tally(), 1s);
+  double connections = 0;
+  for (const RedisServer& server : servers) {
+    connections = std::max(connections, Connection(server.socket_path()).info("connected_clients:") - 1);
+  }
+  state.counters["connections"] = connections;
+}
+BENCHMARK(many_waiters)->ArgName("servers")->Arg(1)->Arg(5)->Iterations(4)->UseRealTime();
+
+}  // namespace
+}  // namespace bench
