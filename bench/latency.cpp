@@ -132,7 +132,7 @@ void quorum_cycle(State& state) {
     run_cycle(client, replay_key);
     std::this_thread::sleep_for(500us);  // the library may skip a server that lags
   });
-  QuorumReplay running(std::span(servers).subspan(stopped), servers.size() / 2 + 1);
+  QuorumReplay running{std::span(servers).subspan(stopped), servers.size() / 2 + 1};
   measure_medians(state, {{"redlease", library}, {"replay", [&](std::size_t i) { running.run(recorded[i]); }}});
   state.counters["failed"] = failed;
   for (RedisServer& server : servers) server.resume();  // or ~Client waits for them
