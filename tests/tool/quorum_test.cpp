@@ -135,7 +135,7 @@ TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
 
 TEST_F(ToolQuorum, WithoutAMajorityShowTellsWhatTheOthersSayAndFails) {
   const LeaseGuard lease(client_, "nightly", long_);
-  for (const std::size_t down : {0, 1, 2}) servers_[down].kill();
+  for (const std::size_t down : {0U, 1U, 2U}) servers_[down].kill();
   const auto text = run({"show", "nightly"});
   EXPECT_EQ(text.exit, 69);
   EXPECT_TRUE(contains(text.out, ": held by ")) << text.out;
