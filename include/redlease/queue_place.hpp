@@ -23,6 +23,7 @@ struct QueuePlace {
   bool heard{true};                   ///< the store can reach this waiter's inbox
   Deadline sent{};                    ///< read before the request left
   std::int64_t server_time{};         ///< of the answer, in microseconds
+  bool must_poll{false};              ///< the store reserves this waiter's turn, but cannot announce it
 };
 
 }  // namespace redlease::inline v0

@@ -71,8 +71,8 @@ void EventQueue::tell(Observer& observer, std::string_view server, const std::at
 
 void EventQueue::clear() noexcept {
   if (events_.capacity() > most_kept) {
-    events_ = {};
-    names_ = {};
+    std::vector<Item>().swap(events_);  // assigning {} would keep the capacity
+    std::string().swap(names_);
   }
   events_.clear();
   names_.clear();

@@ -15,19 +15,30 @@ using namespace detail;
 
 namespace {
 
+std::string busy_text(const Busy& busy, Core& core, const LeaseKey& key) {
+  std::string text = fmt::format("lease {} at {} {} by {}", in_quotes(key.str()), core.store->server(),
+                                 busy.given_back ? "was given back" : "is held",
+                                 busy.holder.empty() ? "another" : in_quotes(busy.holder));
+  if (busy.given_back) {
+    if (busy.remaining) text += fmt::format(" and stays busy for another {} ms, its min_hold", busy.remaining->count());
+    return text;
+  }
+  if (busy.remaining) text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
+  if (busy.holder.substr(0, busy.holder.find(' ')) == core.holder.get()) {
+    // A restarted container has the same host name and pid.
+    text +=
+        ". That is this process, or an earlier one with its host name and pid. Leases are not reentrant: if the caller "
+        "holds it already, pass its guard on";
+  }
+  return text;
+}
+
 // Throws AcquireError for everything but a Lease.
-Lease lease_of(AcquireResult result, const Core& core, const LeaseKey& key) {
+Lease lease_of(AcquireResult result, Core& core, const LeaseKey& key) {
   return std::move(result).match(
       [](Lease lease) { return lease; },
       [&](const Busy& busy) -> Lease {
-        std::string detail = fmt::format("lease {} at {}{}{}", in_quotes(key.str()), core.store->server(),
-                                         busy.given_back ? " was given back by " : " is held by ",
-                                         busy.holder.empty() ? "another" : in_quotes(busy.holder));
-        if (busy.remaining) {
-          detail += fmt::format("{}{}{}", busy.given_back ? " and stays busy for another " : " for another ",
-                                busy.remaining->count(), busy.given_back ? " ms, its min_hold" : " ms unless renewed");
-        }
-        throw AcquireError(AcquireOutcome::busy, {Errc::busy, std::move(detail)});
+        throw AcquireError(AcquireOutcome::busy, {Errc::busy, busy_text(busy, core, key)});
       },
       [](Claim claim) -> Lease {  // dropping the claim withdraws it
         throw AcquireError(AcquireOutcome::unknown, {Errc::unknown_outcome, claim.error().detail});

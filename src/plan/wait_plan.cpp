@@ -14,7 +14,8 @@ constexpr Millis in_turn{5};    // per waiter ahead: it asks before us, unless i
 constexpr Millis far_back{20};  // the same for each waiter beyond the first in_front
 constexpr LeaseClock::rep in_front{16};
 constexpr int once_more{6};  // heartbeats between attempts to get an inbox, once it could not be had for one heartbeat
-constexpr Millis slack{20};  // for delays in threads and the server, besides the round trip
+constexpr Millis poll_per_position{25};  // where nobody is woken, so that a long queue does not flood the server
+constexpr Millis slack{20};              // for delays in threads and the server, besides the round trip
 constexpr Millis longest_trip{60'000};
 
 LeaseClock::duration nanos(double count) noexcept {
@@ -61,7 +62,15 @@ WaitPlan::Next WaitPlan::next(Deadline now) const noexcept {
   return {Step::listen, {}, std::min({ask_at_, subscribe_at_, latest()})};
 }
 
+// Subscriptions that failed during an outage say nothing about the server that replies now.
+void WaitPlan::on_reply(Deadline now) noexcept {
+  if (!std::exchange(outage_, false) || !terms_.queue || !contended_ || inbox_ == Inbox::up) return;
+  no_inbox_since_.reset();
+  subscribe_at_ = now;
+}
+
 void WaitPlan::saw_busy(Deadline now, std::optional<Millis> remaining) noexcept {
+  on_reply(now);
   asked_ = true;
   in_queue_ = false;
   over_ = near_end(now);
@@ -80,6 +89,7 @@ void WaitPlan::saw_busy(Deadline now, std::optional<Millis> remaining) noexcept 
 
 void WaitPlan::saw_queued(Deadline now, const QueuePlace& place) noexcept {
   asked_ = contended_ = in_queue_ = true;
+  on_reply(now);
   if (inbox_ == Inbox::up && !place.heard) {
     // The server has no subscriber for our inbox. Either its connection broke and we have not noticed yet, or it leads
     // to another server. In that case a new inbox would not help.
@@ -102,8 +112,8 @@ void WaitPlan::saw_queued(Deadline now, const QueuePlace& place) noexcept {
   }
   // Nobody wakes us: a foreign holder does not know the queue, and the server does not announce a turn it keeps for us.
   if (place.foreign) no_later((turns + 1) * (Millis(20) + jitter(Millis(80))));
-  if (inbox_ == Inbox::refused && place.ahead == 0) {
-    no_later(grown());
+  if (inbox_ == Inbox::refused || place.must_poll) {
+    no_later(std::max<LeaseClock::duration>(grown(), turns * poll_per_position));
   } else if (inbox_ != Inbox::none) {
     interval_ = first_interval;  // otherwise it paces the attempts to get an inbox
   }
@@ -111,7 +121,7 @@ void WaitPlan::saw_queued(Deadline now, const QueuePlace& place) noexcept {
 }
 
 void WaitPlan::saw_trouble(Deadline now) noexcept {
-  asked_ = true;
+  asked_ = outage_ = true;
   if (how() == Ask::queue || how() == Ask::reserve) in_queue_ = true;  // the request may have been executed
   over_ = near_end(now);
   told_.reset();
@@ -129,12 +139,10 @@ void WaitPlan::saw_inbox(Deadline now) noexcept {
 
 void WaitPlan::saw_no_inbox(Deadline now) noexcept {
   told_.reset();
-  if (inbox_ == Inbox::refused) {
-    if (subscribe_at_ != Deadline::max()) subscribe_at_ = deadline_after(now, heartbeat_ * once_more);
-    return;
-  }
-  const bool lost = std::exchange(inbox_, Inbox::none) == Inbox::up;
-  if (lost) {
+  const bool polling = inbox_ == Inbox::refused;
+  if (polling && subscribe_at_ == Deadline::max()) return;
+  if (inbox_ == Inbox::up) {
+    inbox_ = Inbox::none;
     subscribe_at_ = now;
     return;
   }
@@ -142,7 +150,7 @@ void WaitPlan::saw_no_inbox(Deadline now) noexcept {
   const bool for_long = now >= deadline_after(*no_inbox_since_, heartbeat_);
   if (for_long) inbox_ = Inbox::refused;
   subscribe_at_ = deadline_after(now, for_long ? heartbeat_ * once_more : grown());
-  ask_at_ = now;  // a grant published meanwhile was not heard
+  if (!polling) ask_at_ = now;  // a grant published meanwhile was not heard
 }
 
 void WaitPlan::saw_inbox_refused(Deadline now) noexcept {

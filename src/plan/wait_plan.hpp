@@ -56,7 +56,8 @@ class WaitPlan {
   void saw_trouble(Deadline now) noexcept;
 
   /// The state of the inbox: it is open; it was lost or could not be opened; it is not to be used. If none can be
-  /// opened for a heartbeat, the plan does without and tries again only every six heartbeats.
+  /// opened for a heartbeat, the plan does without and tries again only every six heartbeats, or at the first reply
+  /// after an outage.
   void saw_inbox(Deadline now) noexcept;
   void saw_no_inbox(Deadline now) noexcept;
   void saw_inbox_refused(Deadline now) noexcept;
@@ -78,6 +79,7 @@ class WaitPlan {
   bool in_queue() const noexcept { return in_queue_; }
 
  private:
+  void on_reply(Deadline now) noexcept;
   Ask how() const noexcept;
   bool near_end(Deadline now) const noexcept;
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
@@ -102,6 +104,7 @@ class WaitPlan {
   Inbox inbox_;
   std::uint8_t unheard_{0};
   bool contended_{false}, in_queue_{false}, asked_{false}, had_inbox_{false}, over_{false};
+  bool outage_{false};  // the latest request failed
 };
 
 }  // namespace redlease::inline v0::detail

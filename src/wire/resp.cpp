@@ -31,15 +31,20 @@ char* put_header(char* to, char sign, std::size_t n) noexcept {
 
 }  // namespace
 
-void append_command(std::string& frame, std::span<const std::string_view> words) {
+void append_command(std::string& frame, std::span<const std::string_view> words,
+                    std::span<const std::string_view> more) {
   const std::size_t before = frame.size();
   std::size_t room = header_room;
-  for (const std::string_view word : words) room += header_room + word.size() + 2;
+  for (const auto part : {words, more}) {
+    for (const std::string_view word : part) room += header_room + word.size() + 2;
+  }
   frame.resize(before + room);
-  char* to = put_header(frame.data() + before, '*', words.size());
-  for (const std::string_view word : words) {
-    to = put_header(to, '$', word.size());
-    to = put_line_end(std::copy(word.begin(), word.end(), to));
+  char* to = put_header(frame.data() + before, '*', words.size() + more.size());
+  for (const auto part : {words, more}) {
+    for (const std::string_view word : part) {
+      to = put_header(to, '$', word.size());
+      to = put_line_end(std::copy(word.begin(), word.end(), to));
+    }
   }
   frame.resize(static_cast<std::size_t>(to - frame.data()));
 }

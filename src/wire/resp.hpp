@@ -29,9 +29,10 @@ struct Reply {
   std::string_view first_word() const noexcept { return std::string_view(text).substr(0, text.find(' ')); }
 };
 
-/// Appends one command to `frame`. hiredis' formatter allocates a new frame for every command; this function reuses the
-/// caller's buffer, so that a renewal allocates nothing.
-REDLEASE_EXPORT void append_command(std::string& frame, std::span<const std::string_view> words);
+/// Appends one command, `words` and then `more`, to `frame`. hiredis' formatter allocates a new frame for every
+/// command; this function reuses the caller's buffer, so that a renewal allocates nothing.
+REDLEASE_EXPORT void append_command(std::string& frame, std::span<const std::string_view> words,
+                                    std::span<const std::string_view> more = {});
 inline void append_command(std::string& frame, std::initializer_list<std::string_view> words) {
   append_command(frame, std::span(words.begin(), words.size()));
 }

@@ -212,14 +212,29 @@ TEST(WaitPlan, TheFirstWaiterPollsWithGrowingPausesIfItHasNoInbox) {
   EXPECT_GE(last, 150ms);
 }
 
-TEST(WaitPlan, AWaiterWithoutAnInboxDoesNotPollUntilItIsFirstInTheQueue) {
-  WaitPlan plan = reserving(patient());
-  for (int i = 0; i < 20; ++i) plan.saw_queued(start, place_at({}));
-  plan.saw_queued(start, place_at({}, 1h, 1));
-  EXPECT_GE(pause_of(plan, start), 1'800ms);
-  EXPECT_LT(pause_of(plan, start), 2s);
-  plan.saw_queued(start, place_at({}));
-  EXPECT_LE(pause_of(plan, start), 13ms);
+TEST(WaitPlan, WaiterThatCannotBeWokenPollsMoreOftenNearTheFront) {
+  for (const bool subscribed : {false, true}) {
+    WaitPlan plan = subscribed ? in_line(patient()) : reserving(patient());
+    const auto pause_behind = [&](std::size_t ahead) {
+      QueuePlace place = place_at({}, 1h, ahead);
+      place.must_poll = subscribed;
+      plan.saw_queued(start, place);
+      return pause_of(plan, start);
+    };
+    EXPECT_GE(pause_behind(1'000), 1'800ms);
+    EXPECT_EQ(pause_behind(40), 1s);
+    for (int i = 0; i < 20; ++i) EXPECT_LE(pause_behind(10), 250ms);
+  }
+}
+
+TEST(WaitPlan, WaiterSubscribesAtTheFirstReplyAfterAnOutage) {
+  WaitPlan plan = in_line(patient());
+  for (const auto after : {0s, 0s, 2s}) plan.saw_no_inbox(start + after);
+  plan.saw_trouble(start + 2s);
+  plan.saw_queued(start + 3s, place_at(3s));
+  EXPECT_EQ(wants(plan, start + 3s), "an inbox");
+  plan.saw_no_inbox(start + 3s);
+  EXPECT_EQ(wants(plan, start + 3'250ms), "an inbox") << "one failure is retried with backoff";
 }
 
 TEST(WaitPlan, AWaiterThatGetsAHintAsksAtOnce) {

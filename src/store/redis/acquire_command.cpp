@@ -20,9 +20,10 @@ void read_place(AcquireAnswer& busy, const Reply& reply, Deadline sent) {
                           .foreign = items[2].text.empty(),
                           .heard = items[6].integer != 0,
                           .sent = sent,
-                          .server_time = busy.server_time};
+                          .server_time = busy.server_time,
+                          .must_poll = items[6].integer == -2};
   busy.arrival = to_number(items[5].text);
-  busy.hearing_unknown = items[6].integer < 0;
+  busy.hearing_unknown = items[6].integer == -1;
 }
 
 bool is_acquire_answer(const Reply& reply) noexcept {

@@ -14,6 +14,8 @@
 
 namespace redlease::inline v0::detail {
 
+class SharedInbox;
+
 // An inbox as one waiter sees it. Each message begins with the token that it is for.
 class Inbox {
  public:
@@ -30,6 +32,8 @@ class Inbox {
   virtual const Error& error() const noexcept = 0;
   // The server has said that nobody is subscribed to this channel.
   virtual void saw_unheard() noexcept {}
+  // Null if the waiter has the connection to itself.
+  virtual const SharedInbox* shared() const noexcept { return nullptr; }
   // Whether the connection is open and there is nothing to read.
   virtual bool quiet() noexcept = 0;
   // Waits for the next message for this token.

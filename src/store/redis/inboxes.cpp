@@ -80,8 +80,8 @@ std::unique_ptr<Inbox> Inboxes::fresh(const std::string& token) {
 void Inboxes::give_back(std::unique_ptr<Inbox> inbox, bool clean) noexcept {
   std::shared_ptr<SharedInbox> retired;  // destroyed, as is `inbox`, after the mutex is released
   const MutexLock lock(mutex_);
-  if (const auto* ticket = dynamic_cast<const SharedInbox::Ticket*>(inbox.get())) {
-    if (!clean && ticket->inbox() == shared_) retired = std::move(shared_);
+  if (const SharedInbox* shared = inbox->shared()) {
+    if (!clean && shared == shared_.get()) retired = std::move(shared_);
     return;
   }
   if (clean && !sweeping_) {

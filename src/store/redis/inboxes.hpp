@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <condition_variable>
 #include <cstddef>
 #include <memory>
@@ -13,8 +14,6 @@
 #include "redlease/observer.hpp"
 
 namespace redlease::inline v0::detail {
-
-class SharedInbox;
 
 // The inboxes of one client at one server. Up to `bound` waiters have a connection each, which they read themselves: a
 // thread in between would cost a thread switch, most of the time of a hand-over. All other waiters share one
@@ -38,6 +37,11 @@ class Inboxes {
   // Tells the observer, once, that waiters cannot be woken at this server, and why.
   void refused(const Error&) noexcept;
 
+  // Some services refuse PUBLISH in scripts, and a waiter must know that before its turn comes. A cluster sends each
+  // message to all nodes, so a probe that succeeds counts for all waiters for a second.
+  bool needs_publish_probe() const noexcept { return LeaseClock::now() >= next_probe_.load(); }
+  void on_publish_allowed() noexcept { next_probe_ = deadline_in(Millis(1'000)); }
+
  private:
   struct Idle {
     std::unique_ptr<Inbox> inbox;
@@ -48,6 +52,7 @@ class Inboxes {
   Dialer& dialer_;
   const std::size_t bound_;
   const std::shared_ptr<Observer> observer_;
+  std::atomic<Deadline> next_probe_{Deadline::min()};
   Mutex mutex_;
   std::condition_variable_any never_;
   std::vector<Idle> idle_ REDLEASE_GUARDED_BY(mutex_);

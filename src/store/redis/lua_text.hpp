@@ -5,6 +5,8 @@
 
 namespace redlease::inline v0::detail::lua {
 
+inline constexpr unsigned script_count = 15;
+
 inline constexpr std::string_view acquire_script = R"lua(local BUSY,TOO_LATE,REFUSED,NO_FENCE=0,-1,-2,-3
 local call=redis.pcall
 local keys,args=KEYS,ARGV
@@ -59,6 +61,7 @@ local heard=1
 if inbox~='-' then
 local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..inbox)
 heard=numsub.err and -1 or numsub[2]>0 and 1 or 0
+if how=='p' and heard~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then heard=-2 end
 end
 return {BUSY,remaining,who,now_text,type(ahead)=='number' and ahead or 0,arrival,heard}
 end
@@ -220,7 +223,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
-inline constexpr std::string_view acquire_sha = "5a8afe3f1488ee774657ea7cf7aa7efba3f98f04";
+inline constexpr std::string_view acquire_sha = "b90e0b130e7176a532a918424d12c6ba91acaada";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall

@@ -8,6 +8,7 @@
 #include "../../base/out_of_memory.hpp"
 #include "../../base/poll.hpp"
 #include "../../base/thread.hpp"
+#include "lua_text.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -33,8 +34,8 @@ void poll_until(std::span<pollfd> polled, Deadline until) noexcept {
 Pipeline::Pipeline(std::string_view server, Open open, const EventFd& woken, First first)
     : server_(server), open_(std::move(open)), woken_(woken), first_(first) {}
 
-// All callers together use fewer scripts than there are places.
 std::uint8_t Pipeline::place_of(const Script& script) noexcept {
+  static_assert(lua::script_count <= std::tuple_size_v<decltype(scripts_)>, "every script needs a place");
   std::uint8_t place = 0;
   while (scripts_[place].script != &script && scripts_[place].script != nullptr) ++place;
   if (scripts_[place].script == nullptr) {

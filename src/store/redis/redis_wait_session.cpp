@@ -76,7 +76,10 @@ AcquireAnswer RedisWaitSession::question(Ask how, Millis lifetime, const Limits&
   }
   const Decimal lives(lifetime.count());
   const Decimal arrival(arrival_);
-  const WaiterWords waiter{.how = how == Ask::last ? "l" : "q",
+  probing_ = how == Ask::queue && inbox_ && inboxes_.needs_publish_probe();
+  const WaiterWords waiter{.how = how == Ask::last ? "l"
+                                  : probing_       ? "p"
+                                                   : "q",
                            .queue_entry = queue_entry_,
                            .arrival = arrival,
                            .lifetime = lives,
@@ -132,7 +135,12 @@ WaitSession::Answer RedisWaitSession::answer(AcquireAnswer came, const Limits& l
     }
     arrival_ = came.arrival;
     if (inbox_ && !came.place->heard) inbox_->saw_unheard();
-    if (came.hearing_unknown) {
+    if (probing_ && came.place->heard && !came.place->must_poll) inboxes_.on_publish_allowed();
+    if (came.place->must_poll) {
+      inboxes_.refused(named("acquire", request_.key,
+                             {Errc::denied, fmt::format("{} refuses PUBLISH in scripts, so waiters poll for their turn",
+                                                        node_.server())}));
+    } else if (came.hearing_unknown) {
       inboxes_.refused(
           named("acquire", request_.key,
                 {Errc::denied,

@@ -59,6 +59,7 @@ class RedisWaitSession final : public WaitSession {
   bool no_queue_{false};  // this user may not use the queue, or its key has another type
   bool refused_{false};
   bool in_doubt_{false};  // the latest request was sent and not answered
+  bool probing_{false};   // the latest request also probed PUBLISH
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,6 +1,5 @@
 #include "script_call.hpp"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -15,11 +14,9 @@ namespace {
 
 // EVAL or EVALSHA, the script, how many keys, keys and arguments.
 void append_script(std::string& frame, std::string_view verb, std::string_view script, const ScriptCall& call) {
-  std::array<std::string_view, 20> words{verb, script};
   const Decimal keys(static_cast<std::int64_t>(call.keys));
-  words[2] = keys;
-  std::copy(call.words.begin(), call.words.end(), words.begin() + 3);
-  append_command(frame, std::span(words).first(call.words.size() + 3));
+  const std::array<std::string_view, 3> head{verb, script, keys};
+  append_command(frame, head, call.words);
 }
 
 Error refused_within(const Reply& reply, std::string_view server) {

@@ -29,7 +29,7 @@ class SharedInbox {
     Heard listen(const std::string& token, const Limits&) override;
     const Error& error() const noexcept override { return error_; }
     void saw_unheard() noexcept override { unheard_ = connected_; }
-    const std::shared_ptr<SharedInbox>& inbox() const noexcept { return inbox_; }
+    const SharedInbox* shared() const noexcept override { return inbox_.get(); }
 
    private:
     friend class SharedInbox;

@@ -2,13 +2,14 @@
 --
 -- KEYS: lease, meta, queue, seen
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label"
---   of a waiter also: how ("q": take a place, "l": leave), its entry in the queue, its arrival in server microseconds
---   (0: now), for how many ms the place is good, its inbox ("-": none)
+--   of a waiter also: how ("q": take a place, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
+--   its arrival in server microseconds (0: now), for how many ms the place is good, its inbox ("-": none)
 -- Answers: "fence now"                 granted, by this request or an earlier one. A text: an array costs the server 2 µs more
 --   {0, remaining ms, holder}         busy. Holder: " host:pid label"; "-host:pid label" if the lease was given back
 --                                     and stands only for its min_hold; "" if it is none of ours
 --   {0, remaining ms, holder, now, waiters ahead, arrival, heard}
---                                     busy, and queued. Heard: 1 the inbox can be reached, 0 it cannot, -1 unknown
+--                                     busy, and queued. Heard: 1 the inbox can be reached, 0 it cannot, -1 unknown,
+--                                     -2 PUBLISH is refused
 --   {-1, now}                         too late; nothing was done
 --   {-2, command, error, key}         the server refused a command
 --   {-3}                              there is no higher fence
@@ -73,6 +74,7 @@ if how then
     if inbox ~= '-' then
       local numsub = call('PUBSUB', 'NUMSUB', 'redlease:inbox:' .. inbox)
       heard = numsub.err and -1 or numsub[2] > 0 and 1 or 0
+      if how == 'p' and heard ~= 0 and type(call('PUBLISH', 'redlease:inbox:probe', '')) == 'table' then heard = -2 end
     end
     return {BUSY, remaining, who, now_text, type(ahead) == 'number' and ahead or 0, arrival, heard}
   end

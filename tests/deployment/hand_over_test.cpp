@@ -1,0 +1,86 @@
+// Hand-overs stay prompt when wake-ups were interrupted or are refused.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "redlease/redlease.hpp"
+#include "redlease/testing/redis_server.hpp"
+#include "support/in_time.hpp"
+#include "support/raw_client.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::hand_over_test {
+using namespace std::chrono_literals;
+
+// A heartbeat is 5 s at this ttl: that long a waiter may sleep if it expects a wake-up that does not come.
+const LeaseOptions waiting{.ttl = 30s, .wait = 60s};
+
+bool await_waiters(Client& client, std::size_t count) {
+  return eventually(
+      [&] {
+        const auto info = client.inspect("job");
+        return info.has_value() && info.value().waiters == count;
+      },
+      20s);
+}
+
+TEST(HandOver, WaitersSubscribeAgainAtTheFirstReplyAfterAnOutage) {
+  RedisServer server({"appendonly yes"});
+  Client client(server.url());
+  std::vector<std::jthread> waiters;
+  LeaseGuard holder(client, "job", {.ttl = 5min});
+  for (int i = 0; i < 30; ++i) {
+    waiters.emplace_back([&] { EXPECT_EQ(client.acquire("job", waiting).outcome(), AcquireOutcome::acquired); });
+  }
+  ASSERT_TRUE(await_waiters(client, 30));
+  server.shut_down();
+  std::this_thread::sleep_for(6s);  // after a heartbeat, waiters try to subscribe only every 30 s
+  server.restart_with_data();
+  RawClient raw(server.url());
+  EXPECT_TRUE(eventually([&] { return raw.command({"PUBSUB", "CHANNELS"}).elements.size() == waiters.size(); }, 15s));
+  const Stopwatch watch;
+  holder.release();
+  waiters.clear();
+  EXPECT_IN_TIME(watch.elapsed(), 10s);
+}
+
+TEST(HandOver, EveryWaiterPollsIfScriptsMayNotPublish) {
+  RedisServer server({"user default on nopass ~* &* +@all -publish"});
+  Client client(server.url());
+  std::atomic<Deadline> released;
+  std::atomic<std::size_t> served{0};
+  std::vector<std::jthread> waiters;
+  LeaseGuard holder(client, "job", waiting);
+  for (std::size_t position = 0; position < 6; ++position) {
+    waiters.emplace_back([&, position] {
+      const LeaseGuard guard(client, "job", waiting);
+      EXPECT_IN_TIME(LeaseClock::now() - released.load(), 1s);
+      EXPECT_EQ(served++, position);
+      released = LeaseClock::now();
+    });
+    ASSERT_TRUE(await_waiters(client, position + 1));
+  }
+  released = LeaseClock::now();
+}
+
+TEST(HandOver, ErrorSaysWhenTheWaitingProcessIsTheHolder) {
+  RedisServer server;
+  Client client(server.url()), other(server.url());
+  const auto error_of_wait = [&](const LeaseKey& key) -> std::string {
+    try {
+      const LeaseGuard guard(other, key, {.wait = 1ms});
+      return "acquired";
+    } catch (const AcquireError& error) {
+      return error.what();
+    }
+  };
+  const LeaseGuard holder(client, "ours", {.label = "outer scope"});
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "this process", error_of_wait("ours"));
+  RawClient(server.url()).command({"SET", "theirs", "token"});
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "this process", error_of_wait("theirs"));
+}
+
+}  // namespace redlease::hand_over_test
