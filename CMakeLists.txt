@@ -10,6 +10,7 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
 endif()
 
 option(REDLEASE_BUILD_TESTS "Build redlease's tests" ${PROJECT_IS_TOP_LEVEL})
+option(REDLEASE_TEST_ALL "Add the tests that take long or need further packages" OFF)
 option(REDLEASE_BUILD_BENCH "Build redlease's benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_BUILD_EXAMPLES "Build redlease's examples" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_INSTALL "Install redlease" ${PROJECT_IS_TOP_LEVEL})
@@ -22,6 +23,11 @@ endif()
 set(REDLEASE_BUILD_TOOL ${tool_default} CACHE STRING "Build the redlease tool: ON, OFF or AUTO")
 set(REDLEASE_TLS AUTO CACHE STRING "Support rediss://, which needs OpenSSL: ON, OFF or AUTO")
 set_property(CACHE REDLEASE_BUILD_TOOL REDLEASE_TLS PROPERTY STRINGS AUTO ON OFF)
+
+if(PROJECT_IS_TOP_LEVEL)  # most of the compiler's time goes into headers
+  option(CMAKE_UNITY_BUILD "Compile sources in groups" ON)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 24 CACHE STRING "Sources in a group")
+endif()
 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
 find_package(Threads REQUIRED)
@@ -167,8 +173,8 @@ target_compile_features(redlease PUBLIC cxx_std_20)
 # Optimized for size, because the library mostly waits for a server. The sources below run in each cycle or renewal, and
 # are optimized for speed.
 target_compile_options(redlease PRIVATE $<$<CONFIG:Release>:-Os>)
-# Sources with options of their own stay out of the groups of CMAKE_UNITY_BUILD, so a debug build has none.
-if(NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+# Sources with options of their own stay out of the groups of CMAKE_UNITY_BUILD, so other builds have none.
+if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
   set_source_files_properties(
     src/lease/acquire.cpp
     src/lease/lease_state.cpp

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/temp_dir.hpp"
 #include "test_cluster.hpp"
 
@@ -25,7 +26,7 @@ class ClusterFailover : public ::testing::Test {
     for (int i = 0;; ++i) {
       const Stopwatch attempt;
       const AcquireResult result = client.try_acquire("{" + key + "}" + std::to_string(i), limited(300ms, 5s));
-      EXPECT_LE(attempt.elapsed_ms(), 600ms) << describe(result);
+      EXPECT_IN_TIME(attempt.elapsed_ms(), 600ms) << describe(result);
       if (result.outcome() == AcquireOutcome::acquired || watch.elapsed() > 30s) return watch.elapsed_ms();
     }
   }
@@ -67,7 +68,7 @@ TEST_F(ClusterFailover, AfterADeathServiceIsBackWithinASecond) {
   cluster.node(0).kill();
   std::cout << "the cluster needed " << until_replaced().count() << " ms\n";
   const Millis back = until_granted();
-  EXPECT_LE(back, 1'000ms);
+  EXPECT_IN_TIME(back, 1'000ms);
   std::cout << "and we " << back.count() << " ms more\n";
   EXPECT_TRUE(other.held()) << "a dead node delays the renewals at the others";
   EXPECT_TRUE(guard.held());
@@ -76,7 +77,7 @@ TEST_F(ClusterFailover, AfterADeathServiceIsBackWithinASecond) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   waiter.join();
   EXPECT_TRUE(had_turn);
-  EXPECT_LE(watch.elapsed(), 2s);
+  EXPECT_IN_TIME(watch.elapsed(), 2s);
   EXPECT_GT(fence_of(taken(client, key)), to_integer(fence));
 }
 
@@ -85,7 +86,7 @@ TEST_F(ClusterFailover, AHungNodeIsLeftAndNeverUsedAgain) {
   await_copy(key);
   cluster.node(0).pause();
   until_replaced();
-  EXPECT_LE(until_granted(), 1'500ms);
+  EXPECT_IN_TIME(until_granted(), 1'500ms);
   cluster.node(0).resume();
   for (int i = 0; i < 200; ++i) {
     const std::string name = "{" + key + "}after-" + std::to_string(i);
@@ -101,7 +102,7 @@ TEST_F(ClusterFailover, InGoodOrderIsFollowedAtOnce) {
   const auto open = entries("/proc/self/fd");
   for (const std::size_t next : {3U, 0U}) {
     cluster.fail_over(next);
-    EXPECT_LE(until_granted(), 1'000ms);
+    EXPECT_IN_TIME(until_granted(), 1'000ms);
     EXPECT_TRUE(renewed_again(guard));
     EXPECT_TRUE(eventually([&] { return client.inspect(key).has_value() && entries("/proc/self/fd") <= open; }))
         << "descriptors of the former node stay open";

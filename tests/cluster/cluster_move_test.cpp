@@ -8,6 +8,7 @@
 #include "redlease/store/cluster_store.hpp"
 #include "service/listener.hpp"
 #include "store/cluster/slots.hpp"
+#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 #include "test_cluster.hpp"
 
@@ -62,7 +63,7 @@ TEST_F(Moving, ALeaseGoesWithItsSlot) {
     cluster.move(key, to);
     const Stopwatch watch;
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
-    EXPECT_LE(watch.elapsed(), 300ms);
+    EXPECT_IN_TIME(watch.elapsed(), 300ms);
     EXPECT_TRUE(renewed_again(guard));
     EXPECT_EQ(busy_of(client.try_acquire(key)).holder, client.inspect(key).value().holder);
   }
@@ -136,7 +137,7 @@ TEST_F(Moving, IfTheMoveDoesNotEndTheErrorNamesTheSlot) {
   for (const std::string& name : {key, "{" + key + "}:free"}) {
     const Stopwatch watch;
     const Error error = error_of(client.try_acquire(name, limited(300ms)));
-    EXPECT_LE(watch.elapsed(), 600ms);
+    EXPECT_IN_TIME(watch.elapsed(), 600ms);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
     expect_for_people(error, name, "127.0.0.1:" + std::to_string(cluster.node(name == key ? 0 : 0).port()));
     EXPECT_TRUE(contains(error.detail, "Slot " + std::to_string(detail::slot_of(key)))) << error.detail;
@@ -170,7 +171,7 @@ TEST_F(Moving, WhoWaitsFollowsTheSlotAndKeepsTheOrder) {
   waiters.clear();
   EXPECT_EQ(turns, 4);
   EXPECT_TRUE(in_order);
-  EXPECT_LE(watch.elapsed(), 500ms) << "they are not woken at the new node";
+  EXPECT_IN_TIME(watch.elapsed(), 500ms) << "they are not woken at the new node";
   EXPECT_FALSE(stands(key));
 }
 
@@ -192,7 +193,7 @@ TEST_F(Moving, WhoWaitsIsNotStrandedByARelease) {
   const Stopwatch watch;
   waiters.clear();
   EXPECT_EQ(turns, 3);
-  EXPECT_LE(watch.elapsed(), 3s);
+  EXPECT_IN_TIME(watch.elapsed(), 3s);
   std::cout << "all had their turns after " << watch.elapsed_ms().count() << " ms\n";
 }
 
@@ -309,7 +310,7 @@ TEST_F(Moving, SeedsThatAreDownDelayNobody) {
   Client one("redis+cluster://" + down + "," + up);
   const Stopwatch watch;
   EXPECT_EQ(one.try_acquire(key).outcome(), AcquireOutcome::acquired);
-  EXPECT_LE(watch.elapsed(), 500ms);
+  EXPECT_IN_TIME(watch.elapsed(), 500ms);
   Client none("redis+cluster://" + down);
   const Error error = error_of(none.try_acquire(key));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -112,7 +113,7 @@ TEST_P(Promise10APlainStringKey, AnotherTypeOfKeyIsRefusedAtOnceAndLeftAsItWas) 
     const std::string dump = truth.command({"DUMP", key}).text;
     const Stopwatch watch;
     const Error error = error_of(client.acquire(key, {.wait = forever}));
-    EXPECT_LE(watch.elapsed_ms(), 1s);
+    EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
     EXPECT_EQ(error.code, Errc::not_a_lease) << make[0];
     expect_for_people(error, key, place_of(url));
     EXPECT_EQ(client.inspect(key).error().code, Errc::not_a_lease);

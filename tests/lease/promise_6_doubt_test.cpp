@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -30,7 +31,7 @@ TEST_P(Promise6EveryDoubtEnds, AServerThatStandsStillIsUnknownWithinTheLimitAndL
     expect_gone_within_a_second(key);
     return elapsed;
   });
-  EXPECT_LE(took, 350ms);
+  EXPECT_IN_TIME(took, 350ms);
   // By token: whoever comes next is left alone by whatever is still on its way.
   const Lease next = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
   std::this_thread::sleep_for(500ms);
@@ -185,7 +186,7 @@ TEST_P(Promise6EveryDoubtEnds, AnUnknownReleaseIsCarriedOutByTheServerOnceItGoes
     expect_gone_within_a_second(key);
     return elapsed;
   });
-  EXPECT_LE(took, 250ms);
+  EXPECT_IN_TIME(took, 250ms);
 }
 
 TEST_P(Promise6EveryDoubtEnds, NeverConnectedToAServerThatStandsStillIsUnavailable) {
@@ -199,7 +200,7 @@ TEST_P(Promise6EveryDoubtEnds, NeverConnectedToAServerThatStandsStillIsUnavailab
     expect_for_people(error, key, place_of(url));
     return elapsed;
   });
-  EXPECT_LE(took, 250ms);
+  EXPECT_IN_TIME(took, 250ms);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include "promise_support.hpp"
 #include "support/foreground.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -28,7 +29,7 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
         proxy.heal();
         return elapsed;
       });
-      EXPECT_LE(best, most) << what;
+      EXPECT_IN_TIME(best, most) << what;
     };
     const std::string free = key + "free";
     time("try_acquire",
@@ -74,7 +75,7 @@ TEST_P(Promise8OneDeadlinePerCall, ADribblingHandshakeCountsToo) {
     expect_for_people(error, key, place_of(proxy.url()));
     return elapsed;
   });
-  EXPECT_LE(took, 150ms);
+  EXPECT_IN_TIME(took, 150ms);
 }
 
 TEST_P(Promise8OneDeadlinePerCall, ADribblingConnectionThatIsFastEnoughStillServes) {
@@ -128,7 +129,7 @@ TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond
       const Stopwatch watch;
       const Error error = call();
       EXPECT_GE(watch.elapsed_ms(), 900ms) << what;
-      EXPECT_LE(watch.elapsed_ms(), 3s) << what;
+      EXPECT_IN_TIME(watch.elapsed_ms(), 3s) << what;
       EXPECT_TRUE(contains(error.detail, where)) << error.detail;
     });
   };
@@ -144,7 +145,7 @@ TEST_P(Promise8OneDeadlinePerCall, AClosedPortIsToldAtOnce) {
   Client nobody(proxy.url());
   const Stopwatch watch;
   EXPECT_EQ(error_of(nobody.try_acquire(key, limited(5s))).code, Errc::connect_failed);
-  EXPECT_LE(watch.elapsed_ms(), 1s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
 }
 
 TEST_P(Promise8OneDeadlinePerCall, SlowButWithinTheLimitIsSuccess) {
@@ -168,7 +169,7 @@ TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   LeaseOptions patient = limited(10s);
   patient.wait = 10s;
   const Millis waiting = best_of_three(enough, [&] { return time([&] { return client.acquire(key, patient); }); });
-  EXPECT_LE(waiting, enough) << "to sleep for the plan's first interval alone would take 500 ms more";
+  EXPECT_IN_TIME(waiting, enough) << "to sleep for the plan's first interval alone would take 500 ms more";
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "promise_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -16,7 +17,7 @@ class Promise9DestructorsAreQuietAndBounded : public OverBothWays {
   static void expect_within_one_op_timeout(const char* what, Destroy destroy) {
     const Stopwatch watch;
     destroy();
-    EXPECT_LE(watch.elapsed_ms(), op_timeout + 200ms) << what;
+    EXPECT_IN_TIME(watch.elapsed_ms(), op_timeout + 200ms) << what;
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise9DestructorsAreQuietAndBounded, both_ways, name_of);
@@ -91,7 +92,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, AKnownLossCostsNothingAtTheEnd) {
   const Stopped stopped(server);
   const Stopwatch watch;
   lease.reset();
-  EXPECT_LE(watch.elapsed_ms(), 900ms) << "nothing was left to send";
+  EXPECT_IN_TIME(watch.elapsed_ms(), 900ms) << "nothing was left to send";
 }
 
 TEST_P(Promise9DestructorsAreQuietAndBounded, NothingIsPrintedAndNoSignalIsRaised) {

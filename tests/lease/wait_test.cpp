@@ -3,6 +3,7 @@
 
 #include "promise_support.hpp"
 #include "service/listener.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -47,7 +48,7 @@ TEST_P(AcquireWithAWait, GetsWhatIsReleasedMeanwhile) {
   });
   const Lease next = lease_of(other.acquire(key, patient(10s)));
   EXPECT_GE(watch.elapsed_ms(), 199ms);
-  EXPECT_LE(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
+  EXPECT_IN_TIME(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
   EXPECT_GT(fence_of(next), fence_of(lease));
 }
 
@@ -62,7 +63,7 @@ TEST_P(AcquireWithAWait, GetsWhatExpiresMeanwhileAndNotMuchLater) {
     lease.release();
   }
   EXPECT_GE(best, -5ms);
-  EXPECT_LE(best, 60ms);
+  EXPECT_IN_TIME(best, 60ms);
 }
 
 TEST_P(AcquireWithAWait, TellsBusyAtItsDeadlineNeitherLateNorEarly) {
@@ -76,7 +77,7 @@ TEST_P(AcquireWithAWait, TellsBusyAtItsDeadlineNeitherLateNorEarly) {
     best = std::min(best, watch.elapsed_ms());
     EXPECT_GT(busy_of(result).remaining.value_or(0ms), 30s);
   }
-  EXPECT_LE(best, 360ms);
+  EXPECT_IN_TIME(best, 360ms);
   EXPECT_EQ(truth.get(key), "another");
 }
 
@@ -102,7 +103,7 @@ TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
     const Stopwatch watch;
     EXPECT_NE(client.acquire(key, patient(wait)).outcome(), AcquireOutcome::acquired);
     EXPECT_GE(watch.elapsed_ms(), wait - 30ms);
-    EXPECT_LE(watch.elapsed_ms(), wait + 400ms);
+    EXPECT_IN_TIME(watch.elapsed_ms(), wait + 400ms);
   }
 }
 
@@ -116,7 +117,7 @@ TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
                       expect_for_people(error, key, place_of(url));
                     }));
   }
-  EXPECT_LE(best, 50ms);
+  EXPECT_IN_TIME(best, 50ms);
 }
 
 TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
@@ -133,7 +134,7 @@ TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
     stopped.go_on();
     EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
   }
-  EXPECT_LE(best, 50ms);
+  EXPECT_IN_TIME(best, 50ms);
 }
 
 TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
@@ -145,7 +146,7 @@ TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
                       EXPECT_EQ(error_of(lost.acquire(key, patient(forever, 9s), stop)).code, Errc::cancelled);
                     }));
   }
-  EXPECT_LE(best, 50ms);
+  EXPECT_IN_TIME(best, 50ms);
 }
 
 TEST_P(AcquireWithAWait, AStopBeforeTheCallSendsNothing) {
@@ -183,7 +184,7 @@ TEST_P(AcquireWithAWait, WhatCannotPassIsToldAtOnce) {
   truth.command({"RPUSH", key, "v"});
   const Stopwatch watch;
   EXPECT_EQ(error_of(client.acquire(key, patient(forever))).code, Errc::not_a_lease);
-  EXPECT_LE(watch.elapsed_ms(), 1s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
 }
 
 TEST_P(AcquireWithAWait, ARefusedConnectionIsWaitedThrough) {
@@ -236,7 +237,7 @@ TEST_P(AcquireWithAWait, ADoubtThatIsLeftAtTheEndIsToldAsSuch) {
   const Stopwatch watch;
   {
     const Claim claim = claim_of(doubtful.acquire(key, patient(300ms, 100ms)));
-    EXPECT_LE(watch.elapsed_ms(), 800ms);
+    EXPECT_IN_TIME(watch.elapsed_ms(), 800ms);
     EXPECT_EQ(truth.get(key), claim.token().str());
   }
   proxy.heal();

@@ -17,6 +17,7 @@
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "support/in_time.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 
@@ -82,7 +83,7 @@ TEST_F(ProcessEnd, ByExitDoesNotWaitForAThreadThatWaitsForALease) {
     std::exit(0);
   });
   EXPECT_FALSE(raw.exists("static"));
-  EXPECT_LT(watch.elapsed_ms(), Millis(30'000));
+  EXPECT_IN_TIME(watch.elapsed_ms(), Millis(30'000));
 }
 
 TEST_F(ProcessEnd, SigpipeIsNeverRaised) {

@@ -14,6 +14,7 @@
 #include "in_child.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
@@ -113,8 +114,8 @@ TEST_F(Lifetime, EndsWithinOneOpTimeoutWhenTheServerStandsStill) {
       return then_stop(make("doomed:" + std::to_string(name)));
     });
   };
-  EXPECT_LE(shortest([&](const std::string& key) { return acquire(client, key, brisk); }), bound);
-  EXPECT_LE(shortest([&](const std::string& key) { return LeaseGuard(client, key, brisk); }), bound);
+  EXPECT_IN_TIME(shortest([&](const std::string& key) { return acquire(client, key, brisk); }), bound);
+  EXPECT_IN_TIME(shortest([&](const std::string& key) { return LeaseGuard(client, key, brisk); }), bound);
   server.resume();
   // A Claim: its withdrawal is sent and not waited for.
   Client doubtful(server.unix_url());
@@ -122,7 +123,7 @@ TEST_F(Lifetime, EndsWithinOneOpTimeoutWhenTheServerStandsStill) {
   server.pause();
   auto claim = doubtful.try_acquire("doubtful", brisk).claim();
   ASSERT_TRUE(claim);
-  EXPECT_LE(shortest_end([&] { return *std::move(claim); }, 1), bound);
+  EXPECT_IN_TIME(shortest_end([&] { return *std::move(claim); }, 1), bound);
   server.resume();
 }
 
@@ -139,13 +140,13 @@ TEST_F(Lifetime, OfALeaseKnownToBeLostEndsAtOnceAndSendsNothing) {
   Monitor monitor(server.unix_url());
   for (const std::string fate : {"gone", "taken", "released", "abandoned"}) {
     SCOPED_TRACE(fate);
-    EXPECT_LT(shortest_end([&] {
-                raw.del(fate);
-                Lease lease = known_to_be(fate);
-                monitor.clear();
-                return lease;
-              }),
-              Millis(50));
+    EXPECT_IN_TIME(shortest_end([&] {
+                     raw.del(fate);
+                     Lease lease = known_to_be(fate);
+                     monitor.clear();
+                     return lease;
+                   }),
+                   Millis(50));
     EXPECT_TRUE(monitor.lines().empty()) << monitor.lines()[0].line;
   }
 }

@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "queue_at_server.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -150,7 +151,7 @@ TEST_F(MinHoldQueue, AWaiterIsServedWhenItIsOver) {
       EXPECT_GE(got - granted, min_hold);
       return std::chrono::ceil<Millis>(got - granted - min_hold);
     });
-    EXPECT_LE(late, 1s) << (first_leaves ? "the first has left" : "alone");
+    EXPECT_IN_TIME(late, 1s) << (first_leaves ? "the first has left" : "alone");
   }
 }
 

@@ -2,6 +2,7 @@
 #include <array>
 
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -84,7 +85,7 @@ class QueueCuts : public QueueFaults, public ::testing::WithParamInterface<std::
         ASSERT_EQ(end.outcome, AcquireOutcome::acquired) << end.words << where;
         EXPECT_TRUE(end.stayed) << where;
         if (end.at - released_at > 200ms) ++slow;
-        EXPECT_LT(end.at - released_at, 6s) << "more than a heartbeat" << where;
+        EXPECT_IN_TIME(end.at - released_at, 6s) << "more than a heartbeat" << where;
         ASSERT_TRUE(eventually([&] { return !raw.exists(key); }, 2s)) << where;
         ++cuts;
       }
@@ -140,7 +141,7 @@ TEST_P(QueueCuts, OfAFarewellNeverLoseAGrant) {
     lease.release();
     second.join();
     ASSERT_EQ(b.outcome, AcquireOutcome::acquired) << b.words;
-    EXPECT_LT(b.at - at, 2s) << "the grant went to one who had left; cut after " << bytes;
+    EXPECT_IN_TIME(b.at - at, 2s) << "the grant went to one who had left; cut after " << bytes;
     ASSERT_TRUE(eventually([&] { return !raw.exists(key); }, 2s)) << bytes;
     proxy.heal();
   }

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -89,7 +90,7 @@ TEST_F(QueueAndDeath, OfTheHolderTheNextHasItWhenItsTtlIsOver) {
     raw.del(key);
     return wait - remaining;
   });
-  EXPECT_LE(over, 100ms);
+  EXPECT_IN_TIME(over, 100ms);
   expect_exclusion();
 }
 
@@ -101,7 +102,7 @@ TEST_F(QueueAndDeath, OfAWaiterTheOthersGoOnAtOnce) {
       ::waitid(P_PID, static_cast<id_t>(pid), &state, WEXITED | WNOWAIT);
     });
   });
-  EXPECT_LE(wait, at_once);
+  EXPECT_IN_TIME(wait, at_once);
   expect_exclusion();
 }
 
@@ -117,7 +118,7 @@ TEST_F(QueueAndDeath, AWaiterThatStoodLongerThanItsLifetimeIsPassedOverAndQueues
   const Deadline at = LeaseClock::now();
   room[released + 2] = 1;
   ASSERT_TRUE(eventually([&] { return has_it(1); }));
-  EXPECT_LE(took(1, at), 1s);
+  EXPECT_IN_TIME(took(1, at), 1s);
   EXPECT_FALSE(has_it(0));
   ::kill(crew.pid(0), SIGCONT);
   EXPECT_TRUE(await_queued(1)) << "it did not queue up anew";
@@ -141,7 +142,7 @@ TEST_F(QueueAndDeath, AWaiterThatStandsWithinItsLifetimeCostsItsTtlAndNeverTakes
         },
         600ms);
   });
-  EXPECT_LE(wait, 700ms);
+  EXPECT_IN_TIME(wait, 700ms);
   expect_exclusion();
 }
 
@@ -187,7 +188,7 @@ TEST_F(QueueAndDeath, OfAHundredWaitersCostsTheNextNoWaitingTime) {
     lease_of(client.acquire(key, patient_for(30s, 20s))).release();
     return since(at);
   });
-  EXPECT_LE(wait, 200ms) << "a liveness period is 5 s";
+  EXPECT_IN_TIME(wait, 200ms) << "a liveness period is 5 s";
   expect_no_queue();
 }
 

@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -82,7 +83,7 @@ TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
     lease.release();
     crew.clear();
     // Each turn is kept for half a lifetime of 3 s, and asked for at least every quarter of a second.
-    EXPECT_LE(since(released), 6s);
+    EXPECT_IN_TIME(since(released), 6s);
   }
   EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4, 5}));
   EXPECT_EQ(observer->told, 1);

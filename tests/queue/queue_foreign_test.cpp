@@ -1,5 +1,6 @@
 // Waiters among those who do not know the queue.
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -93,7 +94,7 @@ TEST_F(QueueAndForeigners, AKeyWithoutAnExpiryIsNeverTakenAndSoonWhenItIsDeleted
     waiter.join();
     return std::chrono::duration_cast<Millis>(got - at);
   });
-  EXPECT_LE(wait, 300ms);
+  EXPECT_IN_TIME(wait, 300ms);
 }
 
 TEST_F(QueueAndForeigners, AnotherLibrarysReleaseIsFoundOutSoonAndInOrder) {
@@ -119,7 +120,7 @@ TEST_F(QueueAndForeigners, AnotherLibrarysReleaseIsFoundOutSoonAndInOrder) {
     EXPECT_LT(fences[1], fences[2]);
     return std::chrono::duration_cast<Millis>(first - at);
   });
-  EXPECT_LE(wait, 300ms);
+  EXPECT_IN_TIME(wait, 300ms);
   expect_exclusion();
 }
 
@@ -144,7 +145,7 @@ TEST_F(QueueAndForeigners, ALeaseThatIsBrokenOrDeletedGoesToTheNextInOrder) {
       raw.del(key);
     }
     crew.clear();
-    EXPECT_LE(since(at), 1'500ms) << "a heartbeat is a second";
+    EXPECT_IN_TIME(since(at), 1'500ms) << "a heartbeat is a second";
     EXPECT_LT(fence_of(lost), fences[0]);
     EXPECT_LT(fences[0], fences[1]);
     EXPECT_LT(fences[1], fences[2]);

@@ -2,6 +2,7 @@
 #include "queue_support.hpp"
 #include "safety/history.hpp"
 #include "store/tls_redis_server.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -78,7 +79,7 @@ TEST_P(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
   crew.clear();
   EXPECT_EQ(got, count * 20);
   // With a ttl of 30 s they would ask again only after seconds.
-  EXPECT_LE(since(released), 4s);
+  EXPECT_IN_TIME(since(released), 4s);
   EXPECT_EQ(room_.overlaps(), 0);
   EXPECT_EQ(room_.regressions(), 0);
   EXPECT_FALSE(raw_.exists(queue_of("turn")));

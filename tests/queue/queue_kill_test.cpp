@@ -1,5 +1,6 @@
 // Connections that are killed at the server while waiters take turns.
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -78,7 +79,7 @@ TEST_P(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
     waiter.join();
     return std::chrono::duration_cast<Millis>(got - at);
   });
-  EXPECT_LE(wait, at_once);
+  EXPECT_IN_TIME(wait, at_once);
   expect_nothing_left(1s);
 }
 

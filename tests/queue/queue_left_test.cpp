@@ -1,5 +1,6 @@
 // What is left behind by those who waited.
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 #include "support/process_memory.hpp"
 #include "support/temp_dir.hpp"
 
@@ -66,7 +67,7 @@ TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeas
       EXPECT_EQ(held.release(), ReleaseOutcome::released);
     }
     ASSERT_EQ(next->outcome(), AcquireOutcome::acquired) << describe(*next);
-    EXPECT_LT(got - released, 1s);
+    EXPECT_IN_TIME(got - released, 1s);
   }
 }
 

@@ -1,5 +1,6 @@
 // Waiters and a server in trouble.
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -54,7 +55,7 @@ class QueueAndServer : public QueueFaults {
     harm();
     const Deadline from = LeaseClock::now();
     crew.clear();
-    EXPECT_LE(since(from), limit);
+    EXPECT_IN_TIME(since(from), limit);
     EXPECT_EQ(got, count);
     expect_exclusion();
   }

@@ -4,6 +4,7 @@
 #include "queue_support.hpp"
 #include "store/redis/redis_node.hpp"
 #include "store/redis/redis_wait_session.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -44,7 +45,7 @@ TEST_P(QueueBeyondItsInboxes, AllGetItInTheirOrderAndSoon) {
   const Deadline at = LeaseClock::now();
   lease.release();
   crew.clear();
-  EXPECT_LE(since(at), 2s) << "a heartbeat is 5 s: they were woken up";
+  EXPECT_IN_TIME(since(at), 2s) << "a heartbeat is 5 s: they were woken up";
   EXPECT_EQ(order, in_order);
   expect_exclusion();
   expect_nothing_left(1s);
@@ -90,7 +91,7 @@ TEST_P(QueueBeyondItsInboxes, OnesStopIsNoOthersBusiness) {
   const Deadline at = LeaseClock::now();
   lease.release();
   crew.clear();
-  EXPECT_LE(since(at), 2s);
+  EXPECT_IN_TIME(since(at), 2s);
   EXPECT_EQ(got, waiters / 2);
   expect_exclusion();
   expect_nothing_left(1s);
@@ -179,7 +180,7 @@ TEST_F(QueueFaults, WhoeverComesToASharedInboxThatMayNotSubscribeHasAPlaceAtOnce
     const Deadline at = LeaseClock::now();
     crew.emplace_back([&] { (void)client.acquire(key, patient_for(6s, 60s, 2s), source.get_token()); });
     ASSERT_TRUE(await_queued(i));
-    EXPECT_LT(since(at), 500ms) << i;
+    EXPECT_IN_TIME(since(at), 500ms) << i;
   }
   source.request_stop();
 }

@@ -1,6 +1,7 @@
 // Stops and deadlines at every point of a hand-over.
 #include "queue_support.hpp"
 #include "service/keeper_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -86,7 +87,7 @@ void QueueAndStops::race(bool stopped, Client& of_a, int rounds) {
     second.join();
     ASSERT_EQ(b.outcome, AcquireOutcome::acquired) << "round " << round;
     if (b.at - std::max(released, a.at) > 100ms && witness.longest_stall() < busy) ++slow;
-    EXPECT_LT(b.at - std::max(released, a.at), 1'500ms) << "more than a heartbeat, round " << round;
+    EXPECT_IN_TIME(b.at - std::max(released, a.at), 1'500ms) << "more than a heartbeat, round " << round;
     ASSERT_TRUE(eventually([&] { return !raw.exists(key); }, 1s)) << "round " << round;
   }
   EXPECT_GT(seen_of(AcquireOutcome::acquired), 0);
@@ -163,7 +164,7 @@ TEST_F(QueueAndStops, AStopWhileSubscribingIsCancelledAtOnceAndNothingIsLeft) {
     EXPECT_TRUE(end.cancelled);
     best = std::min(best, std::chrono::duration_cast<Millis>(end.at - due));
   }
-  EXPECT_LE(best, at_once);
+  EXPECT_IN_TIME(best, at_once);
   proxy.heal();
   expect_no_queue(100ms);
 }
@@ -192,7 +193,7 @@ TEST_F(QueueAndStops, AStopWhileTheServerStandsIsUnknownAtOnceAndTheNextOneHasIt
     EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, 1s));
     return std::chrono::duration_cast<Millis>(a.at - due);
   });
-  EXPECT_LE(best, at_once);
+  EXPECT_IN_TIME(best, at_once);
   expect_exclusion();
   expect_no_queue();
 }
@@ -225,7 +226,7 @@ TEST_F(QueueAndStops, WhoeverLeftASharedInboxWithoutAWordIsPassedOver) {
   lease.release();
   second.join();
   EXPECT_EQ(b.outcome, AcquireOutcome::acquired);
-  EXPECT_LT(b.at - released, 2s) << "the grant went to one who had left";
+  EXPECT_IN_TIME(b.at - released, 2s) << "the grant went to one who had left";
   EXPECT_TRUE(eventually([&] { return queued() == 0 && !raw.exists(key); }, 2s));
   others.request_stop();
 }

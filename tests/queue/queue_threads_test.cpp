@@ -3,6 +3,7 @@
 
 #include "process/in_child.hpp"
 #include "queue_support.hpp"
+#include "support/in_time.hpp"
 #include "support/sanitized.hpp"
 
 namespace redlease {
@@ -29,7 +30,7 @@ TEST_F(QueueAndThreads, ThatWantTwoLeasesInBothOrdersGoOnSinceTheirWaitsEnd) {
     EXPECT_TRUE(eventually([&] { return both >= 3 && gave_up >= 3; }, 20s)) << both << " " << gave_up;
     const Deadline at = LeaseClock::now();
     crew.end();
-    EXPECT_LE(since(at), 2s);
+    EXPECT_IN_TIME(since(at), 2s);
   }
   expect_exclusion();
   for (const std::string lease : {"left", "right"}) {
@@ -131,7 +132,7 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
     }
     const Deadline at = LeaseClock::now();
     client.reset();
-    EXPECT_LE(since(at), 700ms) << "its op_timeout";
+    EXPECT_IN_TIME(since(at), 700ms) << "its op_timeout";
     slow += since(at) > 100ms;
     lease.release();
     ASSERT_TRUE(eventually([&] { return channels() == 0; }, 1s)) << channels() << " channels, round " << round;
@@ -166,9 +167,9 @@ TEST_F(QueueAndThreads, AForkInTheMiddleOfAWaitLeavesTheParentWaitingAndTheChild
     const Deadline at = LeaseClock::now();
     lease.release();
     waiter.join();
-    EXPECT_LE(since(at), 500ms) << "the child had the parent's inbox";
+    EXPECT_IN_TIME(since(at), 500ms) << "the child had the parent's inbox";
     EXPECT_EQ(child.wait(), std::vector<int>{0});
-    EXPECT_LE(since(at), 1s);
+    EXPECT_IN_TIME(since(at), 1s);
   }
   expect_exclusion();
   expect_nothing_left(1s);

@@ -8,6 +8,7 @@
 
 #include "quorum_calls.hpp"
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -62,20 +63,20 @@ void expect_cycle(Client& client, const std::string& key) {
   const LeaseOptions options{.ttl = Millis(10'000), .op_timeout = op_timeout};
   std::optional<Lease> lease;
   const Millis limit = op_timeout + Millis(5);
-  EXPECT_LE(fair_time([&] {
-              AcquireResult result = client.try_acquire(key, options);
-              if (result.outcome() != AcquireOutcome::acquired) {
-                ADD_FAILURE() << failure_of(std::move(result));
-              } else {
-                lease = std::move(result).lease();
-              }
-            }),
-            limit);
+  EXPECT_IN_TIME(fair_time([&] {
+                   AcquireResult result = client.try_acquire(key, options);
+                   if (result.outcome() != AcquireOutcome::acquired) {
+                     ADD_FAILURE() << failure_of(std::move(result));
+                   } else {
+                     lease = std::move(result).lease();
+                   }
+                 }),
+                 limit);
   ASSERT_TRUE(lease);
-  EXPECT_LE(fair_time([&] { EXPECT_EQ(lease->renew(), RenewOutcome::renewed) << text_of(lease->last_error()); }),
-            limit);
-  EXPECT_LE(fair_time([&] { EXPECT_EQ(lease->release(), ReleaseOutcome::released) << text_of(lease->last_error()); }),
-            limit);
+  EXPECT_IN_TIME(fair_time([&] { EXPECT_EQ(lease->renew(), RenewOutcome::renewed) << text_of(lease->last_error()); }),
+                 limit);
+  EXPECT_IN_TIME(
+      fair_time([&] { EXPECT_EQ(lease->release(), ReleaseOutcome::released) << text_of(lease->last_error()); }), limit);
 }
 
 LeaseClock::duration cycle_time(Client& client) {
@@ -97,7 +98,7 @@ void expect_no_cost(Client& client) {
     troubled.push_back(cycle_time(client));
   }
   constexpr Millis tolerance{20};  // for a busy machine; to wait for a bad server would cost far more
-  EXPECT_LE(median(troubled), 2 * median(well) + tolerance);
+  EXPECT_IN_TIME(median(troubled), 2 * median(well) + tolerance);
 }
 
 class QuorumInTrouble : public ::testing::TestWithParam<Trouble> {
@@ -123,10 +124,10 @@ TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
   // What was sent before the trouble was known may have been executed.
   for (int i = 0; i < 3; ++i) {
     std::string failure;
-    EXPECT_LE(fair_time([&] {
-                failure = failure_of(client.try_acquire("job-" + std::to_string(i), {.op_timeout = op_timeout}));
-              }),
-              op_timeout + Millis(5));
+    EXPECT_IN_TIME(fair_time([&] {
+                     failure = failure_of(client.try_acquire("job-" + std::to_string(i), {.op_timeout = op_timeout}));
+                   }),
+                   op_timeout + Millis(5));
     for (const std::size_t bad : {0U, 2U, 3U}) {
       const auto named = failure.find(servers[bad].socket_path());
       EXPECT_NE(named, std::string::npos) << failure;

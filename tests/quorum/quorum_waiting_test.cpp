@@ -8,6 +8,7 @@
 
 #include "quorum_calls.hpp"
 #include "support/children.hpp"
+#include "support/in_time.hpp"
 #include "support/shared_page.hpp"
 
 namespace redlease::inline v0 {
@@ -61,7 +62,7 @@ class QuorumWaiting : public ::testing::Test {
     ASSERT_EQ(gaps.count(), waiters * turns - 1);
     std::cout << "hand-off among " << among << ", p50: " << gaps.middle().count() << " ms\n";
     RecordProperty("hand_off_ms", static_cast<int>(gaps.middle().count()));
-    EXPECT_LT(gaps.middle(), Millis(75));
+    EXPECT_IN_TIME(gaps.middle(), Millis(75));
     expect_nothing_left();
   }
 
@@ -127,7 +128,7 @@ TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
     waiter.join();
     gaps_of_one.push_back(acquired.load() - released);
   }
-  EXPECT_LT(median(gaps_of_one), Millis(75));
+  EXPECT_IN_TIME(median(gaps_of_one), Millis(75));
   expect_nothing_left();
 }
 
@@ -141,11 +142,11 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
     std::string failure;
     std::jthread waiter([&] { failure = failure_of(client.acquire("turn", {.wait = forever}, stop.get_token())); });
     std::this_thread::sleep_for(Millis(400));
-    EXPECT_LE(fair_time([&] {
-                stop.request_stop();
-                waiter.join();
-              }),
-              Millis(50));
+    EXPECT_IN_TIME(fair_time([&] {
+                     stop.request_stop();
+                     waiter.join();
+                   }),
+                   Millis(50));
     // If the stop comes while a request is on its way, its outcome is unknown.
     EXPECT_TRUE(failure.starts_with("unknown") || failure.find("a stop was requested") != std::string::npos) << failure;
     if (one_is_hung) servers[2].resume();

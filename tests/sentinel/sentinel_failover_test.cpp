@@ -5,6 +5,7 @@
 
 #include "lease/promise_support.hpp"
 #include "sentinel_group.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -20,7 +21,7 @@ class Failover : public ::testing::Test {
     for (int i = 0;; ++i) {
       const Stopwatch attempt;
       const AcquireResult result = client.try_acquire("again-" + std::to_string(i), options);
-      EXPECT_LE(attempt.elapsed_ms(), 600ms) << describe(result);
+      EXPECT_IN_TIME(attempt.elapsed_ms(), 600ms) << describe(result);
       if (result.outcome() == AcquireOutcome::acquired || watch.elapsed() > 30s) return watch.elapsed_ms();
     }
   }
@@ -44,7 +45,7 @@ TEST_F(Failover, InGoodOrderIsFollowedAtOnceAndALeaseGoesWithIt) {
   ASSERT_TRUE(token.has_value());
   for (int i = 0; i < 2; ++i) {
     group.fail_over();
-    EXPECT_LE(until_granted(client), 1'000ms);
+    EXPECT_IN_TIME(until_granted(client), 1'000ms);
     EXPECT_TRUE(guard.held());
     EXPECT_EQ(holder(), token);
     const Deadline deadline = guard.deadline();
@@ -62,7 +63,7 @@ TEST_F(Failover, AfterADeathServiceIsBackWithinASecond) {
   const std::size_t former = group.primary();
   group.server(former).kill();
   const Millis named = until_named(former);
-  EXPECT_LE(until_granted(client), 1'000ms);
+  EXPECT_IN_TIME(until_granted(client), 1'000ms);
   std::cout << "the sentinels needed " << named.count() << " ms\n";
   EXPECT_TRUE(guard.held());
   const Deadline deadline = guard.deadline();
@@ -81,7 +82,7 @@ TEST_F(Failover, AHungPrimaryIsLeftAndNeverUsedAgain) {
   const AcquireResult waited = client.acquire("other", {.ttl = 30s, .wait = 20s, .op_timeout = 10s});
   EXPECT_EQ(waited.outcome(), AcquireOutcome::acquired) << describe(waited);
   std::cout << "had it after " << watch.elapsed_ms().count() << " ms\n";
-  EXPECT_LE(watch.elapsed(), 9s) << "it waited for its time-out";
+  EXPECT_IN_TIME(watch.elapsed(), 9s) << "it waited for its time-out";
   EXPECT_NE(group.primary(), former);
   group.server(former).resume();
   for (int i = 0; i < 200; ++i) {
@@ -109,7 +110,7 @@ TEST_F(Failover, WhoWaitsHasHisTurnAtTheNewPrimary) {
   EXPECT_TRUE(eventually([&] { return lease.release() == ReleaseOutcome::released; }));
   waiters.clear();
   EXPECT_EQ(turns, 3);
-  EXPECT_LE(watch.elapsed(), 10s);
+  EXPECT_IN_TIME(watch.elapsed(), 10s);
 }
 
 }  // namespace

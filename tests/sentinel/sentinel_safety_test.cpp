@@ -6,6 +6,7 @@
 #include "lease/promise_support.hpp"
 #include "safety/contest.hpp"
 #include "sentinel_group.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -49,7 +50,7 @@ TEST(SentinelContest, ThroughFailoversThereIsOneHolderIfAllReplicasAcknowledge) 
   EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
   EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
   EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
-  EXPECT_LT(Millis(board.count(Board::longest_excess)), 500ms) << "an acquire did not end";
+  EXPECT_IN_TIME(Millis(board.count(Board::longest_excess)), 500ms) << "an acquire did not end";
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "sentinel_group.hpp"
 #include "service/listener.hpp"
 #include "support/children.hpp"
+#include "support/in_time.hpp"
 #include "support/sanitized.hpp"
 #include "support/scripted_server.hpp"
 
@@ -43,7 +44,7 @@ TEST(SentinelTrouble, AHungAndAMissingSentinelDelayNobody) {
   Client client(url_of({closed.port(), hung.port(), well.server.port()}));
   const Stopwatch watch;
   EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
-  EXPECT_LE(watch.elapsed(), 500ms);
+  EXPECT_IN_TIME(watch.elapsed(), 500ms);
 }
 
 TEST(SentinelTrouble, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
@@ -115,7 +116,7 @@ TEST(SentinelTrouble, ANewProcessDoesNotBelieveTheFirstSentinelBeforeOthersHadTi
     fastest = std::min(fastest, watch.elapsed());
   }
   EXPECT_GE(fastest, 50ms);
-  EXPECT_LE(fastest, 500ms);
+  EXPECT_IN_TIME(fastest, 500ms);
 }
 
 TEST(SentinelTrouble, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {

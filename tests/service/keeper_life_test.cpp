@@ -6,6 +6,7 @@
 #include "redlease/store/batch_executor.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -36,7 +37,7 @@ TEST_F(LifeOfAKeeper, TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHa
     const Stopped stopped(server);
     const Stopwatch watch;
     guards.clear();
-    EXPECT_LE(watch.elapsed_ms(), 1'000ms);
+    EXPECT_IN_TIME(watch.elapsed_ms(), 1'000ms);
   }
   EXPECT_TRUE(eventually([&] {
     return std::ranges::none_of(truth.keys(), [](const std::string& name) { return name.find("lease:") == name.npos; });
@@ -218,7 +219,7 @@ TEST_P(EndOfAClient, IsNotHeldUpByAHundredLeasesWhichAreThenLostAtTheirDeadlines
     EXPECT_LE(told.times, 100);
     EXPECT_TRUE(eventually([&] { return truth.keys(key + "*").size() <= 100; }));
   }
-  EXPECT_LE(took, op_timeout + 200ms);
+  EXPECT_IN_TIME(took, op_timeout + 200ms);
 }
 
 }  // namespace

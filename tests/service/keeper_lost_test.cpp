@@ -1,6 +1,7 @@
 // Leases that are lost: who learns of it, when, and what happens no more.
 #include "keeper_support.hpp"
 #include "process/in_child.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 #include "support/shared_page.hpp"
 
@@ -147,7 +148,7 @@ TEST_F(LostLease, ByAHolderThatWasSuspendedIsNeverCalledHeldAgain) {
     EXPECT_EQ(page.counter(wrong), 0) << "it said yes while another had it";
     EXPECT_GT(page.counter(saw_the_loss), 0);
     const Deadline stopped(LeaseClock::duration(page.counter(stopped_at).load()));
-    EXPECT_LT(stopped - woken, 1s) << "the work went on";
+    EXPECT_IN_TIME(stopped - woken, 1s) << "the work went on";
     EXPECT_EQ(truth.get(mine), next.token().str());
   }
 }

@@ -5,6 +5,7 @@
 #include "handed_in.hpp"
 #include "keeper_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -76,7 +77,7 @@ TEST(AnObserverThatIsSlow, DelaysTheEndOfItsClientByOneEventAndOneOpTimeoutAtMos
     EXPECT_EQ(slow->times("lost"), told) << "behind its Client's end";
     return end;
   });
-  EXPECT_LE(took, 1'000ms);
+  EXPECT_IN_TIME(took, 1'000ms);
 }
 
 TEST(AnObserver, IsToldInOrderOfWhatHappensInTheBackground) {

@@ -2,6 +2,7 @@
 #include "keeper_support.hpp"
 #include "plan/orphans.hpp"
 #include "redlease/store/memory_store.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -41,7 +42,7 @@ TEST_F(OrphanedLease, OfAnUnansweredAcquireIsWithdrawnOnceThatIsDropped) {
   }
   const Stopwatch watch;
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_LT(watch.elapsed_ms(), 2s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 2s);
   proxy.heal();
   expect_withdrawn();
 }
@@ -171,7 +172,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientIsWithdrawnWhereTheServerAnswers) {
     EXPECT_TRUE(truth.exists(key));
     proxy.refuse(false);
   });
-  EXPECT_LE(took, op_timeout + 200ms);
+  EXPECT_IN_TIME(took, op_timeout + 200ms);
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -186,7 +187,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerStandsStill) {
       lease.reset();
       pause_for(before);
     });
-    EXPECT_LE(took, op_timeout + 200ms) << "after " << before.count() << " ms";
+    EXPECT_IN_TIME(took, op_timeout + 200ms) << "after " << before.count() << " ms";
   }
 }
 
@@ -201,7 +202,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutThoughTheNextTryWouldBeLater)
     truth.config_set("min-replicas-to-write", "0");
     stopped.emplace(server);
   });
-  EXPECT_LE(took, op_timeout + 200ms);
+  EXPECT_IN_TIME(took, op_timeout + 200ms);
 }
 
 TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerIsGone) {
@@ -218,7 +219,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerIsGone) {
       lease.reset();
       pause_for(300ms);
     });
-    EXPECT_LE(took, op_timeout + 200ms) << (hangs ? "hanging" : "refused");
+    EXPECT_IN_TIME(took, op_timeout + 200ms) << (hangs ? "hanging" : "refused");
   }
 }
 

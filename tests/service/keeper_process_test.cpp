@@ -3,6 +3,7 @@
 
 #include "keeper_support.hpp"
 #include "process/in_child.hpp"
+#include "support/in_time.hpp"
 #include "support/sanitized.hpp"
 #include "support/shared_page.hpp"
 
@@ -34,7 +35,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItIsInAStatic) {
     static LeaseGuard guard = guarded(client, key, kept(600ms));
     pause_for(300ms);
   });
-  EXPECT_LE(took, 1'200ms);
+  EXPECT_IN_TIME(took, 1'200ms);
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -45,7 +46,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItsClientGoesFirst) {
     guard.emplace(guarded(client, key, kept(600ms)));
     pause_for(300ms);
   });
-  EXPECT_LE(took, 1'200ms);
+  EXPECT_IN_TIME(took, 1'200ms);
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -57,7 +58,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughTheServerStandsStill) {
     ::kill(server.pid(), SIGSTOP);
   });
   server.resume();
-  EXPECT_LE(took, 1'200ms);
+  EXPECT_IN_TIME(took, 1'200ms);
 }
 
 TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughNobodyEverDestroysIt) {
@@ -68,7 +69,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughNobodyEverDestroysIt) {
     (void)guard;
     pause_for(250ms);
   });
-  EXPECT_LE(took, 1'200ms);
+  EXPECT_IN_TIME(took, 1'200ms);
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "who renews it?";
 }
 

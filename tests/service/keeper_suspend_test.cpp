@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "keeper_support.hpp"
+#include "support/in_time.hpp"
 
 namespace {
 
@@ -46,7 +47,7 @@ TEST_F(Suspended, ForLongerThanTheTtlTheLeaseIsLostAtOnceAndTheWorkToldWithinASe
   EXPECT_FALSE(guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_TRUE(eventually([&] { return stop.stopped() && told.times == 1; }));
-  EXPECT_LT(steady_clock::now() - resumed, 1'500ms);
+  EXPECT_IN_TIME(steady_clock::now() - resumed, 1'500ms);
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_EQ(told.cause, LossCause::deadline);
 
@@ -65,7 +66,7 @@ TEST_F(Suspended, ForLessItIsRenewedWithinASecondAndKept) {
   const auto resumed = steady_clock::now();
   EXPECT_TRUE(guard.held());
   EXPECT_TRUE(eventually([&] { return events->renewals > before; }));
-  EXPECT_LT(steady_clock::now() - resumed, 1'500ms);
+  EXPECT_IN_TIME(steady_clock::now() - resumed, 1'500ms);
   EXPECT_TRUE(guard.held());
   EXPECT_FALSE(guard.stop_token().stop_requested());
   EXPECT_GT(guard.deadline() - LeaseClock::now(), 50s);
@@ -84,7 +85,7 @@ TEST_F(Suspended, AWaitIsOverWhenItsTimeIs) {
   suspend(61s);
   const auto resumed = steady_clock::now();
   EXPECT_TRUE(eventually([&] { return over.load(); }, 20s));
-  EXPECT_LT(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
+  EXPECT_IN_TIME(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
   EXPECT_FALSE(truth.exists(queue_of(key)));
 }
 

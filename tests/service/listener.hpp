@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"
 #include "wire/tcp.hpp"
@@ -132,7 +133,7 @@ inline void expect_takes(Millis least, Millis most, const std::function<void()>&
     EXPECT_GE(took, least);
     best = std::min(best, took);
   }
-  EXPECT_LE(best, most);
+  EXPECT_IN_TIME(best, most);
 }
 
 inline std::string text(const Io& io) {

@@ -3,6 +3,7 @@
 #include <stdexcept>
 
 #include "keeper_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -41,13 +42,13 @@ TEST_F(Acks, WithTooFewTheLeaseIsGivenBackInTime) {
   Client client = client_with(2);  // there is one
   (void)client.ping();
   Error error;
-  EXPECT_LE(best_of_three(500ms,
-                          [&] {
-                            const Stopwatch watch;
-                            error = error_of(client.try_acquire(key, limited(400ms)));
-                            return watch.elapsed_ms();
-                          }),
-            500ms);
+  EXPECT_IN_TIME(best_of_three(500ms,
+                               [&] {
+                                 const Stopwatch watch;
+                                 error = error_of(client.try_acquire(key, limited(400ms)));
+                                 return watch.elapsed_ms();
+                               }),
+                 500ms);
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   expect_for_people(error, key, server.socket_path());
   EXPECT_TRUE(contains(error.detail, " of the 2 replicas")) << error.detail;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -120,7 +121,7 @@ TEST_F(Acl, WithTheDocumentedRulesWaitersAreWokenAndTheAclLogStaysEmpty) {
   const Deadline released = LeaseClock::now();
   EXPECT_EQ(first.release(), ReleaseOutcome::released);
   Lease second = lease_of(waiter.get());
-  EXPECT_LT(LeaseClock::now() - released, 1s) << "it was not woken, but asked";
+  EXPECT_IN_TIME(LeaseClock::now() - released, 1s) << "it was not woken, but asked";
   EXPECT_EQ(second.release(), ReleaseOutcome::released);
   const RawReply log = truth.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);

@@ -11,6 +11,7 @@
 #include "memory_wait.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -53,7 +54,7 @@ TEST_F(MemoryWait, AReleaseOrABreakIsHeardAtOnce) {
       waiter.join();
       return std::chrono::ceil<Millis>(got - given);
     });
-    EXPECT_LE(best, 20ms) << broken;
+    EXPECT_IN_TIME(best, 20ms) << broken;
   }
 }
 
@@ -65,7 +66,7 @@ TEST_F(MemoryWait, AnExpiryIsFoundSoonAfterIt) {
     EXPECT_GE(LeaseClock::now(), end);
     return std::chrono::ceil<Millis>(LeaseClock::now() - end);
   });
-  EXPECT_LE(best, 60ms);
+  EXPECT_IN_TIME(best, 60ms);
 }
 
 TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
@@ -77,7 +78,7 @@ TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
     EXPECT_EQ(info().waiters, 0U);
     return watch.elapsed_ms();
   });
-  EXPECT_LE(best, 260ms);
+  EXPECT_IN_TIME(best, 260ms);
   EXPECT_TRUE(lease.held());
 }
 
@@ -96,7 +97,7 @@ TEST_F(MemoryWait, AStopEndsItWithin50Ms) {
     EXPECT_EQ(info().waiters, 0U);
     return std::chrono::ceil<Millis>(back - asked);
   });
-  EXPECT_LE(best, 50ms);
+  EXPECT_IN_TIME(best, 50ms);
 }
 
 TEST_F(MemoryWait, EachIsGrantedByItsOwnTerms) {

@@ -4,6 +4,7 @@
 
 #include "lease/promise_support.hpp"
 #include "support/foreground.hpp"
+#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -106,7 +107,7 @@ TEST_P(PoolOfAClient, AStopEndsTheWaitForAConnection) {
   const Stopwatch watch;
   const AcquireResult result =
       bounded.acquire(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
-  EXPECT_LE(watch.elapsed_ms(), 800ms) << "it waited for its op_timeout";
+  EXPECT_IN_TIME(watch.elapsed_ms(), 800ms) << "it waited for its op_timeout";
   EXPECT_EQ(error_of(result).code, Errc::cancelled) << describe(result);
 }
 

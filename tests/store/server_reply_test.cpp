@@ -1,6 +1,7 @@
 // Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
 // text.
 #include "lease/promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -162,7 +163,7 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
     Client client(server.url());
     const Stopwatch watch;
     Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));
-    EXPECT_LE(watch.elapsed_ms(), 4s) << "it was waited for: " << reply;
+    EXPECT_IN_TIME(watch.elapsed_ms(), 4s) << "it was waited for: " << reply;
     expect_for_people(claim.error(), "some-key", "127.0.0.1:" + std::to_string(server.port()));
     std::move(claim).abandon();
   }

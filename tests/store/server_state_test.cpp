@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -168,7 +169,7 @@ TEST_F(LoadingServer, IsWaitedForUntilItHasLoaded) {
 TEST_F(LoadingServer, IsTheLastTruthOfAWaitThatEndsBefore) {
   const Stopwatch watch;
   const AcquireResult result = of_slow.acquire(key, {.ttl = 30s, .wait = 300ms});
-  EXPECT_LE(watch.elapsed_ms(), 1s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
   EXPECT_TRUE(contains(error_of(result).detail, "LOADING")) << describe(result);
 }
 

@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "queue/queue_at_server.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -51,7 +52,7 @@ TEST_F(QuestionsThatShare, TakeUpOneConnectionForOneRoundTrip) {
     EXPECT_EQ(count_queued(ask_all([](std::size_t) { return ample(); })), crowd);
     return watch.elapsed_ms();
   });
-  EXPECT_LE(took, enough);
+  EXPECT_IN_TIME(took, enough);
   EXPECT_EQ(members().size(), crowd);
   EXPECT_EQ(proxy.connections(), 1U);
 }
@@ -100,7 +101,7 @@ TEST_F(QuestionsThatShare, OnesStopIsNoOthersBusinessAndSeenSoon) {
     EXPECT_EQ(queued, crowd / 2);
     return std::chrono::duration_cast<Millis>(Deadline(LeaseClock::duration(last)) - asked);
   });
-  EXPECT_LE(took, 50ms);
+  EXPECT_IN_TIME(took, 50ms);
 }
 
 TEST_F(QuestionsThatShare, AreInDoubtWhenTheirConnectionBreaksAndMayBeAskedAgain) {
@@ -132,7 +133,7 @@ TEST_F(QuestionsThatShare, TellAllThatTheServerCannotBeReached) {
   for (const WaitSession::Answer& answer : ask_all([](std::size_t) { return ample(); })) {
     EXPECT_EQ(only<Error>(answer).code, Errc::connect_failed) << describe(answer);
   }
-  EXPECT_LE(watch.elapsed_ms(), 5s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 5s);
 }
 
 }  // namespace

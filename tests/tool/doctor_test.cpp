@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "cli/doctor/host_facts.hpp"
+#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 #include "support/scripted_server.hpp"
 #include "tool/doctor.hpp"
@@ -167,7 +168,7 @@ TEST_F(Doctor, AServerThatFallsSilentIsNotWaitedForAtEveryQuestion) {
   server_.pause();
   const Deadline begun = LeaseClock::now();
   EXPECT_EQ(run({}).exit, 69);
-  EXPECT_LT(LeaseClock::now() - begun, Millis(10'000));
+  EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(10'000));
   server_.resume();
   // One that answers at first, and then no more.
   int answered = 0;
@@ -176,7 +177,7 @@ TEST_F(Doctor, AServerThatFallsSilentIsNotWaitedForAtEveryQuestion) {
   });
   const Examined examined = examine(mute.url());
   EXPECT_EQ(examined.exit, 3) << examined.json;
-  EXPECT_LT(LeaseClock::now() - begun, Millis(30'000));
+  EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(30'000));
 }
 
 TEST(DoctorHost, ASuspendAndAThrottledGroupAreWarnedOf) {

@@ -8,6 +8,7 @@
 #include "redlease/testing/fault_proxy.hpp"
 #include "run_support.hpp"
 #include "service/keeper_support.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -144,7 +145,7 @@ TEST_F(ToolRunLost, WhatIsFoundGoneAfterTheWordToStopIsKilledAtOnce) {
   raw_.del("nightly");
   proxy_.refuse(false);
   const Deadline back = LeaseClock::now();
-  EXPECT_LT(death_of_child() - back, 15s);  // of the grace there are 25 s
+  EXPECT_IN_TIME(death_of_child() - back, 15s);  // of the grace there are 25 s
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 79);
   EXPECT_NE(result.err.find("(SIGKILL): the key is gone"), std::string::npos) << result.err;

@@ -1,5 +1,6 @@
 // run: signals to the tool, to the command and to its group, and who of the group outlives whom.
 #include "run_support.hpp"
+#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -96,7 +97,7 @@ TEST_F(ToolRun, WhoDaemonisesAMomentAfterTheCommandHasEndedIsNotWorthAWordEither
              {"--ttl", "10m"});
   EXPECT_EQ(result.exit, 6);
   EXPECT_EQ(result.err, "");
-  EXPECT_LT(watch.elapsed_ms(), Millis(25'000));  // and not when the next renewal is due
+  EXPECT_IN_TIME(watch.elapsed_ms(), Millis(25'000));  // and not when the next renewal is due
   EXPECT_FALSE(raw_.exists("nightly"));
   const pid_t daemon = pid_in("daemon");
   ASSERT_GT(daemon, 0);

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "service/listener.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -126,7 +127,7 @@ TEST(Connect, AStopEndsItSoonAndBeforeItBegan) {
     EXPECT_TRUE(says(error, "nothing was sent")) << error.detail;
     least = std::min(least, std::chrono::duration_cast<Millis>(ended - asked));
   }
-  EXPECT_LE(least, 50ms);
+  EXPECT_IN_TIME(least, 50ms);
 }
 
 TEST(Connect, ASignalEveryTwoMillisecondsNeitherShortensNorStretchesIt) {

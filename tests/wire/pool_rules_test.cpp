@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 #include "support/sleepless.hpp"
 #include "wire/handshake.hpp"
@@ -135,7 +136,7 @@ TEST_F(PoolOfConnections, CallsWhoeverWaitsWhenOneIsLost) {
   const Deadline lost = LeaseClock::now();
   only.reset();
   waiter.join();
-  EXPECT_LT(got.load() - lost, 700ms);
+  EXPECT_IN_TIME(got.load() - lost, 700ms);
 }
 
 TEST_F(PoolOfConnections, ServesThoseWhoReleaseBeforeThoseWhoAcquire) {
@@ -152,7 +153,7 @@ TEST_F(PoolOfConnections, ServesThoseWhoReleaseBeforeThoseWhoAcquire) {
   std::this_thread::sleep_for(50ms);
   only.reset();
   releases.join();
-  EXPECT_LT(released.load() - begun, 800ms);
+  EXPECT_IN_TIME(released.load() - begun, 800ms);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "service/listener.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -90,7 +91,7 @@ TEST_F(SlowResolver, IsLeftBehindAtAStop) {
   const Stopwatch watch;
   source.request_stop();
   waiting.join();
-  EXPECT_LT(watch.elapsed_ms(), 1s);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
   ASSERT_FALSE(result.has_value());
   EXPECT_EQ(result.error().code, Errc::cancelled);
 }

@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "service/listener.hpp"
+#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -176,7 +177,7 @@ TEST_F(SocketTransportTest, AStopEndsAReadSoonAndAWriteInTheMiddle) {
       if (reading) least = std::min(least, std::chrono::duration_cast<Millis>(ended - asked));
     }
   }
-  EXPECT_LE(least, 50ms);
+  EXPECT_IN_TIME(least, 50ms);
 }
 
 TEST_F(SocketTransportTest, AReplyThatIsThereBeatsAStop) {
