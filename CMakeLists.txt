@@ -199,7 +199,9 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
     src/wire/tcp.cpp
     PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endif()
-target_link_libraries(redlease PRIVATE fmt::fmt hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
+# cmake/redlease-config.cmake.in defines redlease::fmt.
+target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
+target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
 set_target_properties(redlease PROPERTIES
   CXX_EXTENSIONS OFF

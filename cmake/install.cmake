@@ -20,6 +20,10 @@ install(TARGETS redlease_testing EXPORT redlease-testing
   FILE_SET HEADERS COMPONENT development)
 install(EXPORT redlease-testing NAMESPACE redlease:: DESTINATION ${package_dir} COMPONENT development)
 
+get_target_property(fmt_is_installed fmt::fmt IMPORTED)
+if(fmt_is_installed)
+  get_property(fmt_library TARGET fmt::fmt PROPERTY LOCATION)
+endif()
 configure_package_config_file(cmake/redlease-config.cmake.in ${PROJECT_BINARY_DIR}/redlease-config.cmake
   INSTALL_DESTINATION ${package_dir} NO_SET_AND_CHECK_MACRO)
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/redlease-config-version.cmake COMPATIBILITY SameMinorVersion)
@@ -30,7 +34,7 @@ install(FILES
   DESTINATION ${package_dir} COMPONENT development)
 
 # pkg-config: what the library itself needs is private to a shared one, and part of each program that links a static one.
-set(needs hiredis)
+set(needs "fmt hiredis")
 if(tls_libraries)
   string(APPEND needs " openssl")
 endif()

@@ -44,7 +44,7 @@ set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "leases on Redis and Valkey for C++ program
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libredlease-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS libhiredis-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libfmt-dev, libhiredis-dev")
 if(tls_libraries)
   string(APPEND CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS ", libssl-dev")
 endif()

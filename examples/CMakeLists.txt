@@ -82,3 +82,6 @@ else()
 endif()
 
 add_test(NAME cookbook.pages COMMAND ${CMAKE_COMMAND} -P ${CMAKE_CURRENT_SOURCE_DIR}/cookbook_pages.cmake)
+
+get_property(tests DIRECTORY PROPERTY TESTS)
+set_tests_properties(${tests} PROPERTIES LABELS cookbook DISABLED $<NOT:$<BOOL:${REDLEASE_TEST_ALL}>>)

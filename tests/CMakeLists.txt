@@ -8,6 +8,16 @@ endif()
 include(GoogleTest)
 add_subdirectory(package)
 
+set(left_out "")
+if(NOT REDLEASE_TEST_ALL)
+  set(left_out "Left out: the optional tests (package, peers, cookbook, dashboard, terminal, long). \
+scripts/test --all or -DREDLEASE_TEST_ALL=ON adds them.")
+endif()
+if(REDLEASE_BUILD_TOOL AND NOT TARGET redlease_tool)
+  string(APPEND left_out " The tool is neither built nor tested: it needs CLI11 and nlohmann_json.")
+endif()
+file(WRITE ${PROJECT_BINARY_DIR}/CTestCustom.cmake "set(CTEST_CUSTOM_POST_TEST [[echo \"${left_out}\"]])\n")
+
 # Tests reach behind the public names, which is all that a shared library shows: then they get one of their own that shows
 # everything. It is shared too, so that `scripts/mutants --io` can change a part of it without linking the tests again.
 get_target_property(library_type redlease TYPE)
@@ -27,29 +37,52 @@ add_subdirectory(support)
 
 # The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
 # None of ours, so that a change of those leaves it as it is. A test includes what it uses all the same.
-file(GENERATE OUTPUT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp CONTENT "")
-add_library(redlease_test_precompiled OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
-target_compile_features(redlease_test_precompiled PRIVATE cxx_std_20)
-target_link_libraries(redlease_test_precompiled PRIVATE GTest::gtest)
-target_precompile_headers(redlease_test_precompiled PRIVATE
+add_library(redlease_test_main OBJECT support/main.cpp)
+target_include_directories(redlease_test_main PRIVATE .)
+target_compile_features(redlease_test_main PRIVATE cxx_std_20)
+target_link_libraries(redlease_test_main PRIVATE GTest::gtest)
+target_precompile_headers(redlease_test_main PRIVATE
   <gtest/gtest.h>
   <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
   <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
 
+# The suites of those sources that bound wall time, as a regular expression.
+function(find_timing_suites out)
+  set(suites "")
+  foreach(source IN LISTS ARGN)
+    file(READ ${source} text)
+    if(text MATCHES "EXPECT_IN_TIME")
+      string(REGEX MATCHALL "\nTEST[_FP]*\\([A-Za-z0-9]+" found "${text}")
+      list(APPEND suites ${found})
+    endif()
+  endforeach()
+  list(TRANSFORM suites REPLACE "^.*\\(" "")
+  list(REMOVE_DUPLICATES suites)
+  list(JOIN suites "|" ${out})
+  return(PROPAGATE ${out})
+endfunction()
+
 # redlease_test(name source...): one GoogleTest program.
 function(redlease_test name)
   add_executable(${name} ${ARGN})
-  target_precompile_headers(${name} REUSE_FROM redlease_test_precompiled)
+  target_precompile_headers(${name} REUSE_FROM redlease_test_main)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(${name} PRIVATE
     redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto
-    GTest::gtest GTest::gtest_main)
+    GTest::gtest redlease_test_main)
+  find_timing_suites(timing ${ARGN})
+  # A sanitizer's report counts also if it comes from a forked child, whose exit status the test may not see.
+  set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer" ${test_properties})
   if(test_in_one_process)  # for tests that share something which takes long to start
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES TIMEOUT 600 ${test_properties})
+    set_tests_properties(${name} PROPERTIES ${properties} LABELS "$<$<BOOL:${timing}>:timing>")
     return()
   endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 600 ${test_properties})
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES PROPERTIES ${properties})
+  set(labels ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
+  file(WRITE ${labels} "include([[${CMAKE_CURRENT_FUNCTION_LIST_DIR}/labels.cmake]])\n"
+    "label_tests(\"\${${name}_TESTS}\" \"${timing}\" ${REDLEASE_TEST_ALL})\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labels})
 endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
@@ -60,6 +93,8 @@ foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
 endforeach()
 if(TARGET redlease_tool)
   add_subdirectory(tool)
-  add_subdirectory(peers)
-  add_subdirectory(chaos)
+  if(REDLEASE_TEST_ALL)
+    add_subdirectory(peers)
+    add_subdirectory(chaos)
+  endif()
 endif()

@@ -14,26 +14,15 @@ jobs="${REDLEASE_JOBS:-$(nproc)}"
 # A test whose server is missing fails instead of being skipped.
 export REDLEASE_REQUIRE_SERVER=1
 
-build() { # preset [cmake arguments]
-  local preset=$1
-  shift
-  cmake --preset "$preset" --log-level=WARNING "$@" && cmake --build --preset "$preset" --parallel "$jobs"
-}
+. scripts/lib/tests.sh
 
-# Runs the tests. On a busy machine, tests of time limits sometimes fail. So if at most ten tests fail, they run once more,
-# one at a time, and the second result counts. Nothing runs again if a test of safety failed or saw two holders.
-run_tests() { # build folder, ctest arguments
-  local folder=$1 log=$1/Testing/Temporary/LastTest.log failed=$1/Testing/Temporary/LastTestsFailed.log
-  shift
-  rm -f "$failed"  # ctest leaves the list of an earlier run
-  ctest "$@" && return
-  if [ ! -s "$failed" ] || [ "$(wc -l <"$failed")" -gt 10 ] || grep -q 'Safety\|Worlds\|History\|Chaos' "$failed" ||
-    grep -q 'two holders at once' "$log"; then
-    return 1
-  fi
-  echo "== Failed beside others, and once more alone:"
-  cat "$failed"
-  ctest "$@" --rerun-failed --parallel 1
+# On a terminal, Ninja keeps its progress in one line. In a log, every tenth step is enough.
+show_build() { sed -unE '/^\[[0-9]+\/[0-9]+\] /!p; s/^\[([0-9]+0)\/([0-9]+)\] .*/building: \1 of \2/p'; }
+
+build() { # preset [cmake arguments]
+  local compile=(cmake --build --preset "$1" --parallel "$jobs")
+  cmake --log-level=WARNING --preset "$@" >/dev/null || return
+  if [ -t 1 ]; then "${compile[@]}"; else "${compile[@]}" | show_build; fi
 }
 
 build_and_test() { # preset [cmake arguments]

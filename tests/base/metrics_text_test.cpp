@@ -65,7 +65,8 @@ std::string some_text(std::string_view labels = {}) {
   return metrics.to_prometheus(labels);
 }
 
-TEST(MetricsText, IsFoundFaultlessByPrometheus) {
+TEST(Promtool, AcceptsTheMetricsText) {
+  EXPECT_EQ(promtool("metrics <", some_text("task=\"report\",of=\"a\"")), 0);
   EXPECT_EQ(promtool("metrics <", some_text()), 0);
   EXPECT_EQ(promtool("metrics <", Metrics().to_prometheus()), 0);
   EXPECT_NE(promtool("metrics <", some_text() + "redlease_acquires_total 5\n# TYPE redlease_acquires_total gauge\n"), 0)
@@ -104,7 +105,6 @@ TEST(MetricsText, HasTheNumbersOfTheSnapshot) {
 // The node exporter drops a number that two files have under the same name and labels.
 TEST(MetricsText, OfTwoJobsHasNothingInCommonIfEachHasALabel) {
   const std::string text = some_text("task=\"report\",of=\"a\"");
-  EXPECT_EQ(promtool("metrics <", text), 0);
   const auto samples = all_of(text, "\n(redlease_[^\n]+)"), plain = all_of(some_text(), "\n(redlease_[^\n]+)");
   ASSERT_EQ(samples.size(), plain.size());
   for (std::size_t i = 0; i < samples.size(); ++i) {
@@ -147,11 +147,11 @@ TEST(MetricsText, IsAllThatTheDocumentsNameAndTheyNameAll) {
   for (const auto& family : families) EXPECT_NE(dashboard.find(family), dashboard.npos) << family;
 }
 
-TEST(Alerts, FireForTheSeriesOfAnOutage) {
+TEST(Promtool, AlertsFireForTheSeriesOfAnOutage) {
   EXPECT_EQ(std::system("promtool test rules " REDLEASE_SOURCE_DIR "/tests/base/alerts_test.yml >&2"), 0);
 }
 
-TEST(MetricsText, IsAskedForInRealPromQl) {
+TEST(Promtool, AcceptsTheQueriesOfAlertsAndDashboard) {
   EXPECT_EQ(promtool("rules", document("alerts.yml")), 0);
   // The dashboard's questions as rules, with what Grafana would put in.
   std::string rules = "groups:\n- name: dashboard\n  rules:\n";

@@ -11,11 +11,11 @@ target_include_directories(chaos PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOU
 target_link_libraries(chaos PRIVATE
   redlease_tool_support redlease_wall_clocks redlease::under_test hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto CLI11::CLI11 fmt::fmt)
 
-# A short campaign in each topology. scripts/lib/build.sh never repeats one that failed.
+# A short campaign in each topology.
 function(redlease_chaos topology persistence minutes)
   add_test(NAME Chaos.${topology}
     COMMAND chaos --topology ${topology} --persistence ${persistence} --minutes ${minutes} ${ARGN})
-  set_tests_properties(Chaos.${topology} PROPERTIES TIMEOUT 600 PROCESSORS 3)
+  set_tests_properties(Chaos.${topology} PROPERTIES TIMEOUT 600 PROCESSORS 3 LABELS long)
 endfunction()
 set(history ${CMAKE_CURRENT_BINARY_DIR}/history.edn)
 redlease_chaos(one always 0.1 --history ${history})

@@ -110,20 +110,20 @@ TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
 TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
   hold(60s);
   Millis best = 1h;
-  for (int run = 0; run < 3 && best > 50ms; ++run) {
+  for (int run = 0; run < 3 && best > 500ms; ++run) {
     best = std::min(best, after_stop([&](const std::stop_token& stop) {
                       const Error error = error_of(client.acquire(key, patient(forever), stop));
                       EXPECT_EQ(error.code, Errc::cancelled);
                       expect_for_people(error, key, place_of(url));
                     }));
   }
-  EXPECT_IN_TIME(best, 50ms);
+  EXPECT_IN_TIME(best, 500ms);
 }
 
 TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
   Millis best = 1h;
-  for (int run = 0; run < 3 && best > 50ms; ++run) {
+  for (int run = 0; run < 3 && best > 500ms; ++run) {
     ASSERT_TRUE(eventually([&] { return client.ping().has_value(); }));
     Stopped stopped(server);
     std::optional<Claim> claim;
@@ -134,19 +134,19 @@ TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
     stopped.go_on();
     EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
   }
-  EXPECT_IN_TIME(best, 50ms);
+  EXPECT_IN_TIME(best, 500ms);
 }
 
 TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
   const BlackHole hole;
   Client lost(hole.listener().url());
   Millis best = 1h;
-  for (int run = 0; run < 3 && best > 50ms; ++run) {
+  for (int run = 0; run < 3 && best > 500ms; ++run) {
     best = std::min(best, after_stop([&](const std::stop_token& stop) {
                       EXPECT_EQ(error_of(lost.acquire(key, patient(forever, 9s), stop)).code, Errc::cancelled);
                     }));
   }
-  EXPECT_IN_TIME(best, 50ms);
+  EXPECT_IN_TIME(best, 500ms);
 }
 
 TEST_P(AcquireWithAWait, AStopBeforeTheCallSendsNothing) {

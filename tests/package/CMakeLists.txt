@@ -1,4 +1,10 @@
 # What users meet before the first line of their own runs: the package, its headers, its promises about both.
+if(NOT REDLEASE_TEST_ALL)
+  return()
+endif()
+set_property(DIRECTORY PROPERTY LABELS package)
+add_test(NAME package.repeat_rule COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeat_rule.sh)
+
 function(redlease_script_test name script)
   add_test(NAME package.${name} COMMAND ${CMAKE_COMMAND} ${ARGN}
     -DSOURCE=${PROJECT_SOURCE_DIR} -DWORK=${CMAKE_CURRENT_BINARY_DIR}/${name} -DVERSION=${PROJECT_VERSION}
@@ -6,14 +12,14 @@ function(redlease_script_test name script)
     -DNM=${CMAKE_NM} -DREADELF=${CMAKE_READELF} -DSTRIP=${CMAKE_STRIP}
     -P ${CMAKE_CURRENT_SOURCE_DIR}/${script}.cmake)
   # Most of them compile the library, with two processes: few tests of limits of time beside them.
-  set_tests_properties(package.${name} PROPERTIES LABELS package TIMEOUT 1500 PROCESSORS 3)
+  set_tests_properties(package.${name} PROPERTIES TIMEOUT 1500 PROCESSORS 3)
 endfunction()
 
 # Builds the static library, the shared one and the tool, as they are published. The tests of installed ones take them.
 set(packages ${CMAKE_CURRENT_BINARY_DIR}/packages)
 add_test(NAME package.build COMMAND ${CMAKE_COMMAND} -E env CXX=${CMAKE_CXX_COMPILER} REDLEASE_JOBS=2
   ${PROJECT_SOURCE_DIR}/scripts/package ${packages})
-set_tests_properties(package.build PROPERTIES LABELS package TIMEOUT 1500 PROCESSORS 3 FIXTURES_SETUP packages)
+set_tests_properties(package.build PROPERTIES TIMEOUT 1500 PROCESSORS 3 FIXTURES_SETUP packages)
 
 redlease_script_test(find_package.static consume -DWAY=find_package -DKIND=static -DPACKAGES=${packages})
 redlease_script_test(find_package.shared consume -DWAY=find_package -DKIND=shared -DPACKAGES=${packages})
@@ -38,5 +44,5 @@ redlease_script_test(guarantees guarantees)
 add_test(NAME package.headers_compile_alone
   COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR}
     --target redlease_verify_interface_header_sets redlease_testing_verify_interface_header_sets)
-set_tests_properties(package.headers_compile_alone PROPERTIES LABELS package RUN_SERIAL ON)
+set_tests_properties(package.headers_compile_alone PROPERTIES RUN_SERIAL ON)
 set_tests_properties(package.umbrella_cost PROPERTIES RUN_SERIAL ON)

@@ -8,7 +8,7 @@ list(APPEND settings -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER} -DCMAKE_CX
 
 # The project compiles the library too. In groups of sources, this takes a third of the time.
 if(WAY STREQUAL add_subdirectory OR WAY STREQUAL FetchContent)
-  list(APPEND settings -DCMAKE_UNITY_BUILD=ON)
+  list(APPEND settings -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=48)
 endif()
 
 function(run)
@@ -46,6 +46,11 @@ run(${CMAKE_COMMAND} --build ${WORK}/consumer --parallel 2)
 run(${WORK}/consumer/consumer)
 if(NOT output MATCHES "^fence [1-9][0-9]*\n$")
   message(FATAL_ERROR "The consumer printed '${output}'")
+endif()
+
+run(${WORK}/consumer/logging)
+if(NOT output MATCHES "skipped: lease .report. at .* is held")
+  message(FATAL_ERROR "Beside spdlog, the consumer printed '${output}'")
 endif()
 
 # redlease::testing, also if it is the only component that is asked for.

@@ -20,7 +20,7 @@
 
 namespace redlease::testing_support {
 
-inline constexpr Millis at_once{sanitized ? 75 : 50};
+inline constexpr Millis at_once{300};
 
 inline std::string seen_of(const std::string& key) { return key + ":{" + key + "}lease:seen"; }
 

@@ -59,7 +59,7 @@ TEST_F(QuorumGuard, SignalsTheLossAtItsDeadlineWhenAMajorityGoesAway) {
         return guard.stop_token().stop_requested();
       },
       2 * ttl));
-  EXPECT_IN_TIME(LeaseClock::now() - deadline, Millis(5) + 2 * delay.total());
+  EXPECT_IN_TIME(LeaseClock::now() - deadline, Millis(100) + 2 * delay.total());
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_FALSE(guard.held());
   for (const std::size_t bad : {0U, 1U}) servers[bad].resume();

@@ -58,3 +58,8 @@ endif()
 
 add_executable(consumer main.cpp)
 target_link_libraries(consumer PRIVATE redlease::redlease)
+
+# A program that has fmt itself.
+find_package(spdlog REQUIRED)
+add_executable(logging logging.cpp)
+target_link_libraries(logging PRIVATE redlease::redlease spdlog::spdlog)
