@@ -8,7 +8,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis patience{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
+constexpr Millis settle_timeout{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
 
 // The value behind a name in a flat list of names and values.
 std::string field(const RawReply& reply, const std::string& name) {
@@ -38,7 +38,7 @@ SentinelGroup::SentinelGroup(std::size_t replicas, const Lines& lines, bool prox
     RawClient primary(servers_.front().unix_url());
     return primary.info("connected_slaves") == std::to_string(replicas);
   };
-  if (!eventually(attached, patience)) throw std::runtime_error("the replicas do not find their primary");
+  if (!eventually(attached, settle_timeout)) throw std::runtime_error("the replicas do not find their primary");
   for (int i = 0; i < 3; ++i) {
     std::vector<std::string> config{"sentinel monitor mymaster " + address(0) + " 2",
                                     "sentinel down-after-milliseconds mymaster 500",
@@ -83,7 +83,7 @@ void SentinelGroup::settle() {
            field(master, "port") == std::to_string(port(primary()));
   };
   for (RedisServer& each : sentinels_) {
-    if (!eventually([&] { return well(each); }, patience)) throw std::runtime_error("a sentinel sees trouble");
+    if (!eventually([&] { return well(each); }, settle_timeout)) throw std::runtime_error("a sentinel sees trouble");
   }
 }
 
@@ -95,9 +95,9 @@ void SentinelGroup::fail_over() {
     return sentinel.command({"SENTINEL", "FAILOVER", "mymaster"}).text == "OK";
   };
   // On a busy machine a sentinel may give one up.
-  const Deadline latest = deadline_in(patience);
+  const Deadline latest = deadline_in(settle_timeout);
   while (LeaseClock::now() < latest) {
-    if (!eventually(begun, patience)) throw std::runtime_error("the sentinel refuses a failover");
+    if (!eventually(begun, settle_timeout)) throw std::runtime_error("the sentinel refuses a failover");
     if (eventually([&] { return primary() != former; })) return;
   }
   throw std::runtime_error("the failover does not end");

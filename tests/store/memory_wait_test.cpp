@@ -82,7 +82,7 @@ TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
   EXPECT_TRUE(lease.held());
 }
 
-TEST_F(MemoryWait, AStopEndsItWithin50Ms) {
+TEST_F(MemoryWait, StopRequestEndsTheWait) {
   const Lease lease = taken(client, key, patient());
   const Millis best = best_of_three(300ms, [&] {
     Deadline back{};

@@ -118,9 +118,6 @@ Released RedisDoubt::withdraw_elsewhere(const Limits& limits) {
   }
 }
 
-namespace {
-
-// Gives back a lease that too few replicas have. Returns the error, or a Doubtful if that fails.
 Acquisition given_back(std::unique_ptr<Doubt> doubt, Error too_few, const Limits& limits) {
   const Released released = doubt->withdraw(limits);
   if (nothing_left(released.outcome)) {
@@ -133,8 +130,6 @@ Acquisition given_back(std::unique_ptr<Doubt> doubt, Error too_few, const Limits
   too_few.detail += fmt::format("; and giving the lease back failed: {}", released.error.detail);
   return Doubtful{std::move(doubt), std::move(too_few)};
 }
-
-}  // namespace
 
 Acquisition acknowledged(RedisNode& node, const AcquireRequest& request, Acquisition outcome, const Limits& limits,
                          Deadline refused_after, const std::string& queue_entry, bool several) {

@@ -52,5 +52,7 @@ class RedisDoubt final : public Doubt {
 Acquisition acknowledged(RedisNode&, const AcquireRequest&, Acquisition, const Limits&,
                          Deadline refused_after = Deadline::min(), const std::string& queue_entry = {},
                          bool several = false);
+// Gives back a lease that too few replicas have. Returns the error, or a Doubtful if that fails.
+Acquisition given_back(std::unique_ptr<Doubt>, Error too_few, const Limits&);
 
 }  // namespace redlease::inline v0::detail
