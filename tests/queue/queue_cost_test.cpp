@@ -103,6 +103,7 @@ TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) 
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
     }
+    EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
     late.session().leave(ample());
     return names;
   };

@@ -123,17 +123,24 @@ TEST_F(QuestionsOnOneConnection, GetTheirOwnAnswersThoughOneHasGivenUp) {
     (void)introduced();
     std::stop_source stop;
     const std::size_t before = server.commands().size(), of_first = asked(tokens[0]);
+    const std::size_t connections = proxy.connections();
+    // If nobody is behind the stopped request in its batch, nobody reads its reply, and the connection is replaced.
+    bool followed = false;
     proxy.withhold_replies();
     const Answers answers = ask_all(stop.get_token(), 1, [&] {
       EXPECT_TRUE(eventually([&] { return server.commands().size() > before; }));
+      followed = eventually([&] { return server.commands().size() == before + crowd; }, 200ms) &&
+                 server.commands().back().at(7) != tokens[0];
       stop.request_stop();
       std::this_thread::sleep_for(30ms);  // usually enough to see it
       proxy.heal();
     });
     EXPECT_GE(granted(answers), crowd - 1);
     EXPECT_FALSE(std::holds_alternative<Error>(answers[0]) && asked(tokens[0]) > of_first) << "it was executed";
+    if (!followed) continue;
+    (void)introduced();
+    EXPECT_EQ(proxy.connections(), connections) << "all answers came, and the connection is used again";
   }
-  EXPECT_EQ(proxy.connections(), 1U) << "all answers came, and the connection is used again";
 }
 
 TEST_F(QuestionsOnOneConnection, DoNotBreakWhenTheOneThatSendsThemIsStopped) {
