@@ -45,10 +45,11 @@ Terminal::Terminal(const std::vector<std::string>& arguments, const std::string&
       pollfd fd{master_, POLLIN, 0};
       if (::poll(&fd, 1, 50) <= 0) continue;
       const ssize_t n = ::read(master_, buffer.data(), buffer.size());
-      if (n <= 0) return;  // EIO: nobody has the other end open any more
+      if (n <= 0) break;  // EIO: nobody has the other end open any more
       const std::scoped_lock lock(mutex_);
       seen_.append(buffer.data(), static_cast<std::size_t>(n));
     }
+    drained_ = true;
   });
 }
 
@@ -100,6 +101,7 @@ int Terminal::wait(Millis limit) {
     ::waitpid(pid_, &status, 0);
   }
   pid_ = -1;
+  (void)becomes([&] { return drained_.load(); }, std::min(limit, Millis(2'000)));  // a child may keep the terminal open
   return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 #include <sys/types.h>
 
+#include <atomic>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -34,6 +35,7 @@ class Terminal {
   int master_{-1};
   mutable std::mutex mutex_;
   std::string seen_;
+  std::atomic<bool> drained_{false};
   std::jthread reader_;
 };
 

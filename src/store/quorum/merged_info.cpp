@@ -44,6 +44,10 @@ Result<LeaseInfo> merged(std::vector<Result<LeaseInfo>> each, const QuorumNodes&
     }
     const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
     fence = std::ranges::max_element(fences, fewer)->first;  // of several, the lowest
+    // A server that got the lease late, or had it put back, counts from then.
+    for (const LeaseInfo* one : held) {
+      if (same(*one, info) && one->fence == fence) info.held_for = std::max(info.held_for, one->held_for);
+    }
   }
   info.fence = fence;
   return info;
