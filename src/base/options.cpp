@@ -47,6 +47,8 @@ std::optional<std::string_view> flaw(const ClientOptions& o) noexcept {
   if (o.key_prefix.size() > 511) return "key_prefix must have at most 511 bytes";
   if (!(o.drift >= 0 && o.drift < 0.5)) return "drift must be at least 0 and below 0.5";  // false for NaN too
   if (o.quarantine < 0ms) return "quarantine must not be negative (0 switches it off)";
+  if (o.fence_retention < 1s || o.fence_retention > 365 * 24h)
+    return "fence_retention must be between 1 s and 365 days";
   if (o.acks > 100) return "acks must be at most 100";
   if (!detail::has_tls && asks_for_tls(o.tls)) return detail::tls_missing;
   if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {

@@ -19,6 +19,11 @@ std::shared_ptr<LeaseStore> given_store(std::shared_ptr<LeaseStore> store, const
         "redlease: ClientOptions::acks must be 0 for a Client that is given a store. Give acks to the constructor "
         "of the store");
   }
+  if (options.fence_retention != ClientOptions{}.fence_retention) {
+    throw std::invalid_argument(
+        "redlease: ClientOptions::fence_retention has no effect on a Client that is given a store. Give it to the "
+        "constructor of the store");
+  }
   return store;
 }
 

@@ -27,13 +27,13 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
     if (name.starts_with('/') || name.find('?') != std::string_view::npos) {
       throw std::invalid_argument("redlease: memory: takes a bare name (memory:jobs) or none, and no options");
     }
-    if (name.empty()) return std::make_shared<MemoryStore>(clock);
+    if (name.empty()) return std::make_shared<MemoryStore>(clock, options.fence_retention);
     if (options.clock != nullptr) {
       throw std::invalid_argument(
           "redlease: a shared memory:name runs on the real clock; for a clock of your own use memory: "
           "or hand in a MemoryStore");
     }
-    return MemoryStore::shared(name);
+    return MemoryStore::shared(name, options.fence_retention);
   }
   if (is_quorum(url)) {
     std::vector<Endpoint> servers = parse_quorum(url);
@@ -42,7 +42,7 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
       server.tls = options.tls;
     }
     return std::make_shared<QuorumStore>(std::move(servers), options.quarantine, options.max_connections,
-                                         options.observer, clock, options.max_inboxes);
+                                         options.observer, clock, options.max_inboxes, options.fence_retention);
   }
   Endpoint endpoint = parse_endpoint(url);
   endpoint.client_name = options.name;
@@ -50,10 +50,10 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
   for (Endpoint& sentinel : endpoint.sentinels) sentinel.tls = options.tls;
   if (!endpoint.cluster.empty()) {
     return std::make_shared<ClusterStore>(std::move(endpoint), options.max_connections, options.observer, clock,
-                                          options.max_inboxes, options.acks, options.on_disk);
+                                          options.max_inboxes, options.acks, options.on_disk, options.fence_retention);
   }
   return std::make_shared<RedisStore>(std::move(endpoint), options.max_connections, options.observer, clock,
-                                      options.max_inboxes, options.acks, options.on_disk);
+                                      options.max_inboxes, options.acks, options.on_disk, options.fence_retention);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -69,7 +69,7 @@ void acquire(Connection& connection, Deadline sent) {
 
 // All three servers of a quorum give the same answers, to the request and to what follows it.
 void acquire_at_quorum(Connection& connection, Deadline sent) {
-  static const QuorumNodes nodes(parse_quorum("quorum:redis://a,redis://b,redis://c"), Millis(0));
+  static const QuorumNodes nodes(parse_quorum("quorum:redis://a,redis://b,redis://c"), Millis(0), Millis(600'000));
   const bool error_reply = connection.reply().is_error();
   const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
   AcquireCall acquiring(nodes, request, deadline_in(Millis(1'000)), 0);

@@ -120,7 +120,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryWithoutItsConnectionWithdrawsTheTok
   bool withdrawn = false;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() || line.argv.size() < 8 || line.argv[7] != token) continue;
-    if (line.argv.size() == 8) {  // no more than the token: a release
+    if (line.argv.size() == 9) {  // only the token and the retention: a release
       withdrawn = true;
     } else {
       EXPECT_FALSE(withdrawn) << "an acquire with a token that had been withdrawn";

@@ -130,20 +130,6 @@ TEST_P(Promise5AFenceWithEveryAcquire, IsAboutTheServersClock) {
   EXPECT_GE(grant(client) >> 20, seconds);
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, IsRememberedForThirtyDaysAndLongerIfItIsAheadOfTheClock) {
-  constexpr long long days30 = 30LL * 24 * 3600 * 1000;
-  grant(client);
-  EXPECT_LE(truth.pttl(meta_of(key)), days30 + 60'000);
-  EXPECT_GT(truth.pttl(meta_of(key)), days30 - 60'000);
-  // As far ahead as ten days: a second is 2^20 steps.
-  const auto now = std::stoull(truth.command({"TIME"}).elements.at(0).text);
-  LeaseOptions raised;
-  raised.fence_floor = FencingToken{(now + 10ULL * 24 * 3600) << 20};
-  taken(client, key, raised).release();
-  EXPECT_GT(truth.pttl(meta_of(key)), days30 + 9LL * 24 * 3600 * 1000);
-  EXPECT_LT(truth.pttl(meta_of(key)), days30 + 11LL * 24 * 3600 * 1000);
-}
-
 TEST_P(Promise5AFenceWithEveryAcquire, AnAdoptedLeaseKeepsTheFenceOfItsGrant) {
   Lease giver = taken(client, key);
   giver.abandon();

@@ -23,6 +23,8 @@ namespace {
 
 using namespace testing_support;
 
+constexpr Millis default_retention{600'000};
+
 constexpr std::array<std::string_view, 2> names{"lease", "lease or resource"};
 
 Limits ample() { return {deadline_in(Millis(60'000)), {}}; }
@@ -129,7 +131,8 @@ class MemoryModel {
   }
 
   void add_acquire(StillServer& server, const Asker& asker, const WaiterWords* waiter) {
-    server.add(AcquireCommand(NotAfter(server.connection(), Deadline::max()), request_of(asker), waiter));
+    server.add(
+        AcquireCommand(default_retention, NotAfter(server.connection(), Deadline::max()), request_of(asker), waiter));
   }
 
   Compared acquire(StillServer& server, Asker& asker) {
@@ -161,7 +164,8 @@ class MemoryModel {
   Compared release(StillServer& server, Asker& asker) {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
-    server.add(ReleaseCommand(names[asker.name], asker.token, Leaving::release, asker.entry, min_hold));
+    server.add(
+        ReleaseCommand(default_retention, names[asker.name], asker.token, Leaving::release, asker.entry, min_hold));
     const std::string_view name = names[asker.name];
     const Released answer = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
                             : min_hold ? store_->release_after(name, asker.token, *min_hold, ample())
@@ -179,8 +183,8 @@ class MemoryModel {
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
     adopts = adopts || asker.min_hold > Millis(0);
     const std::string_view name = names[asker.name];
-    if (adopts) server.add(AdoptCommand(name, asker.token, asker.ttl));
-    if (!adopts) server.add(RenewCommand(name, asker.token, asker.ttl));
+    if (adopts) server.add(AdoptCommand(default_retention, name, asker.token, asker.ttl));
+    if (!adopts) server.add(RenewCommand(default_retention, name, asker.token, asker.ttl, MetaRefresh::yes));
     const Renewal answer = adopts ? store_->adopt(name, asker.token, asker.ttl, ample())
                                   : store_->renew(name, asker.token, asker.ttl, ample());
     return {asker.label + (adopts ? " adopts" : " renews"), text_of(answer), [adopts](StillServer& at) {
@@ -192,7 +196,7 @@ class MemoryModel {
     return !answer.has_value() ? "refused" : answer.value() ? "broken" : "nothing to break";
   }
   Compared take(StillServer& server, std::string_view name) {
-    server.add(BreakCommand(name));
+    server.add(BreakCommand(default_retention, name));
     return {"somebody breaks " + std::string(name), text_of(store_->break_lease(name, ample())),
             [](StillServer& at) { return text_of(BreakCommand::decode(at.answer())); }};
   }

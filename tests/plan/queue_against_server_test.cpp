@@ -50,6 +50,7 @@ class QueueModel {
     }
     for (QueueServer& lease : leases_) {
       lease.no_publish = no_publish_;
+      lease.retention = retention;
       lease.no_count = no_count_;
     }
   }
@@ -122,7 +123,7 @@ class QueueModel {
                              how == Ask::queue ? std::string_view(asker.inbox) : "-"};
     NotAfter limit(server.connection(), Deadline::max());
     limit.server_time = not_after;
-    server.add(AcquireCommand(limit, request, how == Ask::once ? nullptr : &waiter));
+    server.add(AcquireCommand(retention, limit, request, how == Ask::once ? nullptr : &waiter));
     const bool lost = dice.chance(10);  // on the way back
     if (answer.said == QueueServer::Said::queued && !lost) asker.arrival = answer.arrival;
     return {asker.token + " " + names[static_cast<std::size_t>(how)] + (not_after < now_ ? ", too late" : "") +
@@ -158,7 +159,7 @@ class QueueModel {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = dice.chance(80) ? asker.min_hold : Millis(0);
     const bool released = leases_[asker.lease].release(token, now_, min_hold);
-    server.add(ReleaseCommand(keys[asker.lease], asker.token, Leaving::withdraw, asker.entry, min_hold));
+    server.add(ReleaseCommand(retention, keys[asker.lease], asker.token, Leaving::withdraw, asker.entry, min_hold));
     return {asker.token + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""),
             released ? "released" : "not held", [](StillServer& at) {
               const Released answer = ReleaseCommand::decode(at.answer(), Leaving::withdraw);
@@ -172,8 +173,8 @@ class QueueModel {
     const std::string_view key = keys[asker.lease];
     const bool adopts = asker.min_hold > Millis(0);
     const bool renewed = leases_[asker.lease].renew(token, asker.ttl, now_);
-    if (adopts) server.add(AdoptCommand(key, asker.token, asker.ttl));
-    if (!adopts) server.add(RenewCommand(key, asker.token, asker.ttl));
+    if (adopts) server.add(AdoptCommand(retention, key, asker.token, asker.ttl));
+    if (!adopts) server.add(RenewCommand(retention, key, asker.token, asker.ttl, MetaRefresh::yes));
     return {asker.token + " renews", renewed ? "renewed" : "lost", [adopts](StillServer& at) {
               const Renewal answer = adopts ? AdoptCommand::decode(at.answer()) : RenewCommand::decode(at.answer());
               if (answer.outcome == RenewOutcome::renewed) return std::string("renewed");
@@ -226,6 +227,7 @@ class QueueModel {
     return compared;
   }
 
+  static constexpr Millis retention{5};
   std::array<QueueServer, keys.size()> leases_;
   std::vector<Asker> askers_;
   std::int64_t now_{beginning};

@@ -82,6 +82,7 @@ std::size_t QueueServer::place(const Question& question, std::int64_t now) {
 bool QueueServer::release(Token token, std::int64_t now, std::optional<Millis> min_hold) {
   forget_expired(now);
   if (value_ != token) {
+    if (value_ == 0 && granted_to_ == token) meta_expiry_ = meta_expiry(fence_, Millis(0), retention, now);
     drop(token);
     return false;
   }
@@ -92,6 +93,7 @@ bool QueueServer::release(Token token, std::int64_t now, std::optional<Millis> m
     if (given_back_) return true;
     given_back_ = true;
     last_ = now / 1'000 + (left + 999) / 1'000;
+    meta_expiry_ = meta_expiry(fence_, remaining(now), retention, now);
     int hinted = 0;
     for (const Entry& entry : queue_) {
       if (no_publish || hinted == most_hinted) break;
@@ -103,6 +105,7 @@ bool QueueServer::release(Token token, std::int64_t now, std::optional<Millis> m
   }
   value_ = 0;
   hand_over(0, token, now);
+  if (value_ == 0) meta_expiry_ = meta_expiry(fence_, Millis(0), retention, now);
   return true;
 }
 
@@ -146,7 +149,10 @@ std::optional<QueueServer::Token> QueueServer::hand_over(Token stop_at, Token le
 }
 
 // What has expired does not come back when the clock is set back.
-void QueueServer::forget_expired(std::int64_t now) noexcept { value_ = holder(now); }
+void QueueServer::forget_expired(std::int64_t now) noexcept {
+  value_ = holder(now);
+  if (now / 1'000 > meta_expiry_) fence_ = granted_to_ = 0;
+}
 
 bool QueueServer::stale(const Entry& entry, std::int64_t now) const noexcept {
   const std::int64_t age = now - entry.arrival;
@@ -161,6 +167,8 @@ void QueueServer::grant(Token token, Millis ttl, std::int64_t now, std::int64_t 
   value_ = token;
   last_ = last_of(ttl, now);
   since_ = now;
+  granted_to_ = token;
+  meta_expiry_ = meta_stays;
   given_back_ = false;
   fence_ = std::max(fence_ + 1, static_cast<std::uint64_t>(now / 1'000'000 * 1'048'576 + now % 1'000'000));
   turns.push_back({Fate::granted, token, arrival});

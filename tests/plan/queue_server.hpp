@@ -3,6 +3,7 @@
 #include <optional>
 #include <vector>
 
+#include "meta_expiry.hpp"
 #include "plan/wait_plan.hpp"
 
 namespace redlease::testing_support {
@@ -70,6 +71,7 @@ class QueueServer {
   // Whether a turn could still come to it.
   bool may_serve(Token, std::int64_t now) const noexcept;
 
+  Millis retention{600'000};
   bool no_publish{false}, no_subscribe{false}, no_count{false};
   bool uncounted_is_heard{true};  // what a waiter is told where nobody can count
   std::vector<Wake> wakes;        // for the world to take and deliver
@@ -99,6 +101,8 @@ class QueueServer {
   std::int64_t since_{0};
   bool given_back_{false};
   std::uint64_t fence_{0};
+  Token granted_to_{0};  // the token in meta
+  std::int64_t meta_expiry_{meta_stays};
   std::vector<Entry> queue_;  // by arrival, then by token
   std::vector<Stamp> seen_;
   std::vector<Inbox> heard_;

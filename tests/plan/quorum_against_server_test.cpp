@@ -20,7 +20,7 @@ constexpr std::string_view key{"lease"};
 
 class QuorumModel {
  public:
-  explicit QuorumModel(std::uint64_t) {}
+  explicit QuorumModel(std::uint64_t seed) { lease_.retention = ttl * static_cast<int>(1 + seed % 4) / 2; }
   static std::vector<std::string> channels() { return {}; }
 
   Compared step(StillServer& server, Dice dice) {
@@ -50,7 +50,8 @@ class QuorumModel {
     const std::int64_t proposed = dice.chance(10) ? 0 : now_ + errors[dice.one_of(errors.size())];
     const QuorumServer::Answer answer = lease_.acquire(token, ttl, limit.server_time, now_, proposed);
     const std::string who = name(token);
-    server.add(QuorumAcquireCommand({.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who}, proposed)
+    server.add(QuorumAcquireCommand(lease_.retention,
+                                    {.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who}, proposed)
                    .at(limit));
     if (answer.said == Said::yes) fence_ = answer.fence;
     const std::string expected =
@@ -70,9 +71,11 @@ class QuorumModel {
   Compared renew(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
     const std::uint64_t fence = dice.chance(20) ? 0 : fence_ - dice.one_of(2) * std::min<std::uint64_t>(fence_, 1);
     const bool min_hold = dice.chance(50);
-    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold);
+    const bool confirmed = dice.chance(30);
+    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold, confirmed);
     const QuorumGrants::Grant grant{.who = "host:1 " + name(token), .fence = FencingToken{fence}};
-    server.add(QuorumRenewCommand(key, name(token), ttl, grant, min_hold).at(limit));
+    server.add(QuorumRenewCommand(lease_.retention, key, name(token), ttl, grant, min_hold)
+                   .at(limit, FencingToken{confirmed ? fence : 0}));
     return {name(token) + numbered(" renews, with fence ", fence) + (limit.server_time < now_ ? ", too late" : ""),
             answer.said == Said::yes        ? "renewed"
             : answer.said == Said::put_back ? "put back"
@@ -102,7 +105,7 @@ class QuorumModel {
     std::optional<Millis> min_hold;
     if (dice.chance(40)) min_hold = ttl * static_cast<int>(dice.one_of(4)) / 2;
     const QuorumServer::Answer answer = lease_.release(token, unsettled, now_, min_hold);
-    server.add(QuorumReleaseCommand(key, name(token), unsettled, Waiters::told, min_hold));
+    server.add(QuorumReleaseCommand(lease_.retention, key, name(token), unsettled, Waiters::told, min_hold));
     return {name(token) + " releases" + (min_hold ? " after " + ms(*min_hold) : "") +
                 (unsettled ? ", and a request may be on its way" : ""),
             answer.said == Said::yes ? "released" : "not held",

@@ -9,6 +9,7 @@ namespace redlease::testing_support {
 
 void QuorumServer::lengthen(Millis ttl, std::int64_t now) noexcept {
   last_ = std::max(last_, now / 1'000 + ttl.count());
+  meta_->expiry = meta_stays;
 }
 
 void QuorumServer::hold(Token token, Millis ttl, std::int64_t now) noexcept {
@@ -34,7 +35,7 @@ QuorumServer::Answer QuorumServer::acquire(Token token, Millis ttl, std::int64_t
 }
 
 QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t fence, std::int64_t not_after,
-                                         std::int64_t now, bool min_hold) {
+                                         std::int64_t now, bool min_hold, bool confirmed) {
   forget_expired(now);
   if (holder_ == token) {
     if (min_hold && meta_->spent) return {.said = Said::not_ours};
@@ -44,6 +45,7 @@ QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t 
   const bool spent = meta_ && meta_->token == token && meta_->spent;
   if (holder_ != 0 || fence == 0 || spent || now > not_after) return {.said = Said::not_ours};
   if (this->fence() > fence && !lowers_fences) return {.said = Said::not_ours, .fence = this->fence()};
+  if (this->fence() == 0 && ttl > retention && !confirmed) return {.said = Said::not_ours, .fence = fence};
   meta_ = {fence, token, false, now};
   hold(token, ttl, now);
   return {.said = Said::put_back};
@@ -52,6 +54,7 @@ QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t 
 QuorumServer::Answer QuorumServer::raise(Token token, std::uint64_t fence, std::int64_t now) {
   forget_expired(now);
   if ((holder_ != token && !raises_anybody) || !meta_) return {.said = Said::not_ours};
+  if (fence > meta_->fence) meta_->expiry = meta_stays;
   meta_->fence = std::max(meta_->fence, fence);
   return {.said = Said::yes, .fence = meta_->fence};
 }
@@ -65,9 +68,11 @@ QuorumServer::Answer QuorumServer::release(Token token, bool unsettled, std::int
   if (hold_for > Millis(0)) {
     hold(token, hold_for, now);
     meta_->spent = true;
+    meta_->expiry = meta_expiry(fence(), hold_for, retention, now);
     return {.said = Said::yes};
   }
   if (unsettled) meta_ = {fence(), token, true};
+  if (meta_ && meta_->token == token) meta_->expiry = meta_expiry(fence(), Millis(0), retention, now);
   if (holder_ == 0) return {.said = Said::not_ours};
   holder_ = 0;
   return {.said = Said::yes};

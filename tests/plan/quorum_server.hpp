@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "meta_expiry.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::testing_support {
@@ -23,7 +24,8 @@ class QuorumServer {
   // `not_after`, `proposed`: 0: none.
   Answer acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now, std::int64_t proposed);
   // `fence`: 0: the lease is not put back.
-  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false);
+  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false,
+               bool confirmed = false);
   Answer raise(Token, std::uint64_t fence, std::int64_t now);
   // `unsettled`: an earlier request may still be on its way.
   Answer release(Token, bool unsettled, std::int64_t now, std::optional<Millis> min_hold = {});
@@ -31,6 +33,8 @@ class QuorumServer {
   Token holder(std::int64_t now) const noexcept { return now / 1'000 <= last_ ? holder_ : 0; }
   Millis remaining(std::int64_t now) const noexcept { return Millis(last_ - now / 1'000); }  // while it is held
   std::uint64_t fence() const noexcept { return meta_ ? meta_->fence : 0; }
+
+  Millis retention{600'000};
 
   // Mistakes, to see what they lead to.
   bool raises_anybody{false};  // also who does not hold the lease
@@ -42,8 +46,12 @@ class QuorumServer {
     Token token{};
     bool spent{false};
     std::int64_t since{};
+    std::int64_t expiry{meta_stays};
   };
-  void forget_expired(std::int64_t now) noexcept { holder_ = holder(now); }
+  void forget_expired(std::int64_t now) noexcept {
+    holder_ = holder(now);
+    if (meta_ && now / 1'000 > meta_->expiry) meta_.reset();
+  }
   void lengthen(Millis ttl, std::int64_t now) noexcept;
   void hold(Token, Millis ttl, std::int64_t now) noexcept;
 

@@ -121,11 +121,10 @@ TEST_F(MinHoldQueue, WithoutItsMetaItStaysForTheWholeMinimumAtMost) {
 
 TEST_F(MinHoldQueue, TheMarkLeavesTheFenceItsTime) {
   const std::uint64_t granted = hold();
-  const long long before = truth.pttl(meta);
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(fence(), granted);
-  EXPECT_LE(truth.pttl(meta), before);
-  EXPECT_GT(truth.pttl(meta), before - 60'000);
+  EXPECT_LE(truth.pttl(meta), minimum.count() + 600'000);
+  EXPECT_GT(truth.pttl(meta), 600'000);
 }
 
 // Through a Client: the key's whole ttl is 30 s, and a waiter asks every 5 s unless it is told.

@@ -121,7 +121,7 @@ class QueueTest : public ::testing::Test {
     return truth.command(argv);
   }
   RawReply ask(const RawAsk& ask) {
-    return script(Scripts::acquire, {ask.token, "30000", ask.not_after, "0", "host:1 " + ask.token, ask.how,
+    return script(Scripts::acquire, {ask.token, "30000", ask.not_after, "0", "host:1 " + ask.token, retention, ask.how,
                                      ask.member(), ask.arrival, ask.life, ask.inbox});
   }
 
@@ -170,6 +170,7 @@ class QueueTest : public ::testing::Test {
     return std::stoull(text);
   }
 
+  const std::string retention{"600000"};
   RedisServer& server;
   RawClient truth{server.url()};
   const std::string key{fresh_key()};

@@ -91,7 +91,7 @@ TEST_F(QueueKeys, NoKeyIsWrittenWithoutAnExpiryInTheSameScript) {
     const std::string name = line.name();
     if (name == "SET") {
       ++writes;
-      EXPECT_EQ(line.argv.at(3), "PX") << line.line;
+      EXPECT_EQ(line.argv.at(line.argv.size() - 2), "PX") << line.line;
     } else if (name == "ZADD" || name == "HSET") {
       ++writes;
       open.push_back(line.argv.at(1));

@@ -87,8 +87,8 @@ TEST_F(QueueOrder, ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox) {
   const RawAsk w{.token = "w", .inbox = "inbox"};
   const RawReply first = ask(w);
   ask({.token = "x"});
-  const RawReply again =
-      script(Scripts::acquire, {w.token, "30000", "0", "0", "host:1 w", w.how, w.member(), w.arrival, w.life, "-"});
+  const RawReply again = script(
+      Scripts::acquire, {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, "-"});
   ASSERT_EQ(again.elements.size(), 7U) << to_string(again);
   EXPECT_EQ(again.elements[4].integer, 0);
   EXPECT_EQ(again.elements[5].text, first.elements.at(5).text);

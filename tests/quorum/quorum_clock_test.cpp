@@ -17,7 +17,7 @@ using namespace detail;
 
 TEST(QuorumClock, ALeaseIsPutBackAtServersWhoseClocksWereSetForward) {
   QuorumServers servers(3);
-  QuorumState state(servers.endpoints(), 0ms, 1, 0, nullptr, Clock::real());
+  QuorumState state(servers.endpoints(), 0ms, 10min, 1, 0, nullptr, Clock::real());
   const LanesPool::Lent lent = state.lanes.take({deadline_in(10s), {}}).value();
   Lanes& lanes = *lent;
   const std::string token = OwnerToken::generate().str();

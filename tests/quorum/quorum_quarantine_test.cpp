@@ -113,12 +113,13 @@ class QuorumServerWithAWrongAge : public ::testing::Test {
   detail::QuorumState state{
       {parse_endpoint(server.url()), parse_endpoint(second.unix_url()), parse_endpoint(third.unix_url())},
       quarantine,
+      Millis(600'000),
       1,
       0,
       nullptr,
       Clock::real()};
   const Limits limits{deadline_in(Millis(10'000)), {}};
-  const detail::QuorumReleaseCommand anything{"job", "token", false};
+  const detail::QuorumReleaseCommand anything{Millis(600'000), "job", "token", false};
 };
 
 TEST_F(QuorumServerWithAWrongAge, CannotHaveRestartedLongAgoIfItHasJustAnswered) {

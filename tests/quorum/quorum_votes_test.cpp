@@ -81,7 +81,8 @@ class QuorumVotesOfUrls : public ::testing::Test {
   detail::QuorumNodes nodes{
       {parse_endpoint(name.url()), parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[0].url()),
        parse_endpoint(servers[1].unix_url()), parse_endpoint(servers[2].unix_url())},
-      Millis(0)};
+      Millis(0),
+      Millis(600'000)};
 };
 
 TEST_F(QuorumVotesOfUrls, OneServerGetsNoVoteBackWhileItsUrlsAreLookedAtAgain) {
@@ -122,7 +123,8 @@ TEST_F(QuorumVotesOfUrls, TwoOfThreeUrlsOfOneServerHaveNoVoteOnceTheThirdIsCorre
 TEST(QuorumVotes, ACorrectedUrlIsInNoQuarantine) {
   QuorumServers servers(2);
   ChangingUrl name(servers[0]);
-  detail::QuorumNodes nodes{{parse_endpoint(name.url()), parse_endpoint(servers[0].unix_url())}, Millis(1'000)};
+  detail::QuorumNodes nodes{
+      {parse_endpoint(name.url()), parse_endpoint(servers[0].unix_url())}, Millis(1'000), Millis(600'000)};
   std::this_thread::sleep_for(Millis(3'100));  // servers tell their age in whole seconds, and one is taken off
   const Limits limits{deadline_in(Millis(10'000)), {}};
   ASSERT_TRUE(nodes.open(0, limits).has_value() && nodes.open(1, limits).has_value());
@@ -138,7 +140,7 @@ TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   ChangingUrl name(servers[1]);
   detail::QuorumState state(
       {parse_endpoint(name.url()), parse_endpoint(servers[1].unix_url()), parse_endpoint(servers[2].unix_url())},
-      Millis(0), 2, 0, nullptr, Clock::real());
+      Millis(0), Millis(600'000), 2, 0, nullptr, Clock::real());
   const Limits limits{deadline_in(Millis(10'000)), {}};
   const auto early = state.lanes.take(limits).value(), late = state.lanes.take(limits).value();
   const auto votes_after_connecting = [&](detail::Lanes& lanes) {

@@ -3,7 +3,7 @@ redlease_test(memory_store_test
 set_target_properties(memory_store_test PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
 redlease_test(command_test command_test.cpp)
 redlease_test(redis_store_test pipeline_test.cpp redis_store_test.cpp)
-redlease_test(script_rules_test script_rules_test.cpp)
+redlease_test(script_rules_test grant_rules_test.cpp script_rules_test.cpp)
 redlease_test(node_rules_test
   acked_renewals_test.cpp node_rules_test.cpp one_connection_test.cpp pipeline_rules_test.cpp)
 redlease_test(slow_link_test shared_questions_test.cpp slow_link_test.cpp)

@@ -48,7 +48,7 @@ struct AckedRenewals {
   }};
   FaultProxy proxy{server.url()};
   Dialer dialer{parse_endpoint(proxy.url())};
-  RedisBatchExecutor executor{dialer, Clock::real(), {.replicas = 1}};
+  RedisBatchExecutor executor{dialer, Clock::real(), {.replicas = 1}, Millis(600'000)};
   BatchExecutor::News news;
 };
 

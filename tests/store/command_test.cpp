@@ -50,13 +50,26 @@ std::string frame_of(const ScriptCall& call) {
 
 TEST(Commands, NameTheirKeysAndArguments) {
   const std::string sha(Scripts::renew.sha());
-  EXPECT_EQ(frame_of(RenewCommand("k", "t", 30s)), "*6 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 ");
-  EXPECT_NE(frame_of(AdoptCommand("k", "t", 30s)).find("$1 2 $1 k $15 k:{k}lease:meta $1 t $5 30000 "),
+  EXPECT_EQ(frame_of(RenewCommand(9s, "k", "t", 30s, MetaRefresh::no)),
+            "*6 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 ");
+  EXPECT_NE(frame_of(AdoptCommand(9s, "k", "t", 30s)).find("$1 2 $1 k $15 k:{k}lease:meta $1 t $5 30000 "),
             std::string::npos);
-  EXPECT_TRUE(frame_of(ReleaseCommand("k", "t", Leaving::release)).ends_with("$15 k:{k}lease:seen $1 t "));
-  EXPECT_TRUE(frame_of(ReleaseCommand("k", "t", Leaving::withdraw, "entry")).ends_with("$1 t $5 entry "));
-  EXPECT_TRUE(frame_of(ReleaseCommand("k", "t", Leaving::release, {}, 5s)).ends_with("$1 t $0  $4 5000 "));
+  EXPECT_TRUE(frame_of(ReleaseCommand(9s, "k", "t", Leaving::release)).ends_with("$15 k:{k}lease:seen $1 t $4 9000 "));
+  EXPECT_TRUE(frame_of(ReleaseCommand(9s, "k", "t", Leaving::withdraw, "entry")).ends_with("$1 t $4 9000 $5 entry "));
+  EXPECT_TRUE(frame_of(ReleaseCommand(9s, "k", "t", Leaving::release, {}, 5s)).ends_with("$1 t $4 9000 $0  $4 5000 "));
   EXPECT_TRUE(frame_of(FencedSetCommand("k", "v", FencingToken{7})).ends_with("$1 1 $1 k $1 7 $1 v "));
+}
+
+TEST(MetaRefreshes, HappenHourlyEvenIfEachRenewalIsAsLateAsItCanBe) {
+  for (const Millis ttl : std::initializer_list<Millis>{7s, 30s, 59min, 24h}) {
+    int refreshes = 0;
+    Millis last{0};
+    for (Millis uptime = ttl; uptime < 100h; uptime += ttl) {
+      if (meta_refresh(ttl, uptime) == MetaRefresh::yes) ++refreshes, last = uptime;
+      ASSERT_LE(uptime - last, 1h) << ttl.count();
+    }
+    EXPECT_LE(refreshes, 100) << ttl.count();
+  }
 }
 
 // An AcquireCommand needs a connection's estimate of the server's time. Its answers do not.
@@ -98,7 +111,7 @@ TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
 }
 
 TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
-  const RenewCommand renew("k", "t", 30s);
+  const RenewCommand renew(9s, "k", "t", 30s, MetaRefresh::no);
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_answer(
       renew, ":1\r\n", [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; }, doubt);
@@ -112,7 +125,7 @@ TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
 }
 
 TEST(Commands, AnAdoptionTellsTheFence) {
-  const AdoptCommand adopt("k", "t", 30s);
+  const AdoptCommand adopt(9s, "k", "t", 30s);
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_answer(
       adopt, "*2\r\n:1\r\n$2\r\n17\r\n", [](const Renewal& r) { return r.fence == FencingToken{17}; }, doubt);
@@ -125,7 +138,7 @@ TEST(Commands, AnAdoptionTellsTheFence) {
 }
 
 TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
-  const ReleaseCommand release("k", "t", Leaving::release);
+  const ReleaseCommand release(9s, "k", "t", Leaving::release);
   const auto doubt = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
   expect_answer(
       release, ":1\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
@@ -135,7 +148,7 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
       release, ":3\r\n", [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
   expect_answer(
       release, ":-1\r\n", [](const Released& r) { return r.cause == LossCause::taken; }, doubt);
-  const ReleaseCommand withdrawal("k", "t", Leaving::withdraw);
+  const ReleaseCommand withdrawal(9s, "k", "t", Leaving::withdraw);
   expect_answer(
       withdrawal, ":3\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
   // A second sending that finds nothing does not tell what the first one did.
@@ -146,7 +159,7 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
 }
 
 TEST(Commands, ABreakTellsWhetherThereWasALeaseOrWhyItWasLeftAlone) {
-  const BreakCommand command("k");
+  const BreakCommand command(9s, "k");
   const auto doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_answer(
       command, ":1\r\n", [](const Result<bool>& r) { return r.value(); }, doubt);
@@ -196,7 +209,7 @@ TEST(Commands, AnAckedLeaseMustStillHaveItsTtl) {
 }
 
 TEST(Commands, AScriptThatTheServerDoesNotKnowIsSentAsText) {
-  const RenewCommand renew("k", "t", 30s);
+  const RenewCommand renew(9s, "k", "t", 30s, MetaRefresh::no);
   ScriptExchange exchange(renew);
   std::string frame;
   EXPECT_EQ(exchange.append_next(frame), 1U);
@@ -212,7 +225,7 @@ TEST(Commands, AScriptThatTheServerDoesNotKnowIsSentAsText) {
 }
 
 TEST(Commands, AHandOverHasAPingInFrontAndOnlyOnce) {
-  const ReleaseCommand release("k", "t", Leaving::hand_over);
+  const ReleaseCommand release(9s, "k", "t", Leaving::hand_over);
   ScriptExchange exchange(release);
   std::string frame;
   EXPECT_EQ(exchange.append_next(frame), 2U);

@@ -54,7 +54,8 @@ class RequestsOfAPipeline : public ::testing::Test {
     pipeline.add(frame, {.ticket = ticket, .op_timeout = op_timeout, .number = 0, .kind = 0});
   }
   void renew(std::uint64_t ticket) {
-    pipeline.add(RenewCommand("key", "token", 30s), {.ticket = ticket, .op_timeout = 60s, .number = 0, .kind = 0});
+    pipeline.add(RenewCommand(10min, "key", "token", 30s, MetaRefresh::no),
+                 {.ticket = ticket, .op_timeout = 60s, .number = 0, .kind = 0});
   }
   void flush() { pipeline.flush(LeaseClock::now(), {deadline_in(5s), {}}, heard); }
   // As if poll had found nothing until then.

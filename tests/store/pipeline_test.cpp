@@ -62,7 +62,7 @@ TEST(APipeline, ReadsTheOtherAnswersAfterMemoryRanOutForOne) {
     ASSERT_FALSE(attempt && attempt->error) << attempt->error->detail;
   }
   for (std::uint64_t ticket = 0; ticket < 4; ++ticket) {
-    pipeline.add(RenewCommand("job", "mine", Millis(1'000)),
+    pipeline.add(RenewCommand(Millis(600'000), "job", "mine", Millis(1'000), MetaRefresh::no),
                  {.ticket = ticket, .op_timeout = Millis(5'000), .number = 0, .kind = 0});
   }
   pipeline.flush(LeaseClock::now(), {deadline_in(Millis(5'000)), {}}, listener);

@@ -56,7 +56,7 @@ TEST_F(Proxy, RequestsThroughItStillEndAtAKnownTime) {
   lease_of(client.try_acquire(key, limited(10s))).release();
   int acquires = 0;
   for (const auto& line : monitor.lines()) {
-    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 12) continue;
+    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 13) continue;
     ++acquires;
     EXPECT_GT(std::stoll(line.argv.at(9)), 1'600'000'000'000'000) << line.line;
   }

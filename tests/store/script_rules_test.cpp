@@ -32,7 +32,7 @@ class ScriptRules : public QueueTest {
     return static_cast<std::uint64_t>(micros / 1'000'000 * 1'048'576 + micros % 1'000'000);
   }
   std::uint64_t granted_above(std::uint64_t floor) {
-    const RawReply reply = script(Scripts::acquire, {"t", "60000", "0", std::to_string(floor), "host:1 "});
+    const RawReply reply = script(Scripts::acquire, {"t", "60000", "0", std::to_string(floor), "host:1 ", retention});
     return reply.kind == RawReply::Kind::text ? std::stoull(reply.text) : 0;
   }
 };
@@ -48,48 +48,42 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
   EXPECT_EQ(granted_above(0), floor + 2);
 }
 
-TEST_F(ScriptRules, AFenceAheadOfTheClockIsRememberedForLonger) {
-  constexpr std::int64_t day = 86'400'000;
-  ASSERT_GT(granted_above(fence_at(server_now() + 10 * day * 1000)), 0U);
-  EXPECT_GT(truth.pttl(meta), 39 * day) << "until the clock has caught up, and 30 days";
-}
-
 TEST_F(ScriptRules, AFenceThatCannotGrowIsNotGranted) {
   const std::string highest = std::to_string((std::uint64_t{1} << 53) - 2);
-  EXPECT_EQ(answer(Scripts::acquire, {"t", "60000", "0", highest, "host:1 "}), "[-3]");
+  EXPECT_EQ(answer(Scripts::acquire, {"t", "60000", "0", highest, "host:1 ", retention}), "[-3]");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsFenceIsStored) {
-  const std::string refused = answer_without("set", Scripts::acquire, {"t", "60000", "0", "0", "host:1 "});
+  const std::string refused = answer_without("set", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, SET,") && refused.ends_with(meta + "]")) << refused;
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsKeyIsWritten) {
   const std::string no_time = "0";  // which SET refuses
-  const std::string refused = answer(Scripts::acquire, {"t", no_time, "0", "0", "host:1 "});
+  const std::string refused = answer(Scripts::acquire, {"t", no_time, "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, SET,")) << refused;
 }
 
 TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
-  const std::string refused = answer_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 "});
+  const std::string refused = answer_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, GET,") && refused.ends_with(key + "]")) << refused;
 }
 
 TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
   hold("t", 60s);
   truth.del(meta);  // so it gets a new fence
-  EXPECT_EQ(script(Scripts::acquire, {"t", "1000", "0", "0", "host:1 "}).kind, RawReply::Kind::text);
+  EXPECT_EQ(script(Scripts::acquire, {"t", "1000", "0", "0", "host:1 ", retention}).kind, RawReply::Kind::text);
   EXPECT_GT(truth.pttl(key), 30'000);
 }
 
 TEST_F(ScriptRules, NobodyStandsInAQueueThatCannotExpire) {
   hold();
   const RawAsk w{.token = "w"};
-  const std::string refused =
-      answer_without("pexpire", Scripts::acquire,
-                     {w.token, "30000", "0", "0", "host:1 w", w.how, w.member(), w.arrival, w.life, w.inbox});
+  const std::string refused = answer_without(
+      "pexpire", Scripts::acquire,
+      {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, w.inbox});
   EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
   EXPECT_TRUE(members().empty());
 }
@@ -98,14 +92,14 @@ TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
   hold();
   ASSERT_EQ(release(), ReleaseOutcome::released);
   truth.command({"SET", key, "others", "PX", "60000"});  // a token as long as that of the last holder
-  const RawReply busy = script(Scripts::acquire, {"t", "60000", "0", "0", "host:1 "});
+  const RawReply busy = script(Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_EQ(busy.elements.at(2).text, "");
 }
 
 TEST_F(ScriptRules, AReleaseTellsThatTheNextHolderMayNotKnow) {
   hold();
   plant(RawAsk{.token = "w", .inbox = "inbox"}.member(), seconds_ago(0));
-  EXPECT_EQ(answer_without("pubsub", Scripts::release, {"holder"}), "2");
+  EXPECT_EQ(answer_without("pubsub", Scripts::release, {"holder", retention}), "2");
   EXPECT_EQ(holder(), "w");
 }
 
@@ -113,7 +107,7 @@ TEST_F(ScriptRules, WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserve
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:inbox:inbox"});
   plant(RawAsk{.token = "w", .inbox = "inbox", .life = "20000"}.member(), seconds_ago(0));
-  const std::string busy = answer_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 "});
+  const std::string busy = answer_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(busy.starts_with("[0, 10000, ")) << busy;
   EXPECT_LE(truth.pttl(key), 10'000);
 }
@@ -122,7 +116,7 @@ TEST_F(ScriptRules, AWaiterWhoseTurnIsToBeReservedStandsWithoutItsInbox) {
   hold();
   const RawAsk heard{.token = "w", .inbox = "inbox"};
   ask(heard);
-  script(Scripts::acquire, {"w", "30000", "0", "0", "host:1 w", "q", heard.member(), "0", heard.life, "-"});
+  script(Scripts::acquire, {"w", "30000", "0", "0", "host:1 w", retention, "q", heard.member(), "0", heard.life, "-"});
   EXPECT_EQ(members(), Tokens{RawAsk{.token = "w"}.member()});
 }
 
@@ -138,9 +132,9 @@ TEST_F(ScriptRules, NoSignOfLifeIsLeftOfAWaiterThatIsServed) {
 
 TEST_F(ScriptRules, ARenewalNeverShortens) {
   hold("holder", 60s);
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000"}), "1");
+  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000", retention}), "1");
   EXPECT_GT(truth.pttl(key), 30'000);
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000"}), "1");
+  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000", retention}), "1");
   EXPECT_GT(truth.pttl(key), 90'000);
 }
 
@@ -149,60 +143,60 @@ TEST_F(ScriptRules, ARenewalAlwaysWrites) {
   hold("holder", 60s);
   const auto changes = [&] { return std::stoll(truth.info("rdb_changes_since_last_save")); };
   const auto before = changes();
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000"}), "1");
+  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000", retention}), "1");
   EXPECT_EQ(changes(), before + 1);
 }
 
 TEST_F(ScriptRules, ARefusedRenewalIsNoRenewal) {
   hold("holder", 60s);
-  const std::string refused = answer_without("pexpire", Scripts::renew, {"holder", "120000"});
+  const std::string refused = answer_without("pexpire", Scripts::renew, {"holder", "120000", retention});
   EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
 }
 
 TEST_F(ScriptRules, OnlyTheHolderRenews) {
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000"}), "0");
+  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000", retention}), "0");
   hold("holder", 60s);
-  EXPECT_EQ(answer(Scripts::renew, {"other", "120000"}), "-1");
+  EXPECT_EQ(answer(Scripts::renew, {"other", "120000", retention}), "-1");
   EXPECT_LE(truth.pttl(key), 60'000);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderAdopts) {
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000"}), "[0]");
+  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
   const std::string fence = std::to_string(hold("holder", 60s));
-  EXPECT_EQ(answer(Scripts::adopt, {"other", "120000"}), "[-1]");
+  EXPECT_EQ(answer(Scripts::adopt, {"other", "120000", retention}), "[-1]");
   EXPECT_LE(truth.pttl(key), 60'000);
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000"}), "[1, " + fence + "]");
+  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[1, " + fence + "]");
 }
 
 TEST_F(ScriptRules, WhoAdoptsALeaseWhoseFenceWasLostGetsANewOne) {
   const std::uint64_t lost = hold();
   truth.del(meta);
-  ASSERT_TRUE(answer(Scripts::adopt, {"holder", "120000"}).starts_with("[1, "));
+  ASSERT_TRUE(answer(Scripts::adopt, {"holder", "120000", retention}).starts_with("[1, "));
   EXPECT_GT(fence(), lost);
 }
 
 TEST_F(ScriptRules, NobodyAdoptsWhatWasGivenBack) {
   hold();
-  ASSERT_EQ(answer(Scripts::release, {"holder", "", "60000"}), "1");
+  ASSERT_EQ(answer(Scripts::release, {"holder", retention, "", "60000"}), "1");
   ASSERT_EQ(holder(), "holder") << "until its min_hold is over";
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000"}), "[0]");
-  EXPECT_EQ(answer(Scripts::release, {"holder", "", "0"}), "3");
+  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(answer(Scripts::release, {"holder", retention, "", "0"}), "3");
   EXPECT_EQ(holder(), "holder");
 }
 
 TEST_F(ScriptRules, AServerWithoutMemoryRemembersWhatWasGivenBack) {
   hold();
   truth.config_set("maxmemory", "1");
-  const std::string released = answer(Scripts::release, {"holder", "", "60000"});
+  const std::string released = answer(Scripts::release, {"holder", retention, "", "60000"});
   truth.config_set("maxmemory", "0");
   EXPECT_EQ(released, "1");
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000"}), "[0]");
+  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
 }
 
 TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
   const std::string fence = std::to_string(hold());
   truth.command({"SET", meta, fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
-  ASSERT_EQ(answer(Scripts::release, {"holder", "", "60000"}), "1");
+  ASSERT_EQ(answer(Scripts::release, {"holder", retention, "", "60000"}), "1");
   EXPECT_EQ(holder(), "holder");
   EXPECT_LE(truth.pttl(key), 20'000);
 }
@@ -221,11 +215,11 @@ TEST_F(ScriptRules, TouchingChangesNothing) {
 }
 
 TEST_F(ScriptRules, OnlyTheHolderReleases) {
-  EXPECT_EQ(answer(Scripts::release, {"holder"}), "0");
+  EXPECT_EQ(answer(Scripts::release, {"holder", retention}), "0");
   hold();
-  EXPECT_EQ(answer(Scripts::release, {"other"}), "-1");
+  EXPECT_EQ(answer(Scripts::release, {"other", retention}), "-1");
   EXPECT_EQ(holder(), "holder");
-  EXPECT_EQ(answer(Scripts::release, {"holder"}), "1");
+  EXPECT_EQ(answer(Scripts::release, {"holder", retention}), "1");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -240,14 +234,14 @@ TEST_F(ScriptRules, OnlyTheHolderFrees) {
 
 TEST_F(ScriptRules, ABreakLeavesWhatIsNoLease) {
   truth.set(key, std::string(300, 'x'));
-  EXPECT_EQ(answer(Scripts::break_lease, {}), "[-4, 300]");
+  EXPECT_EQ(answer(Scripts::break_lease, {retention}), "[-4, 300]");
   EXPECT_TRUE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ABreakTellsThatTheNextHolderMayNotKnow) {
   hold();
   plant(RawAsk{.token = "w", .inbox = "inbox"}.member(), seconds_ago(0));
-  EXPECT_EQ(answer_without("pubsub", Scripts::break_lease, {}), "2");
+  EXPECT_EQ(answer_without("pubsub", Scripts::break_lease, {retention}), "2");
 }
 
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
@@ -264,11 +258,11 @@ TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
 class QuorumScripts : public ScriptRules {
  protected:
   std::string acquire(const std::string& token, const std::string& not_after = "0", const std::string& time = "0") {
-    return answer(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time});
+    return answer(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time, retention});
   }
   std::string renew(const std::string& token, std::uint64_t fence, int seconds_left = 10) {
-    return answer(Scripts::quorum_renew,
-                  {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ", "0", "0"});
+    return answer(Scripts::quorum_renew, {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ",
+                                          "0", "0", retention, "0"});
   }
 };
 
@@ -278,7 +272,7 @@ TEST_F(QuorumScripts, GrantNothingTooLate) {
 }
 
 TEST_F(QuorumScripts, GrantNothingToATokenThatWasGivenBack) {
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "1", "0"}), "0");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "1", "0", retention}), "0");
   EXPECT_EQ(acquire("t"), "[0, 0, , ]");
   EXPECT_FALSE(truth.exists(key));
 }
@@ -312,9 +306,9 @@ TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {
 
 TEST_F(QuorumScripts, ReleaseOnlyTheHolders) {
   acquire("t");
-  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0"}), "-1");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0", retention}), "-1");
   EXPECT_EQ(holder(), "t");
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "0"}), "1");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "0", retention}), "1");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -322,7 +316,7 @@ TEST_F(QuorumScripts, TellThoseWhoWaitHowManyTheyAre) {
   acquire("t");
   RawClient waiter(server.url());
   waiter.command({"SUBSCRIBE", "redlease:inbox:free:" + key});
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "1"}), "1");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "1", retention}), "1");
   EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:inbox:free:" + key + ", 1]");
 }
 
@@ -340,7 +334,7 @@ TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
   EXPECT_TRUE(renew("t", 7, -1).starts_with("[0, ")) << "too late";
   acquire("t");
   const std::uint64_t first = fence();
-  EXPECT_EQ(answer(Scripts::quorum_break, {}), "1");
+  EXPECT_EQ(answer(Scripts::quorum_break, {retention}), "1");
   EXPECT_EQ(renew("t", first), "0") << "broken";
   acquire("other");
   truth.del(key);
@@ -352,7 +346,7 @@ TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
 TEST_F(QuorumScripts, PutALeaseBackBehindAGrantThatTheCallerKnows) {
   acquire("other");
   const std::uint64_t known = fence();
-  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0"}), "1");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0", retention}), "1");
   EXPECT_TRUE(renew("t", 7).ends_with(", " + std::to_string(known) + "]"));
   EXPECT_EQ(renew("t", known), "2");
   EXPECT_EQ(holder(), "t");

@@ -21,7 +21,7 @@ class REDLEASE_EXPORT ClusterStore final : public LeaseStore {
   /// node.
   explicit ClusterStore(Endpoint, std::size_t max_connections = 16, std::shared_ptr<Observer> observer = nullptr,
                         const Clock& clock = Clock::real(), std::size_t max_inboxes = 64, unsigned acks = 0,
-                        bool on_disk = false);
+                        bool on_disk = false, Millis fence_retention = Millis(600'000));
   ~ClusterStore() override;
 
   Acquisition acquire(const AcquireRequest&, const Limits&) override;

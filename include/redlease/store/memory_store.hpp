@@ -18,13 +18,14 @@ namespace redlease::inline v0 {
 /// Thread-safe. Never in doubt. A forked child starts with an empty store.
 class REDLEASE_EXPORT MemoryStore final : public LeaseStore {
  public:
-  /// `clock` must outlive the store.
-  explicit MemoryStore(const Clock& clock = Clock::real());
+  /// `clock` must outlive the store. inspect() shows the fence of a free name for at most `fence_retention`. Fences
+  /// grow regardless, since the store keeps the highest one of all names that it has dropped.
+  explicit MemoryStore(const Clock& clock = Clock::real(), Millis fence_retention = Millis(600'000));
   ~MemoryStore() override;
 
   /// The store called `name` in this process, made with Clock::real() if nobody has it now. It lives as long as
   /// somebody does.
-  static std::shared_ptr<MemoryStore> shared(std::string_view name);
+  static std::shared_ptr<MemoryStore> shared(std::string_view name, Millis fence_retention = Millis(600'000));
 
   Acquisition acquire(const AcquireRequest&, const Limits&) override;
   Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits&) override;

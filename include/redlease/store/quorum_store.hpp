@@ -25,7 +25,7 @@ class REDLEASE_EXPORT QuorumStore final : public LeaseStore {
   /// arguments are those of RedisStore, for each server.
   explicit QuorumStore(std::vector<Endpoint>, Millis quarantine = Millis(60'000), std::size_t max_connections = 16,
                        std::shared_ptr<Observer> observer = nullptr, const Clock& clock = Clock::real(),
-                       std::size_t max_inboxes = 64);
+                       std::size_t max_inboxes = 64, Millis fence_retention = Millis(600'000));
   ~QuorumStore() override;
 
   Acquisition acquire(const AcquireRequest&, const Limits&) override;

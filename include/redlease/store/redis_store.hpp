@@ -23,10 +23,10 @@ class REDLEASE_EXPORT RedisStore final : public LeaseStore {
  public:
   /// `clock` stamps what is granted and must outlive the store; limits are always LeaseClock time.
   /// Of the waiters, `max_inboxes` have a connection of their own to be woken by; those beyond share one.
-  /// `acks`, `on_disk`: see ClientOptions.
+  /// `acks`, `on_disk`, `fence_retention`: see ClientOptions.
   explicit RedisStore(Endpoint, std::size_t max_connections = 16, std::shared_ptr<Observer> observer = nullptr,
                       const Clock& clock = Clock::real(), std::size_t max_inboxes = 64, unsigned acks = 0,
-                      bool on_disk = false);
+                      bool on_disk = false, Millis fence_retention = Millis(600'000));
   ~RedisStore() override;
 
   Acquisition acquire(const AcquireRequest&, const Limits&) override;

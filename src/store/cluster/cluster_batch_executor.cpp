@@ -37,6 +37,7 @@ void ClusterBatchExecutor::add(const Task& task) {
   pending.limit = deadline_after(now, task.op_timeout);
   pending.pause = shortest_hold;
   pending.asked = nullptr;
+  pending.refresh = task.verb == Verb::renew ? meta_refresh(task.ttl) : MetaRefresh::no;
   pending.redirections = 0;
   pending.told_late = false;
   send(place, now);
@@ -48,7 +49,8 @@ ClusterBatchExecutor::Line& ClusterBatchExecutor::line_to(ClusterNode& node, Ask
   }
   RedisNode& server = node.server(asking);
   return lines_.emplace_back(
-      Line{&node, asking, std::make_unique<RedisBatchExecutor>(server.dialer(), server.clock(), server.acks())});
+      Line{&node, asking,
+           std::make_unique<RedisBatchExecutor>(server.dialer(), server.clock(), server.acks(), server.retention())});
 }
 
 void ClusterBatchExecutor::send(std::uint32_t place, Deadline now) {
@@ -66,7 +68,7 @@ void ClusterBatchExecutor::send(std::uint32_t place, Deadline now) {
         task.queue_entry = pending.queue_entry;
         task.op_timeout = pending.limit - now;
         task.ticket = std::uint64_t{pending.generation} << 32 | place;
-        line.executor->add(task);
+        line.executor->add(task, pending.refresh);
         return;
       }
       why = line.trouble;
@@ -196,6 +198,10 @@ void ClusterBatchExecutor::redirect(std::uint32_t place, const Error& why) {
   Pending& pending = pending_[place];
   const Deadline now = LeaseClock::now();
   const RedirectionCode redirection = *RedirectionCode::of(why.code);
+  if (pending.refresh == MetaRefresh::yes && redirection.slot_is_moving()) {
+    pending.refresh = MetaRefresh::no;  // see ClusterStore::renew
+    return send(place, now);
+  }
   const bool follow = redirection.kind == Kind::ask && pending.task.verb != Verb::release;
   pending.asked = follow ? &nodes_.node(redirection.node) : nullptr;
   if ((follow || redirection.kind == Kind::moved) && ++pending.redirections <= followed_at_once) {

@@ -44,6 +44,7 @@ class ClusterBatchExecutor final : public BatchExecutor {
     Millis pause{};               // grows with each wait
     ClusterNode* asked{nullptr};  // the node that has the key before its slot
     int redirections{0};
+    MetaRefresh refresh{};
     bool told_late{false};
     std::shared_ptr<const Error> error{};  // why it waits
   };

@@ -33,9 +33,9 @@ ClusterNode::ClusterNode(ClusterNodes& all, std::size_t number, const Endpoint& 
       number_(number),
       endpoint_(endpoint),
       store_(endpoint, terms.max_connections, terms.observer, *terms.clock, terms.max_inboxes, terms.acks,
-             terms.on_disk),
+             terms.on_disk, terms.retention),
       asking_(endpoint, terms.max_connections, terms.observer, *terms.clock, terms.max_inboxes, terms.acks,
-              terms.on_disk) {
+              terms.on_disk, terms.retention) {
   store_.node().dialer().join(*this, Asking::no);
   asking_.node().dialer().join(*this, Asking::yes);
 }

@@ -26,6 +26,7 @@ struct ClusterTerms {
   std::size_t max_inboxes;
   unsigned acks{0};
   bool on_disk{false};
+  Millis retention{};
 };
 
 // One node, with a store for its leases. Exists as long as the ClusterNodes, even if the node leaves the cluster.
@@ -63,6 +64,9 @@ struct RedirectionCode {
   std::size_t node{0};  // of moved and ask: the number of the node to go to
 
   std::error_code code() const noexcept;
+  bool slot_is_moving() const noexcept {
+    return kind == Redirection::Kind::ask || kind == Redirection::Kind::try_again;
+  }
   static std::optional<RedirectionCode> of(const std::error_code&) noexcept;
 };
 

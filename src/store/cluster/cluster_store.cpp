@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "../../base/address_text.hpp"
+#include "../../base/fence_retention.hpp"
 #include "../../base/fork.hpp"
 #include "../../wire/resp.hpp"
 #include "../redis/redis_node.hpp"
@@ -54,9 +55,10 @@ struct ClusterStore::State {
 };
 
 ClusterStore::ClusterStore(Endpoint endpoint, std::size_t max_connections, std::shared_ptr<Observer> observer,
-                           const Clock& clock, std::size_t max_inboxes, unsigned acks, bool on_disk)
+                           const Clock& clock, std::size_t max_inboxes, unsigned acks, bool on_disk,
+                           Millis fence_retention)
     : state_(new State(with_nodes({with_display(std::move(endpoint)), max_connections, std::move(observer), &clock,
-                                   max_inboxes, acks, on_disk}))) {
+                                   max_inboxes, acks, on_disk, checked_retention(fence_retention)}))) {
   const ReplyReader probe;  // throws here if another hiredis is linked, as Dialer's constructor does
 }
 
@@ -78,8 +80,18 @@ Acquisition ClusterStore::acquire(const AcquireRequest& request, const Limits& l
 }
 
 Renewal ClusterStore::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  const auto renew = [&](LeaseStore& store) { return store.renew(key, token, ttl, limits); };
-  return state_->at_owner("renew", key, limits, renew, Route::always);
+  if (auto unfit = unfit_for_cluster("renew", key)) return not_done<Renewal>(*std::move(unfit));
+  Route route(state_->nodes.get(), "renew", key, limits, Route::always);
+  return along(route, [&](ClusterNode& node) {
+    RedisNode& server = node.server(route.asking());
+    if (route.asking() == Asking::no && meta_refresh(ttl) == MetaRefresh::yes) {
+      Renewal renewal = server.renew({key, token, ttl}, MetaRefresh::yes, limits);
+      // An ASK may be about meta alone. Following it would find no lease, so ask this node again with one key.
+      const auto redirection = RedirectionCode::of(renewal.error.code);
+      if (!redirection || !redirection->slot_is_moving()) return renewal;
+    }
+    return server.renew({key, token, ttl}, MetaRefresh::no, limits);
+  });
 }
 
 Renewal ClusterStore::adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include "../../base/fence_retention.hpp"
 #include "../../base/fork.hpp"
 #include "../../base/helper_names.hpp"
 #include "memory_table.hpp"
@@ -17,8 +18,10 @@ using namespace detail;
 
 // A forked child looks up its table again, by name. So all stores of one name share a table there too.
 struct MemoryStore::State {
-  State(const Clock& c, std::string where, std::function<std::shared_ptr<MemoryTable>()> find_table)
+  State(const Clock& c, Millis fence_retention, std::string where,
+        std::function<std::shared_ptr<MemoryTable>()> find_table)
       : clock(c),
+        retention(checked_retention(fence_retention)),
         server(std::move(where)),
         table([find_table = std::move(find_table)] { return new std::shared_ptr<MemoryTable>(find_table()); }) {}
 
@@ -41,6 +44,7 @@ struct MemoryStore::State {
   }
 
   const Clock& clock;
+  const Millis retention;
   const std::string server;
   PerProcess<std::shared_ptr<MemoryTable>> table;
 };

@@ -19,15 +19,16 @@ constexpr std::size_t shown_waiters = 100;
 
 MemoryStore::MemoryStore(std::unique_ptr<State> state) noexcept : state_(std::move(state)) {}
 
-MemoryStore::MemoryStore(const Clock& clock)
-    : MemoryStore(std::make_unique<State>(clock, "memory:", [] { return std::make_shared<MemoryTable>(); })) {}
+MemoryStore::MemoryStore(const Clock& clock, Millis fence_retention)
+    : MemoryStore(
+          std::make_unique<State>(clock, fence_retention, "memory:", [] { return std::make_shared<MemoryTable>(); })) {}
 
 MemoryStore::~MemoryStore() = default;
 
 std::unique_ptr<BatchExecutor> MemoryStore::batch_executor() { return inline_batch_executor(*this); }
 
-std::shared_ptr<MemoryStore> MemoryStore::shared(std::string_view name) {
-  auto state = std::make_unique<State>(Clock::real(), "memory:" + std::string(name),
+std::shared_ptr<MemoryStore> MemoryStore::shared(std::string_view name, Millis fence_retention) {
+  auto state = std::make_unique<State>(Clock::real(), fence_retention, "memory:" + std::string(name),
                                        [name = std::string(name)] { return table_called(name); });
   state->table.get();  // creates the table now; it lives as long as a store has it
   return std::shared_ptr<MemoryStore>(new MemoryStore(std::move(state)));
@@ -98,7 +99,7 @@ Result<LeaseInfo> MemoryStore::inspect(std::string_view key, const Limits& limit
   const Deadline now = state_->clock.now();
   const Entry* const entry = table.find(key);
   LeaseInfo info;
-  if (entry == nullptr) return info;
+  if (entry == nullptr || entry->expired(now, state_->retention)) return info;
   if (entry->resource) return state_->holds_no_lease(key);
   info.fence = FencingToken{entry->fence};
   info.waiters = entry->queue.size();

@@ -33,6 +33,11 @@ auto place_of(const Waiter& waiter, Queue& queue) noexcept {
 
 }  // namespace
 
+bool Entry::expired(Deadline now, Millis retention) const noexcept {
+  return !resource && queue.empty() && now >= deadline_after(std::max({since, expires, freed}), retention) &&
+         fence <= clock_fence();
+}
+
 Entry* MemoryTable::find(std::string_view key) {
   const auto it = entries_.find(key);
   return it == entries_.end() ? nullptr : &it->second;
@@ -77,6 +82,7 @@ void MemoryTable::serve(Entry& entry, Deadline now) {
 
 void MemoryTable::free(Entry& entry, Deadline now) {
   entry.expires = Deadline::min();
+  entry.freed = now;
   serve(entry, now);
 }
 

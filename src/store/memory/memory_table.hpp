@@ -41,9 +41,12 @@ struct Entry {
   bool held(Deadline now) const noexcept { return now < expires; }
   bool held_by(std::string_view who, Deadline now) const noexcept { return held(now) && !given_back && token == who; }
   Millis remaining(Deadline now) const noexcept { return std::chrono::ceil<Millis>(expires - now); }
+  // Whether a server would have nothing left of the name. The memory is freed by a sweep, which may come sooner or
+  // later.
+  bool expired(Deadline now, Millis retention) const noexcept;
 
   Deadline expires{Deadline::min()};
-  Deadline since{};
+  Deadline since{}, freed{Deadline::min()};
   bool given_back{false};  // released, but busy until its min_hold is over
   std::string token, holder, label;
   std::uint64_t fence{0};

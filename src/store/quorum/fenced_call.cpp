@@ -79,7 +79,7 @@ AcquireCall::AcquireCall(const QuorumNodes& nodes, const AcquireRequest& request
     : FencedCall(nodes, request.key, request.token),
       limit_(limit),
       proposed_time_(server_time),
-      acquire_(request, server_time) {}
+      acquire_(nodes.retention(), request, server_time) {}
 
 Error AcquireCall::error() const {
   Error error = FencedCall::error("granted it");
@@ -155,7 +155,7 @@ Busy AcquireCall::busy() const {
 }
 
 AdoptCall::AdoptCall(const QuorumNodes& nodes, std::string_view key, std::string_view token, Millis ttl)
-    : FencedCall(nodes, key, token), adopt_(key, token, ttl) {}
+    : FencedCall(nodes, key, token), adopt_(nodes.retention(), key, token, ttl) {}
 
 void AdoptCall::saw_first(std::size_t node, ScriptAnswer&& answer, Connection*) {
   const Deadline now = LeaseClock::now();

@@ -94,11 +94,13 @@ void QuorumBatchExecutor::send(const Task& task, Pending& pending, std::uint64_t
     const Deadline limit = deadline_in(task.op_timeout);
     const QuorumGrants::Grant grant = state_.grants.renewing(task.token, task.ttl);
     state_.grants.asked(task.token, ~0U);
-    QuorumRenewCommand command(task.key, task.token, task.ttl, grant, task.verb == Verb::adopt);
+    QuorumRenewCommand command(state_.nodes.retention(), task.key, task.token, task.ttl, grant,
+                               task.verb == Verb::adopt);
     to_all([&](std::size_t i) -> const ScriptCall& { return command.at(NotAfter(*lanes_[i].connection(), limit)); });
   } else {
-    const QuorumReleaseCommand command(task.key, task.token, state_.grants.take(task.token).until != Deadline(),
-                                       Waiters::told, task.min_hold);
+    const QuorumReleaseCommand command(state_.nodes.retention(), task.key, task.token,
+                                       state_.grants.take(task.token).until != Deadline(), Waiters::told,
+                                       task.min_hold);
     to_all([&](std::size_t) -> const ScriptCall& { return command; });
   }
 }
@@ -157,7 +159,8 @@ void QuorumBatchExecutor::put_back() {
     if (LeaseClock::now() >= each.put_back_until) continue;
     const QuorumGrants::Grant grant = state_.grants.renewing(each.token, each.ttl);
     if (grant.fence == FencingToken{0}) continue;  // it was given back meanwhile
-    QuorumRenewCommand command(each.key, each.token, each.ttl, grant, each.verb == Verb::adopt);
+    QuorumRenewCommand command(state_.nodes.retention(), each.key, each.token, each.ttl, grant,
+                               each.verb == Verb::adopt);
     for (const auto& [node, fence] : each.granted_since) {
       const Connection* const connection = lanes_[node].connection();
       if (connection == nullptr) continue;

@@ -20,7 +20,7 @@ namespace redlease::inline v0::detail {
 class QuorumAcquireCommand {
  public:
   // `server_time`: the same for all servers; see Lanes::server_time().
-  QuorumAcquireCommand(const AcquireRequest&, std::int64_t server_time);
+  QuorumAcquireCommand(Millis retention, const AcquireRequest&, std::int64_t server_time);
   QuorumAcquireCommand(const QuorumAcquireCommand&) = delete;
   QuorumAcquireCommand& operator=(const QuorumAcquireCommand&) = delete;
 
@@ -29,10 +29,10 @@ class QuorumAcquireCommand {
 
  private:
   const HelperNames names_;
-  const Decimal ttl_, floor_, server_time_;
+  const Decimal retention_, ttl_, floor_, server_time_;
   const std::string who_;
   std::optional<Decimal> not_after_;
-  std::array<std::string_view, 8> words_;
+  std::array<std::string_view, 9> words_;
   const ScriptCall call_;
 };
 
@@ -56,22 +56,23 @@ class QuorumRaiseCommand {
 class QuorumRenewCommand {
  public:
   // `min_hold`: the lease may have one, so its key may outlast its release.
-  QuorumRenewCommand(std::string_view key, std::string_view token, Millis ttl, const QuorumGrants::Grant&,
-                     bool min_hold = false);
-  QuorumRenewCommand(std::string_view, std::string_view, Millis, const QuorumGrants::Grant&&, bool = false) = delete;
+  QuorumRenewCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl,
+                     const QuorumGrants::Grant&, bool min_hold = false);
+  QuorumRenewCommand(Millis retention, std::string_view, std::string_view, Millis, const QuorumGrants::Grant&&,
+                     bool = false) = delete;
   QuorumRenewCommand(const QuorumRenewCommand&) = delete;
   QuorumRenewCommand& operator=(const QuorumRenewCommand&) = delete;
 
-  const ScriptCall& at(const NotAfter& not_after) noexcept { return at(not_after, its_fence_); }
+  const ScriptCall& at(const NotAfter& not_after) noexcept { return at(not_after, FencingToken{0}); }
   // To a server that has granted another this fence since, once a majority has confirmed the lease.
   const ScriptCall& at(const NotAfter&, FencingToken granted_since) noexcept;
 
  private:
   const HelperNames names_;
-  const Decimal ttl_, age_;
+  const Decimal retention_, ttl_, age_;
   const FencingToken its_fence_;
   std::optional<Decimal> fence_, not_after_;
-  std::array<std::string_view, 9> words_;
+  std::array<std::string_view, 11> words_;
   const ScriptCall call_;
 };
 
@@ -82,8 +83,8 @@ enum class Waiters : bool { told, not_told };
 class QuorumReleaseCommand {
  public:
   // `unsettled`: an earlier request of this token may still be on its way.
-  QuorumReleaseCommand(std::string_view key, std::string_view token, bool unsettled, Waiters = Waiters::told,
-                       std::optional<Millis> min_hold = {});
+  QuorumReleaseCommand(Millis retention, std::string_view key, std::string_view token, bool unsettled,
+                       Waiters = Waiters::told, std::optional<Millis> min_hold = {});
   QuorumReleaseCommand(const QuorumReleaseCommand&) = delete;
   QuorumReleaseCommand& operator=(const QuorumReleaseCommand&) = delete;
 
@@ -91,15 +92,15 @@ class QuorumReleaseCommand {
 
  private:
   const HelperNames names_;
-  const Decimal min_hold_;
-  const std::array<std::string_view, 6> words_;
+  const Decimal retention_, min_hold_;
+  const std::array<std::string_view, 7> words_;
   const ScriptCall call_;
 };
 
 // lua/quorum_break.lua
 class QuorumBreakCommand {
  public:
-  explicit QuorumBreakCommand(std::string_view key);
+  QuorumBreakCommand(Millis retention, std::string_view key);
   QuorumBreakCommand(const QuorumBreakCommand&) = delete;
   QuorumBreakCommand& operator=(const QuorumBreakCommand&) = delete;
 
@@ -107,7 +108,8 @@ class QuorumBreakCommand {
 
  private:
   const HelperNames names_;
-  const std::array<std::string_view, 2> words_;
+  const Decimal retention_;
+  const std::array<std::string_view, 3> words_;
   const ScriptCall call_;
 };
 

@@ -58,7 +58,8 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
   return who;
 }
 
-QuorumNodes::QuorumNodes(std::vector<Endpoint> endpoints, Millis quarantine) : quarantine_(quarantine) {
+QuorumNodes::QuorumNodes(std::vector<Endpoint> endpoints, Millis quarantine, Millis retention)
+    : quarantine_(quarantine), retention_(retention) {
   name_ = "quorum:";
   for (Endpoint& endpoint : endpoints) {
     if (!nodes_.empty()) name_ += ',';

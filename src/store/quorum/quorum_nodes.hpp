@@ -36,10 +36,11 @@ struct NodeIdentity {
 class QuorumNodes {
  public:
   // `quarantine`: how long a server that has restarted grants nothing. 0: off, and INFO is not needed.
-  QuorumNodes(std::vector<Endpoint>, Millis quarantine);
+  QuorumNodes(std::vector<Endpoint>, Millis quarantine, Millis retention);
 
   std::size_t size() const noexcept { return nodes_.size(); }
   Millis quarantine() const noexcept { return quarantine_; }
+  Millis retention() const noexcept { return retention_; }
   // For messages: "quorum:redis://a:6379/0,redis://b:6379/0,…".
   const std::string& name() const noexcept { return name_; }
   const std::string& server(std::size_t node) const noexcept { return nodes_[node].dialer.server(); }
@@ -90,7 +91,7 @@ class QuorumNodes {
   void leads_to(Node&, const std::string& run_id) REDLEASE_REQUIRES(mutex_);
   void free_twin(std::size_t node);
 
-  const Millis quarantine_;
+  const Millis quarantine_, retention_;
   std::string name_;
   std::deque<Node> nodes_;  // never moved. The mutex guards run_id, forgets, connections and owed
   mutable Mutex mutex_;

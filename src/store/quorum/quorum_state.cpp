@@ -18,8 +18,8 @@ constexpr Millis due_after{1'100};
 
 class TakeBackCall final : public QuorumCall {
  public:
-  TakeBackCall(std::string_view key, std::string_view token, std::uint32_t servers)
-      : command_(key, token, false, Waiters::not_told), open_(servers) {}
+  TakeBackCall(Millis retention, std::string_view key, std::string_view token, std::uint32_t servers)
+      : command_(retention, key, token, false, Waiters::not_told), open_(servers) {}
   bool done() const noexcept { return open_ == 0; }
 
   const ScriptCall& call(std::size_t, const Connection&) override { return command_; }
@@ -46,9 +46,10 @@ class TakeBackCall final : public QuorumCall {
 
 }  // namespace
 
-QuorumState::QuorumState(const std::vector<Endpoint>& endpoints, Millis quarantine, std::size_t max_connections,
-                         std::size_t max_inboxes, std::shared_ptr<Observer> told, const Clock& c)
-    : nodes(endpoints, quarantine),
+QuorumState::QuorumState(const std::vector<Endpoint>& endpoints, Millis quarantine, Millis retention,
+                         std::size_t max_connections, std::size_t max_inboxes, std::shared_ptr<Observer> told,
+                         const Clock& c)
+    : nodes(endpoints, quarantine, retention),
       lanes(nodes, max_connections),
       observer(std::move(told)),
       clock(c),
@@ -65,7 +66,8 @@ void QuorumState::send_owed(Lanes& on, Pipeline::Listener* listener) {
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (!nodes.owes(i, now) || on[i].connection() == nullptr) continue;
     for (const QuorumNodes::Owed& owed : nodes.take_owed(i, now)) {
-      if (!send_behind(on, i, QuorumReleaseCommand(owed.key, owed.token, true), listener)) nodes.owe(i, owed);
+      if (!send_behind(on, i, QuorumReleaseCommand(nodes.retention(), owed.key, owed.token, true), listener))
+        nodes.owe(i, owed);
     }
   }
 }
@@ -80,7 +82,7 @@ void QuorumState::owe(std::size_t node, std::string_view key, std::string_view t
 
 void QuorumState::withdraw(Lanes& on, std::string_view key, std::string_view token, bool unsettled,
                            std::uint32_t servers, Waiters waiters, Pipeline::Listener* listener) {
-  const QuorumReleaseCommand command(key, token, unsettled, waiters);
+  const QuorumReleaseCommand command(nodes.retention(), key, token, unsettled, waiters);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if ((servers >> i & 1) == 0) continue;
     if (!send_behind(on, i, command, listener) || on[i].overdue()) owe(i, key, token);
@@ -90,7 +92,7 @@ void QuorumState::withdraw(Lanes& on, std::string_view key, std::string_view tok
 bool QuorumState::take_back(Lanes& on, std::string_view key, std::string_view token, std::uint32_t servers,
                             const Limits& limits) {
   const std::uint64_t connections = on.serial();
-  TakeBackCall call(key, token, servers);
+  TakeBackCall call(nodes.retention(), key, token, servers);
   run(on, call, limits);
   return call.done() && on.serial() == connections;
 }
@@ -108,7 +110,7 @@ std::optional<Error> QuorumState::too_long(Millis ttl) const {
 
 Released QuorumState::release(Lanes& on, std::string_view key, std::string_view token, bool unsettled,
                               const Limits& limits, std::uint32_t servers, std::optional<Millis> min_hold) {
-  const QuorumReleaseCommand command(key, token, unsettled, Waiters::told, min_hold);
+  const QuorumReleaseCommand command(nodes.retention(), key, token, unsettled, Waiters::told, min_hold);
   if (min_hold) servers = 0;  // an owed release would not heed it
   bool taken = false;
   std::size_t forgotten = 0;

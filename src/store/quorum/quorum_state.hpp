@@ -20,8 +20,8 @@
 namespace redlease::inline v0::detail {
 
 struct QuorumState {
-  QuorumState(const std::vector<Endpoint>&, Millis quarantine, std::size_t max_connections, std::size_t max_inboxes,
-              std::shared_ptr<Observer>, const Clock&);
+  QuorumState(const std::vector<Endpoint>&, Millis quarantine, Millis retention, std::size_t max_connections,
+              std::size_t max_inboxes, std::shared_ptr<Observer>, const Clock&);
 
   QuorumNodes nodes;
   QuorumGrants grants;

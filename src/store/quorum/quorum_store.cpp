@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 #include "../../base/address_text.hpp"
+#include "../../base/fence_retention.hpp"
 #include "../../base/fork.hpp"
 #include "../redis/fenced_set_command.hpp"
 #include "../redis/inspect_command.hpp"
@@ -81,10 +82,11 @@ Released not_released(Error error) { return {ReleaseOutcome::unavailable, {}, st
 }  // namespace
 
 struct QuorumStore::State {
-  State(std::vector<Endpoint> servers, Millis quarantine, std::size_t max_connections,
+  State(std::vector<Endpoint> servers, Millis quarantine, Millis retention, std::size_t max_connections,
         const std::shared_ptr<Observer>& observer, const Clock& clock, std::size_t inboxes)
-      : name(QuorumNodes(servers, quarantine).name()), per_process([=, servers = std::move(servers), &clock] {
-          return new QuorumState(servers, quarantine, max_connections, inboxes, observer, clock);
+      : name(QuorumNodes(servers, quarantine, retention).name()),
+        per_process([=, servers = std::move(servers), &clock] {
+          return new QuorumState(servers, quarantine, retention, max_connections, inboxes, observer, clock);
         }) {}
 
   QuorumState& get() { return per_process.get(); }
@@ -113,8 +115,10 @@ struct QuorumStore::State {
 };
 
 QuorumStore::QuorumStore(std::vector<Endpoint> servers, Millis quarantine, std::size_t max_connections,
-                         std::shared_ptr<Observer> observer, const Clock& clock, std::size_t max_inboxes)
-    : state_(new State(checked(std::move(servers)), quarantine, max_connections, observer, clock, max_inboxes)) {}
+                         std::shared_ptr<Observer> observer, const Clock& clock, std::size_t max_inboxes,
+                         Millis fence_retention)
+    : state_(new State(checked(std::move(servers)), quarantine, checked_retention(fence_retention), max_connections,
+                       observer, clock, max_inboxes)) {}
 
 QuorumStore::~QuorumStore() = default;
 
@@ -256,7 +260,7 @@ Result<bool> QuorumStore::break_lease(std::string_view key, const Limits& limits
   if (!lanes.has_value()) return lanes.error();
   QuorumState& state = state_->get();
   bool removed = false;
-  const QuorumBreakCommand command(key);
+  const QuorumBreakCommand command(state.nodes.retention(), key);
   CountedCall call(
       state.nodes, command,
       [&removed](std::size_t, ScriptAnswer&& answer, Error& why) {

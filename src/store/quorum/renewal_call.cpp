@@ -73,7 +73,7 @@ RenewalCall::RenewalCall(const QuorumNodes& nodes, std::string_view key, std::st
                   [this, &nodes](std::size_t node, ScriptAnswer&& answer, Error& why) {
                     return vote_of_renewal(std::move(answer), nodes, node, why, taken_);
                   }),
-      command_(key, token, ttl, grant, min_hold),
+      command_(nodes.retention(), key, token, ttl, grant, min_hold),
       limit_(limit),
       put_back_until_(put_back_until(limit, ttl)) {}
 

@@ -62,8 +62,10 @@ Error no_higher_fence(std::string_view server) {
                       server)};
 }
 
-AcquireCommand::AcquireCommand(const NotAfter& not_after, const AcquireRequest& request, const WaiterWords* waiter)
+AcquireCommand::AcquireCommand(Millis retention, const NotAfter& not_after, const AcquireRequest& request,
+                               const WaiterWords* waiter)
     : names_(request.key),
+      retention_(retention.count()),
       ttl_(request.ttl.count()),
       floor_(request.floor ? static_cast<std::int64_t>(*request.floor) : 0),
       not_after_(not_after.server_time),
@@ -77,12 +79,13 @@ AcquireCommand::AcquireCommand(const NotAfter& not_after, const AcquireRequest& 
              not_after_,
              floor_,
              who_,
+             retention_,
              waiter ? waiter->how : "",
              waiter ? waiter->queue_entry : "",
              waiter ? waiter->arrival : "",
              waiter ? waiter->lifetime : "",
              waiter ? waiter->inbox : ""},
-      call_{Scripts::acquire, 4, std::span(words_).first(waiter ? 14 : 9)} {}
+      call_{Scripts::acquire, 4, std::span(words_).first(waiter ? 15 : 10)} {}
 
 AcquireAnswer AcquireCommand::decode(ScriptAnswer&& answer, Deadline refused_after) {
   if (!understood(answer, is_acquire_answer)) return without_answer(std::move(answer), refused_after);

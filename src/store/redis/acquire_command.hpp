@@ -50,8 +50,8 @@ Error no_higher_fence(std::string_view server);
 // lua/acquire.lua: one acquire request. Its views live as long as the arguments it was made from.
 class AcquireCommand {
  public:
-  // `not_after`: of the connection on which it is sent.
-  AcquireCommand(const NotAfter& not_after, const AcquireRequest&, const WaiterWords*);
+  // `retention`, in all commands: ClientOptions::fence_retention. `not_after`: of the connection on which it is sent.
+  AcquireCommand(Millis retention, const NotAfter& not_after, const AcquireRequest&, const WaiterWords*);
   AcquireCommand(const AcquireCommand&) = delete;
   AcquireCommand& operator=(const AcquireCommand&) = delete;
 
@@ -61,9 +61,9 @@ class AcquireCommand {
 
  private:
   const HelperNames names_;
-  const Decimal ttl_, floor_, not_after_;
+  const Decimal retention_, ttl_, floor_, not_after_;
   const std::string who_;
-  const std::array<std::string_view, 14> words_;
+  const std::array<std::string_view, 15> words_;
   const ScriptCall call_;
 };
 

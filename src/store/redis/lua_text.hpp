@@ -11,13 +11,13 @@ inline constexpr std::string_view acquire_script = R"lua(local BUSY,TOO_LATE,REF
 local call=redis.pcall
 local keys,args=KEYS,ARGV
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,ttl,not_after,how=args[1],args[2],args[3],args[6]
+local token,ttl,not_after,retention,how=args[1],args[2],args[3],args[6],args[7]
 local holder=call('GET',key)
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 local leave,busy
 if how then
 leave=function()
-local own_entry=ARGV[7]
+local own_entry=ARGV[8]
 local removed=call('ZREM',queue_key,own_entry,(string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')))
 if type(removed)=='table' and not string.find(removed.err,'^WRONGTYPE') then
 return {REFUSED,'ZREM',removed.err,queue_key}
@@ -26,8 +26,8 @@ call('HDEL',seen_key,token)
 end
 busy=function(remaining,who,now,now_text)
 if how=='l' then return leave() or {BUSY,remaining,who} end
-local queue_life=3600000
-local own_entry,arrival,lifetime,inbox=ARGV[7],ARGV[8],ARGV[9],ARGV[10]
+local own_entry,arrival,lifetime,inbox=ARGV[8],ARGV[9],ARGV[10],ARGV[11]
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 local other_form=string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')
 if inbox=='-' then own_entry,other_form=other_form,own_entry end
 local place=arrival
@@ -106,6 +106,12 @@ local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+if meta_key then
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
 if since then return old_fence..' '..now_text end
 else
 local waiters=call('ZCARD',queue_key)
@@ -113,7 +119,6 @@ if type(waiters)=='number' and waiters>0 then
 local asker=token
 local next_holder,next_ttl,searched,unheard
 local seen_of,alive_until
-local queue_life=3600000
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
 local entry,arrival=first[1],first[2]
@@ -121,7 +126,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,its_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -131,6 +136,7 @@ meta=call('GET',meta_key)
 if type(meta)=='table' then meta=false end
 local time=call('TIME')
 if time.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 break
@@ -159,16 +165,15 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and its_ttl or until_it_asks
+next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
 call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,'PX',next_ttl) end
+if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
 if not set or set.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 searched=true
@@ -210,24 +215,24 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
 if fence>2^53 - 2 then return {NO_FENCE} end
+local granted_ttl=ttl
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
-local set=call('SET',key,token,'PX',ttl)
+local set=call('SET',key,token,'NX','PX',ttl)
+if not set then return how and busy(0,'',now,now_text) or {BUSY,0,''} end
 if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
-inline constexpr std::string_view acquire_sha = "b90e0b130e7176a532a918424d12c6ba91acaada";
+inline constexpr std::string_view acquire_sha = "7fa50b37ca6f5b75cf748e284a7c4282ffc7be71";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall
-local key,meta_key,token,ttl=KEYS[1],KEYS[2],ARGV[1],ARGV[2]
+local key,meta_key,token,ttl,retention=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
 local holder=call('GET',key)
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 if not holder then return {0} end
@@ -251,6 +256,12 @@ local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+if meta_key then
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
 if since then return {1,old_fence} end
 local floor,who='0',''
 local clock=now+seconds*(1048576 - 1000000)
@@ -260,20 +271,20 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
 if fence>2^53 - 2 then return {NO_FENCE} end
+local granted_ttl=ttl
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 return {1,fence_text}
 )lua";
-inline constexpr std::string_view adopt_sha = "9637a9cade53fd996780c8430458c053716a837e";
+inline constexpr std::string_view adopt_sha = "f80dc375686bceb5c282cfae982fc0b14892284d";
 
 inline constexpr std::string_view break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
 local key,meta_key,queue_key,seen_key=KEYS[1],KEYS[2],KEYS[3],KEYS[4]
+local retention=ARGV[1]
 local token=call('GET',key)
 if type(token)=='table' then return {REFUSED,'GET',token.err,key} end
 if not token then return 0 end
@@ -282,7 +293,6 @@ local meta,seconds,now,now_text
 local asker=false
 local next_holder,next_ttl,searched,unheard
 local seen_of,alive_until
-local queue_life=3600000
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
 local entry,arrival=first[1],first[2]
@@ -290,7 +300,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,its_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -300,6 +310,7 @@ meta=call('GET',meta_key)
 if type(meta)=='table' then meta=false end
 local time=call('TIME')
 if time.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 break
@@ -328,16 +339,15 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and its_ttl or until_it_asks
+next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
 call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,'PX',next_ttl) end
+if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
 if not set or set.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 searched=true
@@ -360,10 +370,23 @@ end
 if not next_holder then
 local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
+local ends_in=0
+local record=call('GET',meta_key)
+local digits=type(record)=='string' and string.match(record,'^%d+')
+if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+local wall=call('TIME')
+if not wall.err then
+local last_fence=digits+0
+local fraction=last_fence % 1048576
+local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+end
+end
 end
 return unheard and 2 or 1
 )lua";
-inline constexpr std::string_view break_sha = "2bd281e0a45cbc0fe8940fccb9722180e0bb9159";
+inline constexpr std::string_view break_sha = "4019267af13ecef1f390734a1cd7782c0d72a4bb";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -429,6 +452,7 @@ inline constexpr std::string_view quorum_acquire_script = R"lua(local call=redis
 local GRANTED,BUSY,TOO_LATE,REFUSED,NO_FENCE=1,0,-1,-2,-3
 local key,meta_key=KEYS[1],KEYS[2]
 local token,ttl,not_after,floor,who=ARGV[1],ARGV[2],ARGV[3],ARGV[4],ARGV[5]
+local retention=ARGV[7]
 local holder=call('GET',key)
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 local meta=call('GET',meta_key)
@@ -462,6 +486,12 @@ local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+if meta_key then
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
 if since then return {GRANTED,old_fence,now_text,'0'} end
 end
 local proposed,tolerance=ARGV[6]+0,10000
@@ -476,24 +506,24 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
 if fence>2^53 - 2 then return {NO_FENCE} end
+local granted_ttl=ttl
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
-local set=call('SET',key,token,'PX',ttl)
+local set=call('SET',key,token,'NX','PX',ttl)
+if not set then return {BUSY,0,'',''} end
 if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return {GRANTED,fence_text,now_text,fence_time}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "39b438d1050d66523098f9cd343df2f532c99d29";
+inline constexpr std::string_view quorum_acquire_sha = "49dd970fae08e664b3beb633edb01a8386367167";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
-local key,meta_key=KEYS[1],KEYS[2]
+local key,meta_key,retention=KEYS[1],KEYS[2],ARGV[1]
 local token=call('GET',key)
 if type(token)=='table' then return {REFUSED,'GET',token.err,key} end
 if not token then return 0 end
@@ -513,17 +543,30 @@ call('SET',meta_key,spent..string.sub(meta,since_at+#since+1),'KEEPTTL')
 elseif meta then
 call('SET',meta_key,spent,'KEEPTTL')
 else
-call('SET',meta_key,spent,'PX',3600000)
+call('SET',meta_key,spent,'PX',retention)
 end
 end
+local ends_in=tonumber(call('PTTL',key)) or 0
 local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 local channel='redlease:inbox:free:'..key
 local waiting=call('PUBSUB','NUMSUB',channel)
 if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
+local record=call('GET',meta_key)
+local digits=type(record)=='string' and string.match(record,'^%d+')
+if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+local wall=call('TIME')
+if not wall.err then
+local last_fence=digits+0
+local fraction=last_fence % 1048576
+local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+end
+end
 return 1
 )lua";
-inline constexpr std::string_view quorum_break_sha = "0b485180f5b0a55af1ef8d3fb041dcfa42f5ee50";
+inline constexpr std::string_view quorum_break_sha = "ff0a86c748c6a12bd1d08722530e7b8f0604b750";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -536,15 +579,18 @@ if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
 local old_fence=string.match(meta or '','^%d+')
 if not old_fence then return {0} end
 if tonumber(old_fence)>=wanted+0 then return {1,old_fence} end
-local set=call('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'KEEPTTL')
+local meta_life=call('PTTL',meta_key)
+if type(meta_life)=='table' then return {REFUSED,'PTTL',meta_life.err,meta_key} end
+meta_life=string.format('%.0f',math.max(meta_life,43200000)+(wanted - old_fence)/1048.576)
+local set=call('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'PX',meta_life)
 if set.err then return {REFUSED,'SET',set.err,meta_key} end
 return {1,wanted}
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "bf8f811e5ce20aa599a74bcea09f52259dbe1c9f";
+inline constexpr std::string_view quorum_raise_sha = "f790a9bba4e3df8deb344fe4acb517bfa6514dfd";
 
 inline constexpr std::string_view quorum_release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
-local key,meta_key,token,min_hold=KEYS[1],KEYS[2],ARGV[1],tonumber(ARGV[4])
+local key,meta_key,token,retention,min_hold=KEYS[1],KEYS[2],ARGV[1],ARGV[4],tonumber(ARGV[5])
 local holder=call('GET',key)
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 if holder and holder~=token then return -1 end
@@ -589,8 +635,21 @@ call('SET',meta_key,spent..string.sub(meta,since_at+#since+1),'KEEPTTL')
 elseif meta then
 call('SET',meta_key,spent,'KEEPTTL')
 else
-call('SET',meta_key,spent,'PX',3600000)
+call('SET',meta_key,spent,'PX',retention)
 end
+end
+end
+local ends_in=hold_for>0 and hold_for or 0
+local record=call('GET',meta_key)
+local digits=type(record)=='string' and string.match(record,'^%d+')
+if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+local wall=call('TIME')
+if not wall.err then
+local last_fence=digits+0
+local fraction=last_fence % 1048576
+local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
 if not holder then return 0 end
@@ -607,11 +666,12 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_release_sha = "0a389dddc96b5bc4fc88a01035381d4b4f7e8b3c";
+inline constexpr std::string_view quorum_release_sha = "6ea7557807bc489c7b68f48e9a9083d3c849a3f9";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
 local key,meta_key,token,ttl,its_fence=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
+local retention,confirmed=ARGV[8],ARGV[9]=='1'
 local holder=call('GET',key)
 if holder==token then
 if ARGV[7]=='1' then
@@ -629,6 +689,12 @@ local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+if meta_key then
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
 return 1
 end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
@@ -652,26 +718,27 @@ local now,now_text=seconds*1000000+micros,time[1]..micros
 if now>ARGV[4]+0 then return {0,now_text} end
 local fence=its_fence+0
 if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
+if (tonumber(old_fence) or 0)==0 and ttl+0>retention+0 and not confirmed then return {0,now_text,its_fence} end
 now_text=string.format('%.0f',now - ARGV[6]*1000)
-local clock=seconds*1048576
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
+local clock,granted_ttl=seconds*1048576,ttl
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local stored=call('SET',meta_key,its_fence..' '..token..' '..now_text..' '..ARGV[5],'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
-local set=call('SET',key,token,'PX',ttl)
+local set=call('SET',key,token,'NX','PX',ttl)
+if not set then return -1 end
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "d364e43ae11d89a7529d2674b1dc65303f98426e";
+inline constexpr std::string_view quorum_renew_sha = "684ab48e056afaaecd069620b47c2ed5afdac63f";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
 local key,meta_key,queue_key,seen_key=KEYS[1],KEYS[2],KEYS[3],KEYS[4]
-local token,own_entry,min_hold=ARGV[1],ARGV[2],ARGV[3]
+local token,retention,own_entry,min_hold=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
 local holder=call('GET',key)
 local answer,stands=1,false
+local ends_in=not holder and 0
 if holder==token then
 if min_hold then
 local meta=call('GET',meta_key)
@@ -696,7 +763,7 @@ if since then
 local holder_at=since_at+#since
 call('SET',meta_key,string.sub(meta,1,holder_at - 1)..'-'..string.sub(meta,holder_at+1),'KEEPTTL')
 end
-stands=true
+stands,ends_in=true,left
 local told=0
 for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
 local waiter,inbox=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
@@ -716,7 +783,6 @@ local meta,seconds,now,now_text
 local asker=false
 local next_holder,next_ttl,searched,unheard
 local seen_of,alive_until
-local queue_life=3600000
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
 local entry,arrival=first[1],first[2]
@@ -724,7 +790,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,its_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -734,6 +800,7 @@ meta=call('GET',meta_key)
 if type(meta)=='table' then meta=false end
 local time=call('TIME')
 if time.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 break
@@ -762,16 +829,15 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='2592000000'
-if fence>clock then
-remember_for=string.format('%.0f',2592000000+math.ceil((fence - clock)/(1048576/1000)))
-end
+local lead=fence>clock and (fence - clock)/1048.576 or 0
+local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
 local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and its_ttl or until_it_asks
+next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
 call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,'PX',next_ttl) end
+if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
 if not set or set.err then
+local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 call('ZADD',queue_key,arrival,entry)
 call('PEXPIRE',queue_key,queue_life)
 searched=true
@@ -795,6 +861,21 @@ if unheard then answer=2 end
 if not next_holder then
 local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
+ends_in=0
+end
+end
+end
+if ends_in then
+local record=call('GET',meta_key)
+local digits=type(record)=='string' and string.match(record,'^%d+')
+if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+local wall=call('TIME')
+if not wall.err then
+local last_fence=digits+0
+local fraction=last_fence % 1048576
+local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
 end
@@ -809,22 +890,29 @@ if holder==token then return answer end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view release_sha = "152ff333a2bd94f824a74456d04ec1a5a1d5a24d";
+inline constexpr std::string_view release_sha = "7b53534ae9bf30dfcc5e1fe69c3d0892499125c7";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]
 local holder=call('GET',key)
 if holder==ARGV[1] then
+local meta_key,retention=KEYS[2],ARGV[3]
 local remaining=call('PTTL',key)
 if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
 local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
 if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
+if meta_key then
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
 return 1
 end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view renew_sha = "31e52c6471fb007c7c5870978f2d722fb0d80b13";
+inline constexpr std::string_view renew_sha = "1023aaab4664e7ea42ff9b3a85c965e44a162c32";
 
 inline constexpr std::string_view time_script = R"lua(return redis.pcall('TIME')
 )lua";

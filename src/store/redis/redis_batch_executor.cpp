@@ -25,13 +25,14 @@ constexpr Millis shortest_question{4 * wait_overrun};
 
 }  // namespace
 
-RedisBatchExecutor::RedisBatchExecutor(Dialer& dialer, const Clock& clock, const Acks& acks)
+RedisBatchExecutor::RedisBatchExecutor(Dialer& dialer, const Clock& clock, const Acks& acks, Millis retention)
     : clock_(clock),
       acks_(acks),
+      retention_(retention),
       pipeline_(
           dialer.server(), [&dialer](const Limits& limits) { return dialer.open(limits); }, event_fd_) {}
 
-void RedisBatchExecutor::add(const Task& task) {
+void RedisBatchExecutor::add(const Task& task, MetaRefresh refresh) {
   make_room(answers_, pipeline_.in_flight() + unconfirmed_.size() + 1);
   if (acks_ && task.verb != Verb::release) {
     make_room(unconfirmed_, answers_.capacity());
@@ -42,10 +43,12 @@ void RedisBatchExecutor::add(const Task& task) {
                                   .number = task.number,
                                   .kind = static_cast<std::uint8_t>(task.verb)};
   switch (task.verb) {
-    case Verb::renew: return pipeline_.add(RenewCommand(task.key, task.token, task.ttl), request);
-    case Verb::adopt: return pipeline_.add(AdoptCommand(task.key, task.token, task.ttl), request);
+    case Verb::renew: return pipeline_.add(RenewCommand(retention_, task.key, task.token, task.ttl, refresh), request);
+    case Verb::adopt: return pipeline_.add(AdoptCommand(retention_, task.key, task.token, task.ttl), request);
     case Verb::release:
-      pipeline_.add(ReleaseCommand(task.key, task.token, Leaving::withdraw, task.queue_entry, task.min_hold), request);
+      pipeline_.add(
+          ReleaseCommand(retention_, task.key, task.token, Leaving::withdraw, task.queue_entry, task.min_hold),
+          request);
   }
 }
 

@@ -9,6 +9,7 @@
 #include "../../base/event_fd.hpp"
 #include "../../wire/dialer.hpp"
 #include "../answers.hpp"
+#include "meta_refresh.hpp"
 #include "pipeline.hpp"
 #include "redlease/store/batch_executor.hpp"
 #include "replica_acks.hpp"
@@ -18,9 +19,10 @@ namespace redlease::inline v0::detail {
 class RedisBatchExecutor final : public BatchExecutor, private Pipeline::Listener {
  public:
   // Both must outlive it. `acks`: what must have each renewal.
-  RedisBatchExecutor(Dialer&, const Clock&, const Acks&);
+  RedisBatchExecutor(Dialer&, const Clock&, const Acks&, Millis retention);
   bool ready(LeaseClock::duration limit) override { return pipeline_.ready(limit, *this); }
-  void add(const Task&) override;
+  void add(const Task& task) override { add(task, meta_refresh(task.ttl)); }
+  void add(const Task&, MetaRefresh);
   void flush(const Limits&) override;
   void wait(Deadline until, News&) override;
   void wake() noexcept override { event_fd_.set(); }
@@ -58,6 +60,7 @@ class RedisBatchExecutor final : public BatchExecutor, private Pipeline::Listene
 
   const Clock& clock_;
   const Acks acks_;
+  const Millis retention_;
   LeaseClock::duration to_confirm_{LeaseClock::duration::max()};  // the shortest time left to those to ask about
   // Connections that still owe an answer about replicas: the one last asked, and the one asked before it.
   const Connection* asked_{nullptr};

@@ -62,7 +62,7 @@ void RedisDoubt::abandon() noexcept {
 
 const std::string& RedisDoubt::withdrawal() {
   std::string& frame = connection_->frame();
-  append_eval(frame, ReleaseCommand(key_, token_, Leaving::withdraw, queue_entry_));
+  append_eval(frame, ReleaseCommand(node_.retention(), key_, token_, Leaving::withdraw, queue_entry_));
   return frame;
 }
 
@@ -103,7 +103,8 @@ Released RedisDoubt::withdraw_behind(const Limits& limits) {
 Released RedisDoubt::withdraw_elsewhere(const Limits& limits) {
   for (;;) {
     const Deadline sent = LeaseClock::now();
-    Released released = node_.run(ReleaseCommand(key_, token_, Leaving::withdraw, queue_entry_), limits);
+    Released released =
+        node_.run(ReleaseCommand(node_.retention(), key_, token_, Leaving::withdraw, queue_entry_), limits);
     if (is_final(released, sent) || released.outcome != ReleaseOutcome::not_held) return released;
     if (refused_after_ > limits.deadline || refused_after_ == Deadline::max()) {
       return {ReleaseOutcome::unknown,

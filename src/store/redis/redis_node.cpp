@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include "../../base/helper_names.hpp"
 #include "../../wire/server_errors.hpp"
+#include "renew_command.hpp"
 #include "scripts.hpp"
 #include "shared_questions.hpp"
 
@@ -67,11 +68,12 @@ Error named(std::string_view verb, std::string_view key, Error error) {
 }
 
 RedisNode::RedisNode(Endpoint endpoint, std::size_t max_connections, std::shared_ptr<Observer> observer,
-                     const Clock& clock, std::size_t max_inboxes, const Acks& acks)
+                     const Clock& clock, std::size_t max_inboxes, const Acks& acks, Millis retention)
     : dialer_(std::move(endpoint)),
       observer_(std::move(observer)),
       clock_(clock),
       acks_(acks),
+      retention_(retention),
       pool_([this, max_connections] { return new Pool(dialer_, max_connections, observer_); }),
       questions_([this] { return new SharedQuestions(*this); }),
       inboxes_([this, max_inboxes] { return new Inboxes(dialer_, max_inboxes, observer_); }) {}
@@ -124,6 +126,11 @@ Renewal RedisNode::confirmed(Renewal renewal, std::string_view verb, AckedLease 
   auto error = await_acks(lease, limits);
   if (!error) return renewal;
   return {.outcome = RenewOutcome::unknown, .error = named(verb, lease.key, *std::move(error))};
+}
+
+Renewal RedisNode::renew(const AckedLease& lease, MetaRefresh refresh, const Limits& limits) {
+  const RenewCommand command(retention_, lease.key, lease.token, lease.ttl, refresh);
+  return confirmed(run(command, limits), RenewCommand::verb, lease, limits);
 }
 
 Result<Unit> RedisNode::ping(const Limits& limits) {
@@ -185,7 +192,7 @@ AcquireAnswer RedisNode::ask(Connection& connection, const AcquireRequest& reque
   }
   for (int tries = 1;; ++tries) {
     const NotAfter not_after(connection, limits.deadline, now);
-    const AcquireCommand command(not_after, request, waiter);
+    const AcquireCommand command(retention_, not_after, request, waiter);
     const bool owes = connection.broken();
     ScriptAnswer came = detail::run(connection, command, limits, clock_);
     now = LeaseClock::now();

@@ -11,8 +11,10 @@
 #include "../../wire/pool.hpp"
 #include "acquire_command.hpp"
 #include "inboxes.hpp"
+#include "meta_refresh.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/observer.hpp"
+#include "redlease/options.hpp"
 #include "redlease/store/lease_store.hpp"
 #include "replica_acks.hpp"
 #include "script_call.hpp"
@@ -51,13 +53,14 @@ class RedisNode {
  public:
   // Leases are counted by `clock`. Limits always use LeaseClock.
   RedisNode(Endpoint, std::size_t max_connections, std::shared_ptr<Observer>, const Clock& clock,
-            std::size_t max_inboxes, const Acks& acks = {});
+            std::size_t max_inboxes, const Acks& acks = {}, Millis retention = ClientOptions{}.fence_retention);
   RedisNode(const RedisNode&) = delete;
   RedisNode& operator=(const RedisNode&) = delete;
   ~RedisNode();
 
   const std::string& server() const noexcept { return dialer_.server(); }
   const Clock& clock() const noexcept { return clock_; }
+  Millis retention() const noexcept { return retention_; }
   Dialer& dialer() noexcept { return dialer_; }
   Pool& pool() { return pool_.get(); }
   void close_idle() noexcept {
@@ -74,6 +77,8 @@ class RedisNode {
 
   // A renewal counts once they have it. Otherwise it is unknown, and the old deadline still holds.
   Renewal confirmed(Renewal, std::string_view verb, AckedLease, const Limits&);
+
+  Renewal renew(const AckedLease&, MetaRefresh, const Limits&);
 
   Result<Unit> ping(const Limits&);
 
@@ -119,6 +124,7 @@ class RedisNode {
   const std::shared_ptr<Observer> observer_;
   const Clock& clock_;
   const Acks acks_;
+  const Millis retention_;
   PerProcess<Pool> pool_;
   PerProcess<SharedQuestions> questions_;
   PerProcess<Inboxes> inboxes_;

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include "../../base/address_text.hpp"
+#include "../../base/fence_retention.hpp"
 #include "fenced_set_command.hpp"
 #include "inspect_command.hpp"
 #include "redis_batch_executor.hpp"
@@ -29,10 +30,6 @@ struct RedisStore::State {
     }
     return acknowledged(node, request, std::move(outcome), limits);
   }
-  template <class Command>
-  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-    return node.confirmed(node.run(Command(key, token, ttl), limits), Command::verb, {key, token, ttl}, limits);
-  }
   Released release(const ReleaseCommand& command, const Limits& limits) {
     Released released = node.run(command, limits);
     if (released.unheard) {
@@ -49,13 +46,14 @@ struct RedisStore::State {
 };
 
 RedisStore::RedisStore(Endpoint endpoint, std::size_t max_connections, std::shared_ptr<Observer> observer,
-                       const Clock& clock, std::size_t max_inboxes, unsigned acks, bool on_disk)
+                       const Clock& clock, std::size_t max_inboxes, unsigned acks, bool on_disk, Millis fence_retention)
     : state_(new State{{with_display(std::move(endpoint)),
                         max_connections,
                         std::move(observer),
                         clock,
                         max_inboxes,
-                        {acks, on_disk}}}) {}
+                        {acks, on_disk},
+                        checked_retention(fence_retention)}}) {}
 
 RedisStore::~RedisStore() = default;
 
@@ -68,24 +66,25 @@ Acquisition RedisStore::acquire(const AcquireRequest& request, const Limits& lim
 }
 
 Renewal RedisStore::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  return state_->renew<RenewCommand>(key, token, ttl, limits);
+  return node().renew({key, token, ttl}, meta_refresh(ttl), limits);
 }
 
 Renewal RedisStore::adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
-  return state_->renew<AdoptCommand>(key, token, ttl, limits);
+  const AdoptCommand command(node().retention(), key, token, ttl);
+  return node().confirmed(node().run(command, limits), AdoptCommand::verb, {key, token, ttl}, limits);
 }
 
 Released RedisStore::release(std::string_view key, std::string_view token, const Limits& limits) {
-  return state_->release({key, token, Leaving::release}, limits);
+  return state_->release({node().retention(), key, token, Leaving::release}, limits);
 }
 
 Released RedisStore::hand_over(std::string_view key, std::string_view token, const Limits& limits) {
-  return state_->release({key, token, Leaving::hand_over}, limits);
+  return state_->release({node().retention(), key, token, Leaving::hand_over}, limits);
 }
 
 Released RedisStore::release_after(std::string_view key, std::string_view token, Millis min_hold,
                                    const Limits& limits) {
-  return state_->release({key, token, Leaving::release, {}, min_hold}, limits);
+  return state_->release({node().retention(), key, token, Leaving::release, {}, min_hold}, limits);
 }
 
 Result<LeaseInfo> RedisStore::inspect(std::string_view key, const Limits& limits) {
@@ -93,7 +92,7 @@ Result<LeaseInfo> RedisStore::inspect(std::string_view key, const Limits& limits
 }
 
 Result<bool> RedisStore::break_lease(std::string_view key, const Limits& limits) {
-  return state_->node.run(BreakCommand(key), limits, AfterDoubt::tell);
+  return state_->node.run(BreakCommand(node().retention(), key), limits, AfterDoubt::tell);
 }
 
 Result<Fenced> RedisStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
@@ -104,7 +103,7 @@ Result<Fenced> RedisStore::fenced_set(std::string_view key, std::string_view val
 Result<Unit> RedisStore::ping(const Limits& limits) { return state_->node.ping(limits); }
 
 std::unique_ptr<BatchExecutor> RedisStore::batch_executor() {
-  return std::make_unique<RedisBatchExecutor>(node().dialer(), node().clock(), node().acks());
+  return std::make_unique<RedisBatchExecutor>(node().dialer(), node().clock(), node().acks(), node().retention());
 }
 
 std::unique_ptr<WaitSession> RedisStore::wait_session(const AcquireRequest& request) {

@@ -24,16 +24,17 @@ Error no_owner_token(std::string_view server, std::size_t size) {
                       server, size)};
 }
 
-ReleaseCommand::ReleaseCommand(std::string_view key, std::string_view token, Leaving leaving,
+ReleaseCommand::ReleaseCommand(Millis retention, std::string_view key, std::string_view token, Leaving leaving,
                                std::string_view queue_entry, std::optional<Millis> min_hold)
     : leaving_(leaving),
       names_(key),
+      retention_(retention.count()),
       min_hold_(min_hold.value_or(Millis(0)).count()),
-      words_{key, names_.meta(), names_.queue(), names_.seen(), token, queue_entry, min_hold_},
+      words_{key, names_.meta(), names_.queue(), names_.seen(), token, retention_, queue_entry, min_hold_},
       call_{Scripts::release, 4,
-            std::span(words_).first(min_hold              ? 7
-                                    : queue_entry.empty() ? 5
-                                                          : 6),
+            std::span(words_).first(min_hold              ? 8
+                                    : queue_entry.empty() ? 6
+                                                          : 7),
             leaving == Leaving::hand_over, leaving == Leaving::withdraw ? Text::at_once : Text::behind_doubt} {}
 
 Released ReleaseCommand::decode(ScriptAnswer&& answer, Leaving leaving) {
@@ -57,8 +58,11 @@ Released ReleaseCommand::decode(ScriptAnswer&& answer, Leaving leaving) {
 FreeCommand::FreeCommand(std::string_view key, std::string_view token) noexcept
     : words_{key, token}, call_{Scripts::free, 1, words_} {}
 
-BreakCommand::BreakCommand(std::string_view key)
-    : names_(key), words_{key, names_.meta(), names_.queue(), names_.seen()}, call_{Scripts::break_lease, 4, words_} {}
+BreakCommand::BreakCommand(Millis retention, std::string_view key)
+    : names_(key),
+      retention_(retention.count()),
+      words_{key, names_.meta(), names_.queue(), names_.seen(), retention_},
+      call_{Scripts::break_lease, 4, words_} {}
 
 Result<bool> BreakCommand::decode(ScriptAnswer&& answer) {
   const auto fits = [](const Reply& reply) {

@@ -31,8 +31,8 @@ class ReleaseCommand {
 
   // `queue_entry`: the waiter's; empty if there is none. `min_hold`: see LeaseStore::release_after; without it the key
   // is freed at once.
-  ReleaseCommand(std::string_view key, std::string_view token, Leaving, std::string_view queue_entry = {},
-                 std::optional<Millis> min_hold = {});
+  ReleaseCommand(Millis retention, std::string_view key, std::string_view token, Leaving,
+                 std::string_view queue_entry = {}, std::optional<Millis> min_hold = {});
   ReleaseCommand(const ReleaseCommand&) = delete;
   ReleaseCommand& operator=(const ReleaseCommand&) = delete;
 
@@ -44,8 +44,8 @@ class ReleaseCommand {
  private:
   const Leaving leaving_;
   const HelperNames names_;
-  const Decimal min_hold_;
-  const std::array<std::string_view, 7> words_;
+  const Decimal retention_, min_hold_;
+  const std::array<std::string_view, 8> words_;
   const ScriptCall call_;
 };
 
@@ -72,7 +72,7 @@ class BreakCommand {
  public:
   static constexpr std::string_view verb = "break";
 
-  explicit BreakCommand(std::string_view key);
+  BreakCommand(Millis retention, std::string_view key);
   BreakCommand(const BreakCommand&) = delete;
   BreakCommand& operator=(const BreakCommand&) = delete;
 
@@ -82,7 +82,8 @@ class BreakCommand {
 
  private:
   const HelperNames names_;
-  const std::array<std::string_view, 4> words_;
+  const Decimal retention_;
+  const std::array<std::string_view, 5> words_;
   const ScriptCall call_;
 };
 

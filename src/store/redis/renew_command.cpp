@@ -37,8 +37,14 @@ constexpr bool is_code(long long code) noexcept { return code >= -1 && code <= 1
 
 }  // namespace
 
-RenewCommand::RenewCommand(std::string_view key, std::string_view token, Millis ttl) noexcept
-    : ttl_(ttl.count()), words_{key, token, ttl_}, call_{Scripts::renew, 1, words_} {}
+RenewCommand::RenewCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl,
+                           MetaRefresh refresh)
+    : ttl_(ttl.count()), words_{key, token, ttl_}, call_{Scripts::renew, 1, std::span(words_).first(3)} {
+  if (refresh == MetaRefresh::no) return;
+  words_ = {key, names_.emplace(key).meta(), token, ttl_, retention_.emplace(retention.count())};
+  call_.keys = 2;
+  call_.words = words_;
+}
 
 Renewal RenewCommand::decode(ScriptAnswer&& answer) {
   const auto fits = [](const Reply& reply) { return reply.kind == Reply::Kind::integer && is_code(reply.integer); };
@@ -46,8 +52,12 @@ Renewal RenewCommand::decode(ScriptAnswer&& answer) {
   return renewal_of(answer.reply->integer, answer.sent);
 }
 
-AdoptCommand::AdoptCommand(std::string_view key, std::string_view token, Millis ttl)
-    : names_(key), ttl_(ttl.count()), words_{key, names_.meta(), token, ttl_}, call_{Scripts::adopt, 2, words_} {}
+AdoptCommand::AdoptCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl)
+    : names_(key),
+      retention_(retention.count()),
+      ttl_(ttl.count()),
+      words_{key, names_.meta(), token, ttl_, retention_},
+      call_{Scripts::adopt, 2, words_} {}
 
 Renewal AdoptCommand::decode(ScriptAnswer&& answer) {
   constexpr long long no_fence_left = -3;

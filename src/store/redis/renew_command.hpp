@@ -1,9 +1,11 @@
 #pragma once
 #include <array>
+#include <optional>
 #include <string_view>
 
 #include "../../wire/decimal.hpp"
 #include "key_names.hpp"
+#include "meta_refresh.hpp"
 #include "redlease/store/lease_store.hpp"
 #include "script_call.hpp"
 
@@ -14,7 +16,8 @@ class RenewCommand {
  public:
   static constexpr std::string_view verb = "renew";
 
-  RenewCommand(std::string_view key, std::string_view token, Millis ttl) noexcept;
+  // With MetaRefresh::no the script has one key, so a cluster runs it while the slot is moving.
+  RenewCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl, MetaRefresh);
   RenewCommand(const RenewCommand&) = delete;
   RenewCommand& operator=(const RenewCommand&) = delete;
 
@@ -23,9 +26,11 @@ class RenewCommand {
   static Renewal decode(ScriptAnswer&&);
 
  private:
+  std::optional<HelperNames> names_;
+  std::optional<Decimal> retention_;
   const Decimal ttl_;
-  const std::array<std::string_view, 3> words_;
-  const ScriptCall call_;
+  std::array<std::string_view, 5> words_;
+  ScriptCall call_;
 };
 
 // lua/adopt.lua: renews, and returns the fence.
@@ -33,7 +38,7 @@ class AdoptCommand {
  public:
   static constexpr std::string_view verb = "adopt";
 
-  AdoptCommand(std::string_view key, std::string_view token, Millis ttl);
+  AdoptCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl);
   AdoptCommand(const AdoptCommand&) = delete;
   AdoptCommand& operator=(const AdoptCommand&) = delete;
 
@@ -43,8 +48,8 @@ class AdoptCommand {
 
  private:
   const HelperNames names_;
-  const Decimal ttl_;
-  const std::array<std::string_view, 4> words_;
+  const Decimal retention_, ttl_;
+  const std::array<std::string_view, 5> words_;
   const ScriptCall call_;
 };
 

@@ -108,7 +108,7 @@ void SharedQuestions::depart(Question& leader) {
   for (; count < waiting_.size() && frame.size() < most_bytes; ++count) {
     Question& each = *waiting_[count];
     const NotAfter not_after(connection, each.limits.deadline, now);
-    const AcquireCommand call(not_after, each.request, each.waiter);
+    const AcquireCommand call(node_.retention(), not_after, each.request, each.waiter);
     each.refused_after = not_after.refused_after;
     // The first request contains the script's text, so that the server knows the script for the others.
     count == 0 ? append_eval(frame, call) : append_evalsha(frame, call);

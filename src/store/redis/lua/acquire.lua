@@ -1,7 +1,7 @@
 -- Grants a lease, or says who holds it. A waiter takes its place in the queue, or leaves it.
 --
 -- KEYS: lease, meta, queue, seen
--- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label"
+-- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label", retention in ms
 --   of a waiter also: how ("q": take a place, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
 --   its arrival in server microseconds (0: now), for how many ms the place is good, its inbox ("-": none)
 -- Answers: "fence now"                 granted, by this request or an earlier one. A text: an array costs the server 2 µs more
@@ -18,7 +18,7 @@ local call = redis.pcall
 -- Each use of a global takes time.
 local keys, args = KEYS, ARGV
 local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
-local token, ttl, not_after, how = args[1], args[2], args[3], args[6]
+local token, ttl, not_after, retention, how = args[1], args[2], args[3], args[6], args[7]
 
 local holder = call('GET', key)
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
@@ -27,15 +27,14 @@ if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
 local leave, busy
 if how then
   leave = function()
-    local own_entry = ARGV[7]
+    local own_entry = ARGV[8]
     -- insert leave_queue
   end
 
   busy = function(remaining, who, now, now_text)
     if how == 'l' then return leave() or {BUSY, remaining, who} end
-    -- In ms, from the latest request of a waiter.
-    local queue_life = 3600000
-    local own_entry, arrival, lifetime, inbox = ARGV[7], ARGV[8], ARGV[9], ARGV[10]
+    local own_entry, arrival, lifetime, inbox = ARGV[8], ARGV[9], ARGV[10], ARGV[11]
+    -- insert queue_life
     -- A token has one place in the queue, in one of two forms: with its inbox, or with "-" instead.
     local other_form = string.gsub(own_entry, '^(%S+ %d+ %d+ %d+) %S+', '%1 -')
     if inbox == '-' then own_entry, other_form = other_form, own_entry end
@@ -129,7 +128,9 @@ local floor, who = args[4], args[5]
 -- insert next_fence
 -- insert remember_fence
 if not holder then
-  local set = call('SET', key, token, 'PX', ttl)
+  local set = call('SET', key, token, 'NX', 'PX', ttl)
+  -- Only a server whose scripts are not atomic lets another client in since the GET.
+  if not set then return how and busy(0, '', now, now_text) or {BUSY, 0, ''} end
   if set.err then return {REFUSED, 'SET', set.err, key} end
 end
 return fence_text .. ' ' .. now_text

@@ -1,11 +1,11 @@
 -- Renews a lease whose token another process handed on, and tells its fence.
 --
--- KEYS: lease, meta. ARGV: token, ttl in ms
+-- KEYS: lease, meta. ARGV: token, ttl in ms, retention in ms
 -- Answers: {1, fence} renewed; {0} gone; {-1} taken; {-2, command, error, key} the server refused a command;
 --   {-3} there is no higher fence
 local REFUSED, NO_FENCE = -2, -3
 local call = redis.pcall
-local key, meta_key, token, ttl = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+local key, meta_key, token, ttl, retention = KEYS[1], KEYS[2], ARGV[1], ARGV[2], ARGV[3]
 
 local holder = call('GET', key)
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end

@@ -2,7 +2,7 @@
 --
 -- KEYS: lease, meta
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label",
---   the proposed time of the fence in server microseconds, the same for all servers (0: unknown)
+--   the proposed time of the fence in server microseconds, the same for all servers (0: unknown), retention in ms
 -- Answers: {1, fence, now, time}         granted. The final fence must not be older than this time (0: granted before)
 --   {0, remaining ms, holder, token}     busy. Holder: as acquire tells it; the beginning of its token
 --   {-1, now}                            too late; nothing was done
@@ -12,6 +12,7 @@ local call = redis.pcall
 local GRANTED, BUSY, TOO_LATE, REFUSED, NO_FENCE = 1, 0, -1, -2, -3
 local key, meta_key = KEYS[1], KEYS[2]
 local token, ttl, not_after, floor, who = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
+local retention = ARGV[7]
 
 local holder = call('GET', key)
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
@@ -49,7 +50,8 @@ seconds = math.floor(now / 1000000)
 -- insert next_fence
 -- insert remember_fence
 if not holder then
-  local set = call('SET', key, token, 'PX', ttl)
+  local set = call('SET', key, token, 'NX', 'PX', ttl)
+  if not set then return {BUSY, 0, '', ''} end
   if set.err then return {REFUSED, 'SET', set.err, key} end
 end
 return {GRANTED, fence_text, now_text, fence_time}

@@ -15,6 +15,10 @@ if type(meta) == 'table' then return {REFUSED, 'GET', meta.err, meta_key} end
 local old_fence = string.match(meta or '', '^%d+')
 if not old_fence then return {0} end
 if tonumber(old_fence) >= wanted + 0 then return {1, old_fence} end
-local set = call('SET', meta_key, wanted .. string.sub(meta, #old_fence + 1), 'KEEPTTL')
+-- The clock needs longer to reach the higher fence.
+local meta_life = call('PTTL', meta_key)
+if type(meta_life) == 'table' then return {REFUSED, 'PTTL', meta_life.err, meta_key} end
+meta_life = string.format('%.0f', math.max(meta_life, 43200000) + (wanted - old_fence) / 1048.576)
+local set = call('SET', meta_key, wanted .. string.sub(meta, #old_fence + 1), 'PX', meta_life)
 if set.err then return {REFUSED, 'SET', set.err, meta_key} end
 return {1, wanted}

@@ -2,12 +2,12 @@
 --
 -- KEYS: lease, meta
 -- ARGV: token; "1" if an earlier request of this token may still be on its way; "1" to tell those who wait;
---   min_hold in ms ("": none)
+--   retention in ms; min_hold in ms ("": none)
 -- Answers: 1 released; 3 released before, and stands only for its min_hold; 0 gone; -1 taken;
 --   {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
-local key, meta_key, token, min_hold = KEYS[1], KEYS[2], ARGV[1], tonumber(ARGV[4])
+local key, meta_key, token, retention, min_hold = KEYS[1], KEYS[2], ARGV[1], ARGV[4], tonumber(ARGV[5])
 
 local holder = call('GET', key)
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
@@ -30,6 +30,8 @@ end
 if ARGV[2] == '1' or hold_for > 0 then
   -- insert spend_token
 end
+local ends_in = hold_for > 0 and hold_for or 0
+-- insert expire_meta
 if not holder then return 0 end
 if hold_for > 0 then return 1 end
 if ARGV[3] == '1' then

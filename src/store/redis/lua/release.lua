@@ -1,7 +1,7 @@
 -- Gives a lease back and grants it to the next waiter. A waiter leaves the queue.
 --
 -- KEYS: lease, meta, queue, seen
--- ARGV: token
+-- ARGV: token, retention in ms
 --   of a waiter also: its entry in the queue (else "")
 --   with min_hold also: that in ms. 0: release at once, unless it was released with a min_hold before
 -- Answers: 1 released; 2 released, and a waiter could not be told; 3 it was given back before, and stands only for its
@@ -9,10 +9,12 @@
 local REFUSED = -2
 local call = redis.pcall
 local key, meta_key, queue_key, seen_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local token, own_entry, min_hold = ARGV[1], ARGV[2], ARGV[3]
+local token, retention, own_entry, min_hold = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
 local holder = call('GET', key)
 local answer, stands = 1, false
+-- In how many ms the name is free; false: this call does not decide that. A lease that has expired is cleaned up too.
+local ends_in = not holder and 0
 if holder == token then
   if min_hold then
     local meta = call('GET', meta_key)
@@ -34,7 +36,7 @@ if holder == token then
           local holder_at = since_at + #since
           call('SET', meta_key, string.sub(meta, 1, holder_at - 1) .. '-' .. string.sub(meta, holder_at + 1), 'KEEPTTL')
         end
-        stands = true
+        stands, ends_in = true, left
         -- Nobody who waits knows yet that the key ends sooner. The first are told to ask: more than one, since the first
         -- may leave or die before that, and no more than three, however many wait.
         local told = 0
@@ -60,8 +62,12 @@ if holder == token then
     if not next_holder then
       local deleted = call('DEL', key)
       if type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end
+      ends_in = 0
     end
   end
+end
+if ends_in then
+  -- insert expire_meta
 end
 if own_entry and own_entry ~= '' then
   -- insert leave_queue

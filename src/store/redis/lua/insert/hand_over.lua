@@ -2,14 +2,12 @@
 -- hear are dropped from the queue, at most 512 in one call. The waiter's fence is in meta before the key holds its
 -- token, and it is told last.
 --
--- Needs: token, whose own entry is dropped; asker, whose turn ends the search (false: nobody's does); now, now_text,
--- seconds and meta, which are read here if now is nil and somebody waits.
+-- Needs: token, whose own entry is dropped; asker, whose turn ends the search (false: nobody's does, and the key
+-- still holds token); retention; now, now_text, seconds and meta, which are read here if now is nil and somebody waits.
 -- Gives: next_holder and next_ttl, if a waiter got the lease; searched, unless 512 were dropped and more may wait;
 -- unheard, if that waiter could not be told.
 local next_holder, next_ttl, searched, unheard
 local seen_of, alive_until
--- In ms, from the latest request of a waiter.
-local queue_life = 3600000
 for _ = 1, 512 do
   local first = call('ZPOPMIN', queue_key)
   local entry, arrival = first[1], first[2]
@@ -17,7 +15,7 @@ for _ = 1, 512 do
     searched = true
     break
   end
-  local waiter, its_ttl, lifetime, floor, inbox, who = string.match(entry, '^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  local waiter, granted_ttl, lifetime, floor, inbox, who = string.match(entry, '^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
   if waiter == asker then
     searched = true
     break
@@ -27,8 +25,7 @@ for _ = 1, 512 do
     if type(meta) == 'table' then meta = false end
     local time = call('TIME')
     if time.err then
-      call('ZADD', queue_key, arrival, entry)
-      call('PEXPIRE', queue_key, queue_life)
+      -- insert requeue
       break
     end
     seconds = time[1] + 0
@@ -51,15 +48,15 @@ for _ = 1, 512 do
     local subscribers = numsub and not numsub.err and numsub[2]
     if alive and subscribers ~= 0 then
       -- insert next_fence
+      -- insert remember_for
       -- A waiter that has to ask for its lease does so within a heartbeat.
       local until_it_asks = string.format('%.0f', lifetime / 2)
-      next_ttl = subscribers and its_ttl or until_it_asks
+      next_ttl = subscribers and granted_ttl or until_it_asks
       local set = fence <= 2^53 - 2 and
         call('SET', meta_key, fence_text .. ' ' .. waiter .. ' ' .. now_text .. ' ' .. who, 'PX', remember_for)
-      if set and not set.err then set = call('SET', key, waiter, 'PX', next_ttl) end
+      if set and not set.err then set = call('SET', key, waiter, asker and 'NX' or 'XX', 'PX', next_ttl) end
       if not set or set.err then
-        call('ZADD', queue_key, arrival, entry)
-        call('PEXPIRE', queue_key, queue_life)
+        -- insert requeue
         searched = true
         break
       end

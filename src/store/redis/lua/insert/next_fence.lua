@@ -9,4 +9,3 @@ if floor ~= '0' and floor + 1 > fence then fence = floor + 1 end
 -- %d is faster than %.0f. In two parts, since %d holds only 31 bits on servers with 32.
 local low = fence % 10000000
 local fence_text = string.format('%d%07d', (fence - low) / 10000000, low)
--- insert remember_for

@@ -1,5 +1,4 @@
--- A fence is remembered for 30 days (in ms), and for longer if it is ahead of the clock. Needs fence and clock.
-local remember_for = '2592000000'
-if fence > clock then
-  remember_for = string.format('%.0f', 2592000000 + math.ceil((fence - clock) / (1048576 / 1000)))
-end
+-- How long meta lives after a grant, in ms. It has 12 hours to spare, so that few renewals need to extend it. The release
+-- takes them away: see expire_meta. Needs fence, clock, granted_ttl and retention.
+local lead = fence > clock and (fence - clock) / 1048.576 or 0
+local remember_for = string.format('%.0f', granted_ttl + retention + 43200000 + lead)

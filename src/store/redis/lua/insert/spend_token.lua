@@ -1,4 +1,4 @@
--- Marks the token as given back, so that a request of it that is still on its way does nothing. Needs token.
+-- Marks the token as given back, so that a request of it that is still on its way does nothing. Needs token and retention.
 local meta = call('GET', meta_key)
 if type(meta) == 'table' then meta = false end
 -- insert remembered
@@ -9,6 +9,6 @@ if mark ~= '-' then
   elseif meta then
     call('SET', meta_key, spent, 'KEEPTTL')
   else
-    call('SET', meta_key, spent, 'PX', 3600000)
+    call('SET', meta_key, spent, 'PX', retention)
   end
 end

@@ -1,0 +1,221 @@
+// What a name leaves on the servers, and for how long.
+#include <algorithm>
+#include <future>
+#include <thread>
+#include <vector>
+
+#include "cluster/test_cluster.hpp"
+#include "lease/promise_support.hpp"
+#include "quorum/quorum_servers.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "sentinel/sentinel_group.hpp"
+#include "support/wall_clock.hpp"
+
+namespace redlease::testing_support::fence_retention {
+
+const LeaseOptions patient{.op_timeout = 10s};
+
+ClientOptions retaining(Millis retention) { return {.quarantine = 0ms, .fence_retention = retention}; }
+
+// Ends a lease in each way. All have ended, or their min_hold has, within a minute.
+void end_leases_in_every_way(Client& client) {
+  taken(client, "released", patient).release();
+  taken(client, "min_hold", {.op_timeout = 10s, .min_hold = 1min}).release();
+  taken(client, "broken", patient).abandon();
+  EXPECT_TRUE(client.break_lease("broken").value());
+
+  Lease giver = taken(client, "adopted", patient);
+  giver.abandon();
+  Lease adopted = client.adopt("adopted", giver.token(), patient);
+  EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
+  adopted.release();
+
+  Lease first = taken(client, "handed_over", patient);
+  auto waiter = std::async(std::launch::async, [&] { const LeaseGuard guard(client, "handed_over", {.wait = 20s}); });
+  (void)eventually([&] { return client.inspect("handed_over").value().waiters == 1; }, 300ms);  // a quorum has no queue
+  first.release();
+  waiter.get();
+}
+
+void expect_retention(const std::string& url, const std::vector<RedisServer*>& servers) {
+  Client client(url, retaining(20min));
+  end_leases_in_every_way(client);
+  std::size_t kept = 0;
+  for (RedisServer* server : servers) {
+    RawClient raw(server->unix_url());
+    for (const std::string& key : raw.keys()) {
+      EXPECT_TRUE(eventually([&] { return Millis(raw.pttl(key)) <= 21min; })) << key << ": " << raw.pttl(key);
+      if (Millis(raw.pttl(key)) > (key.starts_with("min_hold") ? 20min : 19min)) ++kept;
+    }
+  }
+  EXPECT_GE(kept, 5U);
+}
+
+// The parameter is the number of servers: one, or a quorum.
+class FenceRetention : public ::testing::TestWithParam<std::size_t> {
+ protected:
+  FenceRetention() {
+    for (std::size_t i = 0; i < servers.size(); ++i) all.push_back(&servers[i]);
+  }
+  void advance(Millis by) {
+    for (RedisServer* server : all) {
+      WallClock clock(server->dir());
+      clock.set_ahead(clock.ahead() + by);
+    }
+  }
+  bool nothing_left() const {
+    return std::ranges::all_of(all, [](RedisServer* each) { return RawClient(each->unix_url()).keys().empty(); });
+  }
+  // A quorum's call returns before the slowest server has executed it.
+  void release_everywhere(Lease& lease) {
+    lease.release();
+    EXPECT_TRUE(eventually([&] { return servers.holding("order", "") == servers.size(); }));
+  }
+
+  ServersWithOwnClocks own_clocks;
+  QuorumServers servers{GetParam()};
+  std::vector<RedisServer*> all;
+  const std::string url{GetParam() == 1 ? servers[0].unix_url() : servers.url()};
+  Client client{url, without_quarantine()};
+};
+INSTANTIATE_TEST_SUITE_P(Servers, FenceRetention, ::testing::Values(1U, 3U), ::testing::PrintToStringParamName());
+
+TEST_P(FenceRetention, CountsFromTheEndOfTheLease) { expect_retention(url, all); }
+
+TEST_P(FenceRetention, CrashedHolderLeavesNothingAfterADay) {
+  taken(client, "order", patient).abandon();
+  advance(24h);
+  EXPECT_TRUE(nothing_left());
+}
+
+TEST_P(FenceRetention, ReleaseAfterExpiryCleansUpToo) {
+  Lease lease = taken(client, "order", patient);
+  advance(1min);
+  EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
+  for (RedisServer* server : all) {
+    EXPECT_TRUE(eventually([&] { return Millis(RawClient(server->unix_url()).pttl(meta_of("order"))) <= 10min; }));
+  }
+}
+
+TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
+  Lease lease = taken(client, "order", patient);
+  const std::uint64_t fence = fence_of(lease);
+  advance(-72h);
+  release_everywhere(lease);
+  advance(72h + 9min);
+  EXPECT_FALSE(nothing_left());
+  advance(2min);
+  EXPECT_TRUE(nothing_left());
+  advance(-10min);
+  EXPECT_GT(fence_of(taken(client, "order", patient)), fence);
+}
+
+TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
+  Lease plain = taken(client, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
+  Lease minimum = taken(client, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});
+  for (int i = 0; i < 120; ++i) {
+    advance(8h);
+    for (Lease* lease : {&plain, &minimum}) ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
+  }
+  for (const Lease* lease : {&plain, &minimum}) {
+    const LeaseInfo info = client.inspect(lease->key()).value();
+    EXPECT_EQ(info.label, "leader");
+    EXPECT_EQ(info.fence, lease->fencing_token());
+  }
+}
+
+TEST(FenceRetentionAtOneServer, AlsoLimitsTheQueue) {
+  RedisServer server;
+  Client client(server.unix_url(), retaining(1min));
+  RawClient raw(server.unix_url());
+  const Lease lease = taken(client, "order", patient);
+  const std::jthread waiter(
+      [&](std::stop_token stop) { (void)client.acquire("order", {.ttl = 6s, .wait = 1min}, stop); });
+  ASSERT_TRUE(eventually([&] { return raw.exists("order:{order}lease:seen"); }, 20s));
+  EXPECT_LE(Millis(raw.pttl("order:{order}lease:seen")), 1min);
+  EXPECT_LE(Millis(raw.pttl(queue_of("order"))), 1min);
+}
+
+TEST(FenceRetentionAtAQuorum, LeaseIsNotRepairedAfterItsSuccessorIsForgotten) {
+  QuorumServers servers(3);
+  Client client(servers.url(), retaining(1s));
+  Lease first = taken(client, "order", {.ttl = 1min, .op_timeout = 10s});
+  ASSERT_TRUE(client.break_lease("order").value());
+  taken(client, "order", patient).release();
+  ASSERT_TRUE(eventually([&] { return servers.holding(meta_of("order"), "") >= 2; }, 20s));
+  EXPECT_EQ(first.renew(), RenewOutcome::lost);
+}
+
+TEST(FenceRetentionAtAQuorum, MinorityIsRepairedAlthoughTheTtlIsLonger) {
+  QuorumServers servers(3);
+  Client client(servers.url(), retaining(1s));
+  const LeaseGuard guard(client, "order", {.ttl = 4s});
+  RawClient(servers[2].unix_url()).flushall();
+  EXPECT_TRUE(eventually([&] { return servers.holding("order", guard.token().str()) == 3; }, 20s));
+}
+
+TEST(FenceRetentionWithSentinels, CountsFromTheEndOfTheLease) {
+  SentinelGroup group(1);
+  expect_retention(group.url(), {&group.server(group.primary())});
+}
+
+TEST(FenceRetentionAtACluster, CountsFromTheEndOfTheLease) {
+  TestCluster cluster;
+  expect_retention(cluster.url(), {&cluster.node(0), &cluster.node(1), &cluster.node(2)});
+}
+
+// With so long a ttl each renewal also extends meta.
+TEST(FenceRetentionAtACluster, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
+  TestCluster cluster;
+  ManualClock clock;
+  Client client(cluster.url(), {.clock = &clock});
+  const std::string tag = "{" + cluster.key_at(0) + "}";
+  const LeaseOptions options{.ttl = 3h, .op_timeout = 10s};
+  Lease moved = taken(client, tag + "a", options), stayed = taken(client, tag + "b", options);
+  const LeaseGuard moved_guard(client, tag + "c", options), stayed_guard(client, tag + "d", options);
+  const auto renew_all = [&] {
+    clock.advance(90min);
+    for (Lease* lease : {&moved, &stayed}) EXPECT_EQ(lease->renew(), RenewOutcome::renewed);
+    for (const LeaseGuard* guard : {&moved_guard, &stayed_guard}) {
+      EXPECT_TRUE(eventually([&] { return guard->deadline() > clock.now() + 2h; }, 20s));
+    }
+  };
+  cluster.begin_move(tag, 1);
+  RawClient source(cluster.node(0).unix_url()), target(cluster.node(1).unix_url());
+  for (const char* key : {"a", "b:lease:meta", "c", "d:lease:meta"}) {
+    ASSERT_EQ(source.command({"MIGRATE", "127.0.0.1", std::to_string(cluster.port(1)), tag + key, "0", "5000"}).text,
+              "OK");
+  }
+  renew_all();
+  cluster.move_keys(tag, 1);
+  cluster.end_move(tag, 1);
+  const auto metas = target.keys("*lease:meta");
+  ASSERT_EQ(metas.size(), 4U);
+  for (const std::string& meta : metas) target.command({"PEXPIRE", meta, "600000"});
+  renew_all();
+  for (const std::string& meta : metas) EXPECT_GT(Millis(target.pttl(meta)), 3h) << meta;
+}
+
+TEST(FenceRetentionInMemory, CountsFromTheEndOfTheLease) {
+  ManualClock clock;
+  Client client("memory:", {.clock = &clock, .fence_retention = 20min});
+  Lease lease = taken(client, "order", {.ttl = 2h});
+  const std::uint64_t fence = fence_of(lease);
+  taken(client, "ahead", {.fence_floor = FencingToken{fence * 2}}).release();
+  clock.advance(1h);
+  lease.release();
+  clock.advance(19min);
+  EXPECT_EQ(client.inspect("order").value().fence, FencingToken{fence});
+  clock.advance(1min);
+  EXPECT_EQ(client.inspect("order").value().fence, FencingToken{0});
+  EXPECT_EQ(client.inspect("ahead").value().fence, FencingToken{fence * 2 + 1});
+  EXPECT_GT(fence_of(taken(client, "order")), fence);
+}
+
+TEST(FenceRetentionOption, IsBetweenASecondAndAYear) {
+  EXPECT_THROW(Client("memory:", retaining(999ms)), std::invalid_argument);
+  EXPECT_THROW(Client("memory:", retaining(366 * 24h)), std::invalid_argument);
+  EXPECT_NO_THROW(Client("memory:", retaining(365 * 24h)));
+}
+
+}  // namespace redlease::testing_support::fence_retention
