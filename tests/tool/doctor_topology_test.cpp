@@ -127,6 +127,7 @@ TEST(DoctorProducts, MultiMasterAndStrangeProductsAreNamed) {
       {"redis_version:7.2.0\r\nrole:master\r\n# Modules\r\nmodule:name=bf,ver=1\r\nmodule:name=crdt,ver=1\r\n", "fail",
        "active-active"},
       {"redis_version:7.2.0\r\ndragonfly_version:df-v1.21.0\r\nrole:master\r\n", "warn", "dragonfly df-v1.21.0"},
+      {"redis_version:7.2.5\r\ngarnet_version:1.0.60\r\nrole:master\r\n", "fail", "not atomic"},
       {"redis_version:5.0.14\r\nrole:master\r\n", "warn", "Redis 5.0.14"},
       {"redis_version:7.2.4\r\nserver_name:valkey\r\nvalkey_version:8.0.1\r\nrole:master\r\n", "ok", "Valkey 8.0.1"},
       {"redis_version:eight\r\n", "unknown", ""},

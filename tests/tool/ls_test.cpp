@@ -130,6 +130,26 @@ TEST_F(ToolLs, ListsThousandsOfLeases) {
   for (Lease& lease : held_) lease.abandon();
 }
 
+TEST_F(ToolLs, NeedsOneRoundTripPerPage) {
+  raw_.command({"EVAL", "for i = 1, 5000 do redis.call('SET', '{' .. i .. '}:lease:meta', '7 t 1 h:1 ') end", "0"});
+  for (int i = 0; i < 500; ++i) hold("order:" + std::to_string(i));
+  for (const bool all : {false, true}) {
+    raw_.command({"CONFIG", "RESETSTAT"});
+    EXPECT_EQ((all ? names({"--all"}) : names({})).size(), all ? 5'500U : 500U);
+    EXPECT_LT(std::stoi(raw_.info("total_reads_processed")), 250) << "12 pages, which the server reads in pieces";
+  }
+}
+
+TEST_F(ToolLs, ForgetsAFreeNameAfterTheFenceRetention) {
+  ASSERT_EQ(run({"run", "kept", "--", "true"}).exit, 0);
+  ASSERT_EQ(run({"run", "order:1", "--fence-retention", "1s", "--", "true"}).exit, 0);
+  EXPECT_TRUE(becomes([&] { return raw_.keys("order:*").empty(); }));
+  EXPECT_EQ(names({"--all"}), std::vector<std::string>{"kept"});
+  const auto refused = run({"ls", "--fence-retention", "10ms"});
+  EXPECT_EQ(refused.exit, 64);
+  EXPECT_NE(refused.err.find("--fence-retention must be"), std::string::npos) << refused.err;
+}
+
 TEST_F(ToolLs, NamesTooLongForOnePageAreAskedForInSmallerOnes) {
   fill(1'000, std::string(8'000, 'k'));
   hold("nightly");

@@ -29,16 +29,16 @@ int list(const Context& context, const std::string& pattern, bool all) {
   context.insist_on_a_server();
   Client client = context.client();
   std::map<std::string, LeaseInfo> leases;
-  const auto look = [&](const std::vector<std::string>& names) {
-    for (Look& one : look_at(client, names, signals.token())) {
+  const auto add = [&](std::vector<Look> looks) {
+    for (Look& one : looks) {
       if (one.info && is_listed(*one.info, all)) leases.insert_or_assign(one.key, *std::move(one.info));
     }
   };
   try {
     if (const auto name = glob_literal(pattern)) {
-      look({*name});
+      add(look_at(client, {*name}, signals.token()));
     } else {
-      scan_names(context, pattern, all ? Wanted::all : Wanted::ours, signals.token(), look);
+      scan_leases(context, client, pattern, all ? Wanted::all : Wanted::ours, signals.token(), add);
     }
   } catch (const Failure&) {
     if (signals.signal() == 0) throw;

@@ -2,7 +2,7 @@
 
 _redlease_options() { # command
   case $1 in
-    every) echo --url --password-file --quarantine --acks --on-disk --prefix --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
+    every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
     run)
       echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --op-timeout --fence-floor --busy-exit
       ;;
@@ -52,7 +52,7 @@ _redlease() {
       ;;
     --wait) COMPREPLY=($(compgen -W "0 10s 1m forever" -- "$current")) && return ;;
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
-    --quarantine | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
+    --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac
   if [[ -z $command ]]; then

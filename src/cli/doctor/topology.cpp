@@ -33,8 +33,15 @@ Verdict product(Exam& exam) {
                   "`CONFIG SET active-replica no`, on every node; better, " + std::string(one_master));
     }
   }
-  constexpr std::array<std::string_view, 5> others{"dragonfly_version", "kvrocks_version", "garnet_version",
-                                                   "rlec_version", "keydb_version"};
+  if (const auto version = exam.info("garnet_version")) {
+    return fail(
+        "Garnet " + *version + ", whose scripts are not atomic by default",
+        "other commands may run inside a script: a release can remove the next holder's lease, and fences can repeat",
+        "start it with --lua-transaction-mode, which doctor does not check, then --accept topology.product; better, " +
+            std::string(one_master));
+  }
+  constexpr std::array<std::string_view, 4> others{"dragonfly_version", "kvrocks_version", "rlec_version",
+                                                   "keydb_version"};
   for (const auto field : others) {
     if (const auto version = exam.info(std::string(field))) {
       return warn(fmt::format("{} {}", field.substr(0, field.find('_')), *version),

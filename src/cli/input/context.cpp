@@ -46,6 +46,9 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
                "quorum: how long a server that has started grants nothing, the same for all clients; default 1m")
       ->envname("REDLEASE_QUARANTINE")
       ->group(group);
+  add_duration(app, "--fence-retention", fence_retention_, "How long a free name's last fence is kept; default 10m")
+      ->envname("REDLEASE_FENCE_RETENTION")
+      ->group(group);
   app.add_option("--acks", acks_, "How many replicas must have a lease, and each renewal, before it counts")
       ->check(missing_number)
       ->envname("REDLEASE_ACKS")
@@ -91,6 +94,7 @@ Context::Context(const Context& whole, std::string url, Access access)
       json_(whole.json_),
       quiet_(whole.quiet_),
       quarantine_(whole.quarantine_),
+      fence_retention_(whole.fence_retention_),
       acks_(whole.acks_),
       on_disk_(whole.on_disk_) {}
 
@@ -156,6 +160,7 @@ Client Context::client(ClientOptions base) const {
   base.name = "redlease-cli";
   base.key_prefix = prefix_;
   base.quarantine = quarantine_;
+  base.fence_retention = fence_retention_;
   base.acks = acks_;
   base.on_disk = on_disk_;
   if (in_memory()) return Client(url_, std::move(base));
@@ -169,6 +174,7 @@ std::map<std::string, std::string> Context::environment() const {
   std::map<std::string, std::string> out;
   if (!url_from_environment()) out["REDLEASE_URL"] = without_password(url_);
   if (is_quorum(url_)) out["REDLEASE_QUARANTINE"] = fmt::format("{}ms", quarantine_.count());
+  out["REDLEASE_FENCE_RETENTION"] = fmt::format("{}ms", fence_retention_.count());
   out["REDLEASE_ACKS"] = std::to_string(acks_);
   out["REDLEASE_ON_DISK"] = on_disk_ ? "1" : "";
   out["REDLEASE_PREFIX"] = prefix_;

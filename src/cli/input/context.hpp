@@ -101,6 +101,7 @@ class Context {
   mutable std::optional<Access> access_;
   bool json_{false}, quiet_{false};
   Millis quarantine_{ClientOptions{}.quarantine};
+  Millis fence_retention_{ClientOptions{}.fence_retention};
   unsigned acks_{0};
   bool on_disk_{false};
 };

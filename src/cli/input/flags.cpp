@@ -8,6 +8,7 @@ namespace {
 // Members that the library names in errors, and the options that set them.
 constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::acks", "--acks"},
+    {"ClientOptions::fence_retention", "--fence-retention"},
     {"ClientOptions::key_prefix", "--prefix"},
     {"ClientOptions::max_connections", "this tool"},
     {"ClientOptions::on_disk", "--on-disk"},

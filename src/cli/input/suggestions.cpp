@@ -41,6 +41,9 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   if (is_quorum(url_) && (quarantine_ != ClientOptions{}.quarantine || hides("REDLEASE_QUARANTINE"))) {
     say("--quarantine", fmt::format("{}ms", quarantine_.count()));
   }
+  if (fence_retention_ != ClientOptions{}.fence_retention || hides("REDLEASE_FENCE_RETENTION")) {
+    say("--fence-retention", fmt::format("{}ms", fence_retention_.count()));
+  }
   if (acks_ != 0 || hides("REDLEASE_ACKS")) say("--acks", std::to_string(acks_));
   if (on_disk_ || hides("REDLEASE_ON_DISK")) line += on_disk_ ? " --on-disk" : " --on-disk=false";
   if (!prefix_.empty() || hides("REDLEASE_PREFIX")) say("--prefix", prefix_);

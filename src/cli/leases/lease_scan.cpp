@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 #include <thread>
+#include <unordered_set>
 #include <utility>
 
 #include "base/mutex.hpp"
@@ -13,6 +14,7 @@
 #include "cli/input/glob.hpp"
 #include "cli/terminal/output.hpp"
 #include "store/cluster/slots.hpp"
+#include "store/redis/inspect_command.hpp"
 #include "store/redis/key_names.hpp"
 #include "wire/connection.hpp"
 #include "wire/dialer.hpp"
@@ -57,10 +59,13 @@ class Pass {
   // page.
   bool page(std::vector<std::string>& keys) {
     for (;;) {
-      std::string& frame = connection_->frame();
-      append_command(frame, {"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
-      const Delivery delivery = connection_->call(frame, limits());
-      if (delivery == Delivery::answered) break;
+      if (!std::exchange(requested_, false)) {
+        std::string& frame = connection_->frame();
+        append_scan(frame);
+        if (!connection_->send(frame, limits())) throw failure(connection_->error());
+      }
+      if (connection_->next_owed(limits()) != nullptr) break;
+      if (!connection_->dead()) throw silent();
       if (connection_->error().code != Errc::bad_reply || count_ <= fewest_keys) throw failure(connection_->error());
       count_ = std::max(fewest_keys, count_ / 4);
       connect();
@@ -92,7 +97,35 @@ class Pass {
     keys.resize(kept);
   }
 
+  // Inspects the names of a page, and requests the next page in the same round trip. After an error reply, such as a
+  // cluster's redirection, the name has no info.
+  std::vector<Look> inspect(const std::vector<std::string>& names) {
+    std::vector<Look> looks;
+    if (names.empty()) return looks;
+    std::string& frame = connection_->frame();
+    for (const std::string& name : names) {
+      const std::string key = context_.prefix() + name;
+      const InspectCommand command(key);
+      frame.empty() ? append_eval(frame, command) : append_evalsha(frame, command);
+    }
+    requested_ = cursor_ != "0";
+    if (requested_) append_scan(frame);
+    const Limits limit = limits();
+    if (!connection_->send(frame, limit, names.size() + (requested_ ? 1 : 0))) throw failure(connection_->error());
+    for (const std::string& name : names) {
+      if (connection_->next_owed(limit) == nullptr) throw silent();
+      auto info = InspectCommand::decode(answer_of(*connection_, {}));
+      looks.push_back({name, LeaseClock::now(), {}});
+      if (info.has_value()) looks.back().info = std::move(info).value();
+    }
+    return looks;
+  }
+
  private:
+  void append_scan(std::string& frame) const {
+    append_command(frame, {"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
+  }
+
   Limits limits() const { return {deadline_in(reply_limit), stop_}; }
 
   void connect() {
@@ -113,6 +146,7 @@ class Pass {
   std::unique_ptr<Connection> connection_;
   std::string cursor_{"0"};
   int count_{most_keys};
+  bool requested_{false};  // the next page
 };
 
 // The lease whose helper key is exactly `key`. There are two forms of helper keys, so try both.
@@ -135,7 +169,7 @@ std::optional<std::string> lease_of_helper(std::string_view key) {
   return std::nullopt;
 }
 
-using Page = std::function<void(const std::vector<std::string>&)>;
+using Page = std::function<void(std::vector<Look>)>;
 
 void scan_server(const Context& context, const std::string& pattern, Wanted wanted, const std::stop_token& stop,
                  const Page& page) {
@@ -166,20 +200,32 @@ void scan_server(const Context& context, const std::string& pattern, Wanted want
     for (const std::string& key : others) add(key);
     std::ranges::sort(names);
     names.erase(std::unique(names.begin(), names.end()), names.end());
-    page(names);
+    page(pass.inspect(names));
   }
 }
 
 }  // namespace
 
-void scan_names(const Context& context, const std::string& pattern, Wanted wanted, const std::stop_token& stop,
-                const Page& found) {
-  const Page page = [&](std::vector<std::string> names) {
-    if (context.on_cluster()) {
+void scan_leases(const Context& context, Client& client, const std::string& pattern, Wanted wanted,
+                 const std::stop_token& stop, const Page& found) {
+  // Only names that were answered: if one server's scan fails on a name, that of another must not skip it.
+  std::unordered_set<std::string> answered;
+  const Page page = [&](std::vector<Look> looks) {
+    std::vector<Look> known;
+    std::vector<std::string> to_ask;
+    for (Look& look : looks) {
       // These keys belong to other programs, and a look at them would fail.
-      std::erase_if(names, [&](const std::string& name) { return !fits_one_slot(context.prefix() + name); });
+      if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
+      if (wanted == Wanted::ours && look.info && !look.info->held && look.info->waiters == 0) continue;
+      if (look.info && !context.on_quorum()) {
+        known.push_back(std::move(look));
+      } else if (!answered.contains(look.key)) {
+        to_ask.push_back(std::move(look.key));  // the Client follows redirections, counts votes and explains errors
+      }
     }
-    found(names);
+    found(std::move(known));
+    found(look_at(client, to_ask, stop));
+    answered.insert(to_ask.begin(), to_ask.end());
   };
   const auto servers = context.servers();
   if (servers.size() == 1) return scan_server(*servers.front(), pattern, wanted, stop, page);
@@ -192,9 +238,9 @@ void scan_names(const Context& context, const std::string& pattern, Wanted wante
   std::optional<Failure> trouble;
   const auto scan = [&](const Context& server) {
     try {
-      scan_server(server, pattern, wanted, enough.get_token(), [&](const std::vector<std::string>& names) {
+      scan_server(server, pattern, wanted, enough.get_token(), [&](std::vector<Look> looks) {
         const MutexLock lock(mutex);
-        if (!enough.stop_requested()) page(names);
+        if (!enough.stop_requested()) page(std::move(looks));
       });
       const MutexLock lock(mutex);
       if (!enough.stop_requested() && --missing == 0) enough.request_stop();
