@@ -104,7 +104,9 @@ struct ClientOptions {
   /// The clock for lease deadlines. Null: Clock::real(). Must outlive the Client and its leases. The thread that renews
   /// calls now() too, so now() must not block.
   const Clock* clock{nullptr};
-  /// How long the server remembers a name's last fencing token after its release.
+  /// How long the server remembers a name's last fencing token after its release: 1 s to 365 days. Then nothing of the
+  /// name is left, and the next fence comes from the server's clock. So clocks must go back, or differ, by less than
+  /// this (docs/guarantees.md). The value of the Client that releases or breaks the lease counts: use the same on all.
   Millis fence_retention{600'000};
 
   /// Provides the login for a server, instead of the URL.

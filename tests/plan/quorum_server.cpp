@@ -64,7 +64,8 @@ QuorumServer::Answer QuorumServer::release(Token token, bool unsettled, std::int
   forget_expired(now);
   if (holder_ != 0 && holder_ != token) return {.said = Said::not_ours};
   if (holder_ != 0 && (unsettled || min_hold) && meta_->spent) return {.said = Said::not_ours};
-  const Millis hold_for = holder_ != 0 && min_hold ? *min_hold - Millis((now - meta_->since) / 1'000) : Millis(0);
+  const Millis hold_for =
+      holder_ != 0 && min_hold ? *min_hold - Millis(std::max<std::int64_t>(now - meta_->since, 0) / 1'000) : Millis(0);
   if (hold_for > Millis(0)) {
     hold(token, hold_for, now);
     meta_->spent = true;
