@@ -204,8 +204,8 @@ waits 'a waiter gives up if its last request fails' '/::saw_trouble/,/^}/s/over_
 waits 'a waiter gives up when its time is over' 's/if (now >= terms_.give_up).*//' \
   AWaiterGivesUpWhenItsTimeIsOverAndMayStillBeInTheQueue
 waits 'a waiter that lost its inbox opens a new one before it asks' \
-  '/if (lost) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' AWaiterThatLostItsInboxOpensANewOneBeforeItAsks
-waits 'a waiter that cannot open an inbox asks at once' 's/ask_at_ = now;  \/\/ a grant published.*//' \
+  '/if (inbox_ == Inbox::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' AWaiterThatLostItsInboxOpensANewOneBeforeItAsks
+waits 'a waiter that cannot open an inbox asks at once' 's/if (!polling) ask_at_.*//' \
   AWaiterThatCannotOpenAnInboxAsksAtOnceAndTriesAgainLater
 waits 'the pauses between attempts to open an inbox grow' 's/} else if (inbox_ != Inbox::none) {/} else {/' \
   PausesBetweenAttemptsToOpenAnInboxGrowThoughTheServerAnswers
@@ -225,14 +225,15 @@ waits 'a waiter goes on without an inbox if the server cannot reach two in a row
 waits 'an inbox is replaced again if the server could reach it meanwhile' 's/  unheard_ = 0;//' \
   AnInboxIsReplacedAgainIfTheServerCouldReachItMeanwhile
 waits 'the loss of an inbox does not matter to a waiter that goes on without one' \
-  '/::saw_no_inbox/,/^}/s/if (inbox_ == Inbox::refused) {/if (false) {/' \
+  's/polling = inbox_ == Inbox::refused;/polling = (inbox_ = Inbox::none, false);/' \
   TheLossOfAnInboxDoesNotMatterToAWaiterThatGoesOnWithoutOne
 waits 'the first waiter in the queue polls if it has no inbox' \
-  's/if (inbox_ == Inbox::refused \&\& place.ahead == 0) {/if (false) {/' \
+  's/inbox_ == Inbox::refused || //' \
   TheFirstWaiterPollsWithGrowingPausesIfItHasNoInbox
-waits 'a waiter without an inbox does not poll while others are ahead' \
-  's/if (inbox_ == Inbox::refused \&\& place.ahead == 0) {/if (inbox_ == Inbox::refused) {/' \
-  AWaiterWithoutAnInboxDoesNotPollUntilItIsFirstInTheQueue
+waits 'a waiter polls if the server cannot publish' 's/ || place.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
+waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
+  WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
+waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
 waits 'a waiter that gets a hint asks at once' '/::saw_hint/s/ask_at_ = now;//' AWaiterThatGetsAHintAsksAtOnce
 waits 'a grant counts from the earliest time at which the server can have made it' \
   's/const Deadline from = .*/const Deadline from = now;/' AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade \
