@@ -134,6 +134,7 @@ target_sources(redlease PRIVATE
   src/store/store_batch_executor.cpp
   src/wire/connect.cpp
   src/wire/connection.cpp
+  src/wire/credential_cache.cpp
   src/wire/dialer.cpp
   src/wire/handshake.cpp
   src/wire/pool.cpp

@@ -1,6 +1,7 @@
 #pragma once
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,10 @@
 #include "redlease/options.hpp"
 
 namespace redlease::inline v0 {
+
+namespace detail {
+class CredentialCache;
+}
 
 /// How to reach one server, and how to log in there.
 struct Endpoint {
@@ -41,10 +46,13 @@ struct Endpoint {
 
   /// If set, provides the login instead of `user` and `password`: see ClientOptions::credentials.
   std::function<Credentials(const Endpoint&)> credentials{};
+  /// Leave it empty. Stores keep the results of `credentials` here.
+  std::shared_ptr<detail::CredentialCache> credential_cache{};
 };
 
 /// Reads a URL that begins with redis://, rediss://, unix://, redis+sentinel://, rediss+sentinel://, redis+cluster://
-/// or rediss+cluster://. Throws std::invalid_argument saying what is wrong, without the password.
+/// or rediss+cluster://; valkey and valkeys mean the same as redis and rediss. The database is /2 or ?db=2. Throws
+/// std::invalid_argument saying what is wrong, without the password.
 REDLEASE_EXPORT Endpoint parse_endpoint(std::string_view url);
 
 /// Whether this is the URL of a quorum: "quorum:" and the URLs of its servers, with commas between them.

@@ -58,8 +58,8 @@ struct Endpoint;
 
 /// A login at a server: see ClientOptions::credentials.
 struct Credentials {
-  std::string user{};      ///< empty: the default user
-  std::string password{};  ///< or a cloud's access token
+  std::string user{};      ///< empty: the URL's user, or else the default user
+  std::string password{};  ///< or a cloud's access token. If it is empty and there is no user, no AUTH is sent
   /// How long the server accepts them, from now. None: until it refuses them.
   std::optional<Millis> valid_for{};
 };
@@ -109,7 +109,13 @@ struct ClientOptions {
   /// this (docs/guarantees.md). The value of the Client that releases or breaks the lease counts: use the same on all.
   Millis fence_retention{600'000};
 
-  /// Provides the login for a server, instead of the URL.
+  /// Provides the login for a server, instead of the URL: for passwords and tokens that change. The result is cached
+  /// for each server, and fetched again after two thirds of `valid_for` and when the server refuses it. It is asked for
+  /// sentinels only if the URL has a sentinel_user and no sentinel_password. Not for a Client that is given a store.
+  ///
+  /// It runs on threads of its own, for several servers at once, so it must be thread-safe. If it throws or hangs, a
+  /// call that needs a new login fails with not_ready or timed_out; open connections go on. It is called as long as the
+  /// Client or one of its leases exists. A call that takes over a second may outlive them, so capture by value.
   std::function<Credentials(const Endpoint&)> credentials{};
 };
 

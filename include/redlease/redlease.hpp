@@ -2,6 +2,7 @@
 // Leases on Redis and Valkey: all that users include.
 #include "redlease/client.hpp"
 #include "redlease/clock.hpp"
+#include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "redlease/fenced.hpp"
 #include "redlease/lease.hpp"

@@ -83,6 +83,7 @@
 #include "../../src/store/store_batch_executor.cpp"
 #include "../../src/wire/connect.cpp"
 #include "../../src/wire/connection.cpp"
+#include "../../src/wire/credential_cache.cpp"
 #include "../../src/wire/dialer.cpp"
 #include "../../src/wire/handshake.cpp"
 #include "../../src/wire/pool.cpp"

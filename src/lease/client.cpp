@@ -24,6 +24,11 @@ std::shared_ptr<LeaseStore> given_store(std::shared_ptr<LeaseStore> store, const
         "redlease: ClientOptions::fence_retention has no effect on a Client that is given a store. Give it to the "
         "constructor of the store");
   }
+  if (options.credentials) {
+    throw std::invalid_argument(
+        "redlease: ClientOptions::credentials must be empty for a Client that is given a store. Set "
+        "Endpoint::credentials for the store");
+  }
   return store;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "../wire/credential_cache.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/store/cluster_store.hpp"
 #include "redlease/store/memory_store.hpp"
@@ -35,11 +36,13 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
     }
     return MemoryStore::shared(name, options.fence_retention);
   }
+  const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
   if (is_quorum(url)) {
     std::vector<Endpoint> servers = parse_quorum(url);
     for (Endpoint& server : servers) {
       server.client_name = options.name;
       server.tls = options.tls;
+      server.credential_cache = credentials;
     }
     return std::make_shared<QuorumStore>(std::move(servers), options.quarantine, options.max_connections,
                                          options.observer, clock, options.max_inboxes, options.fence_retention);
@@ -47,7 +50,12 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
   Endpoint endpoint = parse_endpoint(url);
   endpoint.client_name = options.name;
   endpoint.tls = options.tls;
-  for (Endpoint& sentinel : endpoint.sentinels) sentinel.tls = options.tls;
+  endpoint.credential_cache = credentials;
+  for (Endpoint& sentinel : endpoint.sentinels) {
+    sentinel.tls = options.tls;
+    // Sentinels have users of their own, and most have none: they would refuse the primary's login.
+    if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;
+  }
   if (!endpoint.cluster.empty()) {
     return std::make_shared<ClusterStore>(std::move(endpoint), options.max_connections, options.observer, clock,
                                           options.max_inboxes, options.acks, options.on_disk, options.fence_retention);

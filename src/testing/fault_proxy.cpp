@@ -9,6 +9,7 @@
 #include <stdexcept>
 #include <system_error>
 
+#include "../base/url.hpp"
 #include "event_loop.hpp"
 #include "eventually.hpp"
 #include "fault_link.hpp"
@@ -21,8 +22,8 @@ using namespace detail;
 class FaultProxy::Links {
  public:
   explicit Links(const std::string& server) : target(server) {
-    const UrlParts parts = split_url(server);
-    if (parts.is_unix()) {
+    const bool is_unix = !target.path.empty();
+    if (is_unix) {
       front.path = dir.path() + "/proxy.sock";
     } else {
       front.port = free_port();
@@ -35,7 +36,9 @@ class FaultProxy::Links {
         front.port = free_port();  // another process was faster
       }
     }
-    url = parts.login + front.text() + parts.database;
+    Url parts = Url::split(server).value();
+    (is_unix ? parts.path : parts.hosts) = front.text();
+    url = parts.str();
     loop.start([this](std::vector<pollfd>& sockets) { return prepare(sockets); }, [this] { handle(); });
   }
   ~Links() { loop.stop(); }

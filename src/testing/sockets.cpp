@@ -9,11 +9,13 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <memory>
 #include <random>
 #include <system_error>
+
+#include "../base/number.hpp"
+#include "../base/url.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -74,40 +76,6 @@ TestFd make_socket(const SockAddr& address, int flags) {
   return fd;
 }
 
-bool stands_for_itself(char c) {
-  return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
-         std::string_view("/._-~").find(c) != std::string_view::npos;
-}
-
-std::string percent_encoded(std::string_view path) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
-  std::string text;
-  for (const char c : path) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (stands_for_itself(c)) {
-      text += c;
-    } else {
-      text.append({'%', digits[byte / 16], digits[byte % 16]});
-    }
-  }
-  return text;
-}
-
-std::string percent_decoded(std::string_view text) {
-  std::string path;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte{};
-    const char* const code = text.data() + i + 1;
-    if (text[i] == '%' && i + 2 < text.size() && std::from_chars(code, code + 2, byte, 16).ptr == code + 2) {
-      path += static_cast<char>(byte);
-      i += 2;
-    } else {
-      path += text[i];
-    }
-  }
-  return path;
-}
-
 void set_no_delay(const TestFd& fd) {
   const int on = 1;
   // Fails on a unix socket, which never delays.
@@ -120,42 +88,28 @@ void TestFd::close() {
   if (fd_ >= 0) ::close(std::exchange(fd_, -1));
 }
 
-UrlParts split_url(const std::string& url) {
-  const bool is_unix = url.starts_with("unix://");
-  if (!is_unix && !url.starts_with("redis://") && !url.starts_with("rediss://")) {
+ServerAddress::ServerAddress(const std::string& url) {
+  const auto parts = Url::split(url);
+  const auto scheme = parts ? parse_scheme(parts->scheme) : std::nullopt;
+  if (scheme && scheme->target == Scheme::Target::unix_socket) {
+    path = percent_decoded(parts->path).value_or(parts->path);
+    if (!path.empty() && parts->hosts.empty()) return;
+  }
+  if (!scheme || scheme->target != Scheme::Target::host) {
     throw std::invalid_argument(
         "redlease::testing: this is not the URL of one server, as redis://127.0.0.1:6379 or unix:///run/redis.sock. "
         "For several servers, use several FaultProxys");
   }
-  std::size_t begin = url.find("://") + 3;
-  // A '@' behind the first '/' belongs to the path.
-  if (const std::size_t at = url.rfind('@', url.find('/', begin)); at != std::string::npos) begin = at + 1;
-  const std::size_t end = std::min(url.find_first_of(is_unix ? "?" : "/?", begin), url.size());
-  return {url.substr(0, begin), url.substr(begin, end - begin), url.substr(end)};
-}
-
-ServerAddress::ServerAddress(const std::string& url) {
-  UrlParts parts = split_url(url);
-  if (parts.is_unix()) {
-    path = percent_decoded(parts.address);
-    return;
-  }
-  const bool brackets = parts.address.starts_with('[');
-  const std::size_t colon = parts.address.find(':', brackets ? parts.address.find(']') : 0);
-  const std::string name = parts.address.substr(0, colon);
-  port = 6379;
-  if (colon != std::string::npos) {
-    const char* const end = parts.address.data() + parts.address.size();
-    const auto [rest, error] = std::from_chars(parts.address.data() + colon + 1, end, port);
-    if (rest != end || error != std::errc{}) {
-      throw std::invalid_argument("redlease::testing: the port in the server's URL is not a number up to 65535");
-    }
-  }
-  host = numeric_host(brackets ? name.substr(1, name.size() - 2) : name);
+  const auto [name, port_text] = split_host(parts->hosts);
+  const auto number = number_in<std::uint16_t>(port_text.value_or("6379"));
+  if (!number)
+    throw std::invalid_argument("redlease::testing: the port in the server's URL is not a number up to 65535");
+  port = *number;
+  host = numeric_host(std::string(name.starts_with('[') ? name.substr(1, name.size() - 2) : name));
 }
 
 std::string ServerAddress::text() const {
-  if (!path.empty()) return percent_encoded(path);
+  if (!path.empty()) return percent_encoded(path, "/-._~");
   const bool is_ipv6 = host.find(':') != std::string::npos;
   return (is_ipv6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
 }

@@ -25,20 +25,11 @@ class TestFd {
   int fd_{-1};
 };
 
-/// A server's URL in three parts, so that another address can take its place.
-struct UrlParts {
-  std::string login;     ///< "redis://user:password@"
-  std::string address;   ///< "host:port", or the path of a unix socket
-  std::string database;  ///< "/1", "?db=1" or nothing
-  bool is_unix() const { return login.starts_with("unix:"); }
-};
-/// Throws std::invalid_argument unless it is the URL of one server.
-UrlParts split_url(const std::string& url);
-
 /// Where a server listens.
 struct ServerAddress {
   ServerAddress() = default;
   /// Looks up the host. Prefers its IPv4 address, since servers listen there more often.
+  /// Throws std::invalid_argument unless it is the URL of one server.
   ServerAddress(const std::string& url);
 
   std::string path;  ///< of a unix socket; if empty, the others count

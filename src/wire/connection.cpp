@@ -152,6 +152,7 @@ bool Connection::await(Exchange& exchange, const Limits& limits, std::string_vie
         if (!exchange.saw_reply()) continue;
         owed_ = 0;
         dead_ = false;
+        check_login();
         return true;
       case ReplyReader::State::broken: no_reply(); return false;
       case ReplyReader::State::needs_more: break;
@@ -168,6 +169,14 @@ bool Connection::await(Exchange& exchange, const Limits& limits, std::string_vie
       return false;
     }
   }
+}
+
+void Connection::check_login() {
+  if (!login_.last_refused || !reply().is_error() || !is_logged_out(reply().text)) return;
+  login_.refuse();
+  dead_ = logged_out_ = true;
+  error_ = {Errc::connection_closed,
+            fmt::format("the login of a connection to {} has expired ({})", server_, quotable(reply().text))};
 }
 
 void Connection::no_reply() {
@@ -200,7 +209,10 @@ const Reply* Connection::hear(const Limits& limits) noexcept {
     bool waits = false;  // false: take only what has already arrived
     while (!dead_) {
       const ReplyReader::State state = reader_.next();
-      if (state == ReplyReader::State::ready) return &reader_.reply();
+      if (state == ReplyReader::State::ready) {
+        check_login();
+        return &reader_.reply();
+      }
       if (state == ReplyReader::State::broken) {
         no_reply();
         break;

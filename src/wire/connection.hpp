@@ -9,6 +9,7 @@
 
 #include "cluster_member.hpp"
 #include "exchange.hpp"
+#include "login_ticket.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
@@ -87,6 +88,12 @@ class REDLEASE_EXPORT Connection {
   ClusterMember* cluster() const noexcept { return node_; }
   bool asking() const noexcept { return asking_ == Asking::yes; }
 
+  /// The login came from a provider, so it may expire while the connection is open.
+  void set_login(const LoginTicket& ticket) noexcept { login_ = ticket; }
+  /// The last reply says that this login has expired. The request was not executed, and the connection is dead: see
+  /// error(). A new connection logs in again.
+  bool logged_out() const noexcept { return logged_out_; }
+
   /// The descriptor to poll for replies; -1 if there is none.
   int descriptor() const noexcept { return transport_->descriptor(); }
 
@@ -111,6 +118,7 @@ class REDLEASE_EXPORT Connection {
   bool await(Exchange&, const Limits&, std::string_view frame = {});
   void fail(const Io&, const Exchange&, std::string_view frame = {});
   void no_reply();
+  void check_login();
 
   std::unique_ptr<Transport> transport_;
   std::string server_;
@@ -120,6 +128,8 @@ class REDLEASE_EXPORT Connection {
   Deadline called_at_{};
   std::size_t owed_{0};
   bool dead_{false};
+  bool logged_out_{false};
+  LoginTicket login_;
   struct ServerTime {
     Deadline before;
     std::int64_t micros;

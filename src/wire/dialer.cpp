@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 #include "../base/nap.hpp"
+#include "credential_cache.hpp"
 #include "handshake.hpp"
 #include "sentinels.hpp"
 #include "server_errors.hpp"
@@ -55,7 +56,7 @@ class UntilReplaced {
 }  // namespace
 
 Dialer::Dialer(Endpoint endpoint)
-    : endpoint_(std::move(endpoint)), sentinels_([this] { return new Sentinels(endpoint_); }) {
+    : endpoint_(with_credential_cache(std::move(endpoint))), sentinels_([this] { return new Sentinels(endpoint_); }) {
   const ReplyReader probe;  // throws here, on the caller's thread, and not when a thread of ours connects
 }
 
@@ -75,6 +76,28 @@ Result<std::unique_ptr<Connection>> Dialer::open(const Limits& limits, Observer*
 }
 
 Result<std::unique_ptr<Connection>> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
+  if (!endpoint.credential_cache) return dial_with_login(endpoint, limits);
+  CredentialCache& cache = *endpoint.credential_cache;
+  for (bool retry = false;; retry = true) {
+    const auto login = cache.get(endpoint, limits, retry);
+    if (!login.has_value()) return login.error();
+    const auto& [credentials, ticket] = login.value();
+    Endpoint target = endpoint;
+    if (!credentials.user.empty()) target.user = credentials.user;
+    target.password = credentials.password.empty() ? std::nullopt : std::optional(credentials.password);
+    auto opened = dial_with_login(target, limits);
+    if (opened.has_value()) {
+      cache.on_accepted(endpoint, ticket);
+      opened.value()->set_login(ticket);
+    }
+    if (opened.has_value() || opened.error().code != Errc::denied) return opened;
+    // Server and provider never change at the same instant. `denied` would end every wait in between.
+    const bool rotating = cache.on_refused(endpoint, ticket);
+    if (retry) return Error{rotating ? Errc::not_ready : Errc::denied, opened.error().detail};
+  }
+}
+
+Result<std::unique_ptr<Connection>> Dialer::dial_with_login(const Endpoint& endpoint, const Limits& limits) {
   bool plain = LeaseClock::now() < plain_until();
   for (int tries = 1;; ++tries) {
     auto transport = connect(endpoint, limits);

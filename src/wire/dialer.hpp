@@ -42,6 +42,7 @@ class REDLEASE_EXPORT Dialer {
   void set_plain_until(Deadline until) noexcept { plain_until_ = until; }
 
  private:
+  Result<std::unique_ptr<Connection>> dial_with_login(const Endpoint&, const Limits&);  // asks no provider
   Result<std::unique_ptr<Connection>> dial(const Endpoint&, const Limits&);
   Result<std::unique_ptr<Connection>> dial_node(const Limits&);
   Result<Primary> find_primary(const Limits&);

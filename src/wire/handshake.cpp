@@ -78,7 +78,10 @@ std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) c
   const bool any = code == Errc::not_ready || code == Errc::unsupported;
   if (step == Step::auth) {
     if (any) return error(code, " refused AUTH", advice(code, text));
-    return error(Errc::denied, " refused the user or password of the URL", "Check user, password and the user's ACL");
+    return error(Errc::denied,
+                 to_.credential_cache ? " refused the login from ClientOptions::credentials"
+                                      : " refused the user or password of the URL",
+                 "Check user, password and the user's ACL");
   }
   if (step == Step::select) {
     const std::string select = " refused SELECT " + std::to_string(to_.db);

@@ -212,7 +212,7 @@ void Sentinels::saw(Sentinel& sentinel, Result<Answer> answer) {
     choose();
   } else {
     sentinel.error = answer.error();
-    if (sentinel.error.code == Errc::denied) {
+    if (sentinel.error.code == Errc::denied && !sentinel.at->credential_cache) {
       sentinel.error.detail += sentinel.at->password
                                    ? ". Sentinels have users of their own: see sentinel_password in the URL"
                                    : ". A sentinel has a login of its own: add ?sentinel_password=… to the URL";

@@ -99,6 +99,12 @@ bool is_from_replica(std::string_view error_text) noexcept {
   return text.starts_with("READONLY ") || text.starts_with("MASTERDOWN ");
 }
 
+bool is_logged_out(std::string_view error_text) noexcept {
+  // Without a login, a server does not even parse a command of more than ten words, such as an acquire.
+  return error_text.starts_with("NOAUTH") || error_text.starts_with("WRONGPASS") ||
+         error_text.starts_with("ERR Protocol error: unauthenticated");
+}
+
 std::string_view advice(Errc code, std::string_view error_text) noexcept {
   const Row* row = find(bare(error_text));
   if (row != nullptr && !row->advice.empty()) return row->advice;

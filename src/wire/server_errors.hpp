@@ -46,6 +46,9 @@ inline bool is_passing(const std::error_code& code) noexcept {
 // Whether the server refused a command because it is a replica. `error_text`: of any command, also inside a script.
 bool is_from_replica(std::string_view error_text) noexcept;
 
+// Whether the server refused a command because the connection is not logged in.
+bool is_logged_out(std::string_view error_text) noexcept;
+
 // A sentence that says how to fix the error; empty if there is none.
 std::string_view advice(Errc, std::string_view error_text) noexcept;
 

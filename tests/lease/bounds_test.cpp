@@ -167,7 +167,8 @@ TEST_F(Bounds, OfUrls) {
     EXPECT_NE(text, "") << url;
     EXPECT_FALSE(contains(text, secret)) << text;
   }
-  EXPECT_TRUE(contains(refusal([&] { const Client never("redis://" + host + "?nope=1"); }), "unknown query key"));
+  EXPECT_TRUE(
+      contains(refusal([&] { const Client never("redis://" + host + "?nope=1"); }), "unknown parameter 'nope'"));
   EXPECT_TRUE(contains(refusal([&] { const Client never("redis+proxy://" + host); }), "redis+proxy"));
 }
 

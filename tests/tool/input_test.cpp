@@ -84,6 +84,20 @@ TEST_F(ToolInput, APasswordIsReadOnceFromWhateverCanBeRead) {
   }
 }
 
+TEST_F(ToolInput, RegularPasswordFileIsReadAgainAfterARotation) {
+  std::ofstream(file("password")) << password_ << "\n";
+  Tool tool({"run", "nightly", "--wait", "1m", "--password-file", file("password"), "--", "true"}, {.url = url()});
+  ASSERT_TRUE(becomes([&] { return !client_.inspect("nightly").value().waiting.empty(); }));
+  std::ofstream rewritten(file("password"));  // empty for a while
+  raw_.command({"ACL", "SETUSER", "strong", "resetpass", ">next"});
+  raw_.command({"CLIENT", "KILL", "USER", "strong"});
+  ASSERT_TRUE(becomes([&] { return !raw_.command({"ACL", "LOG"}).elements.empty(); }));
+  rewritten << "next" << std::endl;
+  lease_.reset();
+  EXPECT_EQ(tool.wait().exit, 0) << tool.err();
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
 TEST_F(ToolInput, APasswordMayComeLateIntoANamedPipe) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
   Tool tool({"ls", "--password-file", file("fifo")}, {.url = url()});

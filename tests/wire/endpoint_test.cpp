@@ -141,15 +141,15 @@ TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
            {"redis+sentinel:///mymaster", "hosts of the sentinels are missing"},
            {"redis+sentinel://h,,i/mymaster", "host is missing"},
            {"redis+sentinel://h/mymaster/x", "database is not a number"},
-           {"redis+sentinel://h/mymaster?password=x", "unknown query key"},
+           {"redis+sentinel://h/mymaster?password=x", "unknown parameter 'password'"},
            {"redis+sentinel://h/mymaster?sentinel_tls=1", "sentinel_tls is yes or no"},
            {"redis+sentinel://h/mymaster?sentinel_user=a&sentinel_user=b", "gives sentinel_user twice"},
-           {"redis://h?sentinel_user=a", "unknown query key"},
+           {"redis://h?sentinel_user=a", "unknown parameter 'sentinel_user'"},
            {"redis+sentinel://h/mymaster,redis://i", "several URLs need 'quorum:'"},
            {"redis+cluster://", "hosts of the cluster's nodes are missing"},
            {"redis+cluster://h,,i", "host is missing"},
            {"redis+cluster://h/1", "a cluster has only the database 0"},
-           {"redis+cluster://h?sentinel_user=a", "unknown query key (this scheme has none)"},
+           {"redis+cluster://h?sentinel_user=a", "unknown parameter 'sentinel_user'"},
            {"quorum:redis://h", "quorum: names several servers, and here only one can be used"},
            {"memory:", "redlease: memory: names no server, and here one is needed. Name one"},
            {"memory:jobs", "memory: names no server"},
@@ -184,11 +184,11 @@ TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
            {"redis://h/0 ", "space, a line end or a control"},
            {"redis://h/0\n", "space, a line end or a control"},
            {std::string("redis://h\0x", 10), "space, a line end or a control"},
-           {"redis://h?db=1", "unknown query key 'db'"},
-           {"redis://h/1?timeout=5", "unknown query key (this scheme has none)"},
+           {"redis://h/2?db=1", "different databases"},
+           {"redis://h/1?timeout=5", "unknown parameter 'timeout'"},
            {"redis://h/1?", "empty key"},
-           {"unix:///s?dB=1", "unknown query key (only db is known)"},
-           {"unix:///s?db=1&x=2", "unknown query key"},
+           {"unix:///s?dB=1", "unknown parameter 'dB'"},
+           {"unix:///s?db=1&x=2", "unknown parameter 'x'"},
            {"unix:///s?db=1&db=1", "db twice"},
            {"unix:///s?db=1&", "empty key"},
            {"unix:///s?db", "database is not a number"},
@@ -210,7 +210,7 @@ TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
        }) {
     const std::string says = refusal(c.url, parse_endpoint);
     EXPECT_TRUE(contains(says, c.says)) << c.url << "\n" << says;
-    EXPECT_TRUE(contains(says, "for example redis://127.0.0.1:6379/0")) << says;
+    EXPECT_LT(says.size(), 200U) << says;
   }
 }
 

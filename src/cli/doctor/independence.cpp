@@ -76,6 +76,7 @@ std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, s
   if (endpoint.user.empty() && !endpoint.password) {
     endpoint.user = exam.endpoint().user;
     endpoint.password = exam.endpoint().password;
+    endpoint.credential_cache = exam.endpoint().credential_cache;
   }
   const Limits limits{deadline_in(std::min(exam.left(), exam.patience())), exam.stop()};
   auto connection = Dialer(endpoint).open(limits);

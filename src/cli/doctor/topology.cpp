@@ -94,7 +94,7 @@ Verdict sentinel(Exam& exam) {
   std::string mend = urls.empty()
                          ? "use redis+sentinel://host,host,host/name, with the name of a primary that it watches"
                          : fmt::format("use {}", fmt::join(urls, " or "));
-  if (exam.endpoint().password) {
+  if (exam.endpoint().password || exam.endpoint().credential_cache) {
     mend += ". The password of this URL is the sentinels', which then comes from REDLEASE_SENTINEL_PASSWORD";
   }
   return fail("a sentinel, which keeps no data", "no lease can be acquired here", std::move(mend));

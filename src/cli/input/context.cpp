@@ -15,6 +15,7 @@
 #include "cli/terminal/output.hpp"
 #include "redlease/store/quorum_store.hpp"
 #include "store/cluster/cluster_nodes.hpp"
+#include "wire/credential_cache.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -25,6 +26,20 @@ constexpr Millis patience_with_cluster{5'000};
 std::string_view from_environment(const char* name) {
   const char* value = std::getenv(name);
   return value == nullptr ? std::string_view() : value;
+}
+
+std::string read_password(const std::string& file) {
+  std::string line = InputFile(file).first_line();
+  if (line.empty())
+    throw Failure(Exit::usage, "usage", fmt::format("{} holds no password: its first line is empty", file));
+  return line;
+}
+
+// A server of a quorum may have a password of its own in the URL.
+detail::CredentialCache::Provider password_provider(const std::string& file) {
+  return [file](const Endpoint& server) {
+    return Credentials{.password = server.password ? *server.password : read_password(file)};
+  };
 }
 
 }  // namespace
@@ -106,11 +121,16 @@ std::string Context::url_with_password() const {
   if (!password.empty()) {
     throw Failure(Exit::usage, "usage", "a password is given twice: in a file, and in REDLEASE_PASSWORD");
   }
-  const std::string line = InputFile(password_file_).first_line();
-  if (line.empty()) {
-    throw Failure(Exit::usage, "usage", fmt::format("{} holds no password: its first line is empty", password_file_));
-  }
-  return with_password(url, line);
+  return with_password(url, read_password(password_file_));
+}
+
+// The file is not for sentinels. An empty password keeps the library from asking the provider for them.
+std::string Context::url_for_password_file() const {
+  const std::string url = url_from_environment().value_or(url_);
+  const std::vector<Endpoint> sentinels = parsed(url).front().sentinels;
+  const bool user_only = !sentinels.empty() && !sentinels.front().user.empty() && !sentinels.front().password &&
+                         from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
+  return user_only ? with_sentinel_password(url, "") : url;
 }
 
 // The command lines that we suggest hold no password. If --url equals REDLEASE_URL apart from the passwords, they are
@@ -126,8 +146,12 @@ std::optional<std::string> Context::url_from_environment() const {
 
 const Context::Access& Context::access() const {
   if (access_) return *access_;
-  (void)parsed(url_);  // reports a flawed URL before we wait for a pipe's writer
-  Access access{url_with_password(), tls_};
+  (void)parsed(url_);                        // reports a flawed URL before we wait for a pipe's writer
+  Access access{url_with_password(), tls_};  // reports a flawed password file at once
+  if (!password_file_.empty() && can_be_read_again(password_file_)) {
+    access.url = url_for_password_file();
+    access.credentials = std::make_shared<detail::CredentialCache>(password_provider(password_file_));
+  }
   if (const auto password = from_environment("REDLEASE_SENTINEL_PASSWORD"); !password.empty()) {
     access.url = with_sentinel_password(access.url, password);
   }
@@ -166,6 +190,7 @@ Client Context::client(ClientOptions base) const {
   if (in_memory()) return Client(url_, std::move(base));
   (void)parsed(access().url);  // throws for a flawed URL and names its source
   base.tls = access().tls;
+  if (access().credentials) base.credentials = password_provider(password_file_);
   return Client(access().url, std::move(base));
 }
 
@@ -200,6 +225,7 @@ std::vector<Endpoint> Context::endpoints() const {
   for (Endpoint& server : servers) {
     server.client_name = "redlease-cli";
     server.tls = access().tls;
+    if (!server.password) server.credential_cache = access().credentials;
     for (Endpoint& sentinel : server.sentinels) sentinel.tls = access().tls;
   }
   return servers;
@@ -221,7 +247,7 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
   const std::vector<std::string> given = server_urls(url_from_environment().value_or(url_)),
                                  used = server_urls(all.url);
   for (std::size_t i = 0; i < used.size(); ++i) {
-    servers.emplace_back(new Context(*this, given[i], {used[i], all.tls}));
+    servers.emplace_back(new Context(*this, given[i], {used[i], all.tls, all.credentials}));
   }
   return servers;
 }
@@ -229,7 +255,8 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
 std::unique_ptr<const Context> Context::node(const Endpoint& node) const {
   const Access& all = access();
   const std::string given = url_from_environment().value_or(url_);
-  return std::unique_ptr<const Context>(new Context(*this, node_url(given, node), {node_url(all.url, node), all.tls}));
+  return std::unique_ptr<const Context>(
+      new Context(*this, node_url(given, node), {node_url(all.url, node), all.tls, all.credentials}));
 }
 
 std::string Context::server() const {

@@ -84,13 +84,15 @@ class Context {
 
  private:
   struct Access {
-    std::string url;  // with the password
+    std::string url;  // with the password, unless that is in a file that can be read again
     TlsOptions tls;   // only files that can be read more than once
+    std::shared_ptr<detail::CredentialCache> credentials{};  // reads that file; null if there is none
   };
   Context(const Context& whole, std::string url, Access);
   // The first call reads the files, since a pipe can be read only once. Call it on the main thread only.
   const Access& access() const;
   std::string url_with_password() const;
+  std::string url_for_password_file() const;
   std::optional<std::string> url_from_environment() const;
   std::vector<Endpoint> parsed(const std::string& url) const;
 

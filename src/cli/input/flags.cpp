@@ -9,6 +9,7 @@ namespace {
 constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::acks", "--acks"},
     {"ClientOptions::fence_retention", "--fence-retention"},
+    {"ClientOptions::credentials", "--password-file"},
     {"ClientOptions::key_prefix", "--prefix"},
     {"ClientOptions::max_connections", "this tool"},
     {"ClientOptions::on_disk", "--on-disk"},

@@ -85,7 +85,9 @@ bool InputFile::read(char* into, std::size_t size, std::size_t& got) {
   for (;;) {
     pollfd input{descriptor_, POLLIN, 0};
     const bool ready = ::poll(&input, 1, 100) > 0;  // short, since another thread may receive the signal
-    if (const int signal = StopOnSignal::pending()) throw interrupted(signal, "while reading " + path_);
+    // A regular file is read in spite of a signal: the release that follows may need the password in it.
+    if (const int signal = StopOnSignal::pending(); signal != 0 && !can_be_read_again(path_))
+      throw interrupted(signal, "while reading " + path_);
     if (LeaseClock::now() >= end_) fail("it did not come to an end within " + show(limit_));
     if (!ready) continue;
     const ssize_t n = ::read(descriptor_, into, size);

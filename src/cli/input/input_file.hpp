@@ -7,7 +7,7 @@ namespace redlease::cli {
 
 /// A file named on the command line, read once. It may be a regular file, a FIFO, or an open descriptor of this process
 /// (/dev/stdin, or /dev/fd/63, which the shell uses for `<(command)`). Reading fails after `limit`, after 64 KiB of a
-/// line or 1 MiB in all, and on a signal. All functions throw Failure.
+/// line or 1 MiB in all, and for a pipe on a signal. All functions throw Failure.
 class InputFile {
  public:
   explicit InputFile(std::string path, Millis limit = Millis(60'000));

@@ -9,6 +9,7 @@
 #include "../../base/address_text.hpp"
 #include "../../base/fence_retention.hpp"
 #include "../../base/fork.hpp"
+#include "../../wire/credential_cache.hpp"
 #include "../../wire/resp.hpp"
 #include "../redis/redis_node.hpp"
 #include "../redis/release_command.hpp"
@@ -57,8 +58,9 @@ struct ClusterStore::State {
 ClusterStore::ClusterStore(Endpoint endpoint, std::size_t max_connections, std::shared_ptr<Observer> observer,
                            const Clock& clock, std::size_t max_inboxes, unsigned acks, bool on_disk,
                            Millis fence_retention)
-    : state_(new State(with_nodes({with_display(std::move(endpoint)), max_connections, std::move(observer), &clock,
-                                   max_inboxes, acks, on_disk, checked_retention(fence_retention)}))) {
+    : state_(new State(
+          with_nodes({with_credential_cache(with_display(std::move(endpoint))), max_connections, std::move(observer),
+                      &clock, max_inboxes, acks, on_disk, checked_retention(fence_retention)}))) {
   const ReplyReader probe;  // throws here if another hiredis is linked, as Dialer's constructor does
 }
 

@@ -132,6 +132,8 @@ void QuorumRun::fail(std::size_t node, Error error) {
 void QuorumRun::answered(const Pipeline::Request& request, Connection& connection) {
   lanes_.heard(request);
   if (request.ticket != round_) return;
+  // Only a server's first request is sent again after a new login: its vote must not be counted twice.
+  if (!std::exchange(replied_[request.number], true) && connection.logged_out()) return again(request);
   stages_[request.number] = Stage::done;
   call_.saw(request.number, answer_of(connection, request.at), &connection);
 }

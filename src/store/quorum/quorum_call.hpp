@@ -61,6 +61,7 @@ class QuorumRun final : private Pipeline::Listener {
   Observer* const observer_;
   const std::uint64_t round_;
   std::array<Stage, most_nodes> stages_{};
+  std::array<bool, most_nodes> replied_{};
 };
 
 // Connects to all servers, and waits a moment for slow ones. If the first call reached only a bare majority, its lease

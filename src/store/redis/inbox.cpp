@@ -47,7 +47,7 @@ WaitSession::Subscribed Subscription::connect(const Limits& limits) {
   std::unique_ptr<Connection> connection = std::move(opened).value();
   std::string& frame = connection->frame();
   append_command(frame, {"SUBSCRIBE", fmt::format("{}{}", channel_prefix, name_)});
-  if (connection->call(frame, limits) != Delivery::answered) {
+  if (connection->call(frame, limits) != Delivery::answered || connection->logged_out()) {
     error_ = connection->error();
     // Once: the server may be restarting. Twice in a row: it is a proxy that does not know SUBSCRIBE.
     closed_on_subscribe_ = error_.code == Errc::connection_closed;

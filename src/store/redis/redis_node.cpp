@@ -99,7 +99,7 @@ std::optional<Error> RedisNode::await_acks(const AckedLease& lease, const Limits
   const Reply* reply = nullptr;
   for (std::size_t pending = commands; pending > 0; --pending) {
     reply = connection.next_owed(limits);
-    if (reply == nullptr) {
+    if (reply == nullptr || connection.logged_out()) {
       Error error = connection.why_silent(limits.stop.stop_requested());
       if (connection.broken() && !connection.dead()) pool_.get().park(lent.value().keep());
       return error;
@@ -139,9 +139,11 @@ Result<Unit> RedisNode::ping(const Limits& limits) {
   Connection& connection = *lent.value();
   std::string& frame = connection.frame();
   append_command(frame, {"PING"});
-  if (connection.call(frame, limits) != Delivery::answered) {
+  if (connection.call(frame, limits) != Delivery::answered || connection.logged_out()) {
     saw_end(connection);
-    return connection.error();
+    if (!connection.logged_out() || !lent.value().used()) return connection.error();
+    lent.value().keep().reset();  // frees its place in the pool
+    return ping(limits);
   }
   if (connection.reply().is_error()) {
     const std::string& text = connection.reply().text;

@@ -82,6 +82,9 @@ ScriptAnswer answer_of(Connection& connection, Deadline sent) {
     answer.error = left ? no_longer_primary(answer.server) : refused_within(reply, answer.server);
   } else if (!reply.is_error()) {
     answer.reply = &reply;
+  } else if (connection.logged_out()) {
+    answer.delivery = Delivery::not_executed;
+    answer.error = connection.error();
   } else if (is_from_replica(reply.text) && connection.saw_replica()) {
     answer.delivery = Delivery::not_executed;
     answer.error = no_longer_primary(answer.server);

@@ -1,0 +1,34 @@
+// Holds a lease while the server's password changes. An agent keeps the current password or token in a file.
+#include <chrono>
+#include <cstdlib>
+#include <fstream>
+#include <iostream>
+#include <redlease/redlease.hpp>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+using namespace std::chrono_literals;
+
+int main(int argc, char** argv) try {
+  if (argc != 2) throw std::invalid_argument("usage: rotating_password FILE");
+  // Runs on a thread of the library. Capture by value.
+  const auto read_token = [file = std::string(argv[1])](const redlease::Endpoint&) {
+    std::string token;
+    if (!std::getline(std::ifstream(file), token)) throw std::runtime_error("no token in " + file);
+    return redlease::Credentials{.user = "app", .password = token, .valid_for = 15min};
+  };
+  const char* url = std::getenv("REDLEASE_URL");
+  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.credentials = read_token}};
+
+  const redlease::LeaseGuard lease{redis, "export", {.ttl = 4s, .wait = 10s}};
+  for (int page = 1; page <= 6; ++page) {
+    lease.ensure_held();
+    std::cout << "page " << page << std::endl;
+    std::this_thread::sleep_for(1s);
+  }
+  return EXIT_SUCCESS;
+} catch (const std::exception& error) {
+  std::cerr << error.what() << '\n';
+  return EXIT_FAILURE;
+}

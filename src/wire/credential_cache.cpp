@@ -1,0 +1,243 @@
+#include "credential_cache.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <exception>
+#include <list>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "../base/mutex.hpp"
+#include "../base/nap.hpp"
+#include "../base/out_of_memory.hpp"
+#include "../base/thread.hpp"
+#include "credential_schedule.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Shared with the threads that call the provider, because a hung one outlives the cache.
+struct CredentialCache::State : std::enable_shared_from_this<State> {
+  static constexpr std::chrono::minutes max_rotation{1};
+  static constexpr std::chrono::hours max_unused{1};  // addresses change, so servers must be forgotten
+  static constexpr std::chrono::seconds shutdown_timeout{1};
+
+  struct Server {
+    explicit Server(Endpoint at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
+    bool known() const noexcept { return login.ticket.version != 0; }
+    bool refused() const noexcept { return known() && *login.ticket.last_refused == login.ticket.version; }
+    bool in_use() const noexcept { return login.ticket.last_refused.use_count() > 1; }
+
+    Endpoint endpoint;  // never changes, so the provider reads it without the mutex
+    Login login{{}, {std::make_shared<std::atomic<std::uint64_t>>(0)}};
+    CredentialSchedule schedule;
+    std::shared_ptr<const Error> failure;  // of the last call
+    std::uint64_t returns{0};              // calls that have ended
+    bool urgent{false};
+    Deadline used_at{};
+    std::optional<Deadline> refused_since;
+  };
+  struct Call {
+    Deadline started{};
+    bool done{false};
+    std::jthread thread;
+  };
+
+  explicit State(std::shared_ptr<const Provider> given) : provider(std::move(given)) {}
+
+  Server& server_at(const Endpoint& at) REDLEASE_REQUIRES(mutex) {
+    Server& server = servers.try_emplace({at.host, at.port, at.path}, at).first->second;
+    server.used_at = LeaseClock::now();
+    return server;
+  }
+
+  // Starts the calls that are due. Returns when to look again.
+  Deadline step(Deadline now) noexcept REDLEASE_REQUIRES(mutex) {
+    Deadline next = deadline_after(now, std::chrono::minutes(1));  // the wait does not count a suspend
+    std::erase_if(servers, [&](const auto& entry) {
+      const Server& server = entry.second;
+      return !server.in_use() && server.schedule.idle() && now - server.used_at > max_unused;
+    });
+    for (auto& [address, server] : servers) {
+      if (server.in_use()) server.used_at = now;
+      if (server.schedule.next_call(server.urgent) <= now) start_call(server, now);
+      next = std::min(next, server.schedule.next_call(server.urgent));
+    }
+    return next;
+  }
+
+  void start_call(Server& server, Deadline now) noexcept REDLEASE_REQUIRES(mutex) {
+    server.schedule.on_call(now);
+    try {
+      std::list<Call> added(1);
+      Call& call = added.front();
+      call.started = now;
+      call.thread =
+          start_thread("redlease-login", [self = shared_from_this(), &server, &call] { self->fetch(server, call); });
+      calls.splice(calls.end(), added);
+    } catch (const std::exception&) {
+      on_return(server, failure_at(server, "no thread could be started for it"));
+    }
+  }
+
+  void fetch(Server& server, Call& call) noexcept {
+    Credentials credentials;
+    std::shared_ptr<const Error> failure;
+    try {
+      credentials = (*provider)(server.endpoint);
+    } catch (const std::exception& error) {
+      failure = failure_at(server, error.what());
+    } catch (...) {
+      failure = failure_at(server, "it threw something other than a std::exception");
+    }
+    const MutexLock lock(mutex);
+    if (!failure) {
+      server.schedule.on_credentials(call.started, LeaseClock::now(), credentials.valid_for, server.refused());
+      server.login.credentials = std::move(credentials);
+      ++server.login.ticket.version;
+    }
+    call.done = true;
+    on_return(server, std::move(failure));
+  }
+
+  void on_return(Server& server, std::shared_ptr<const Error> failure) noexcept REDLEASE_REQUIRES(mutex) {
+    if (failure) server.schedule.on_failure(LeaseClock::now());
+    server.failure = std::move(failure);
+    server.urgent = false;
+    ++server.returns;
+    changed.notify_all();
+  }
+
+  static std::shared_ptr<const Error> failure_at(const Server& server, const char* why) noexcept {
+    return shared_error([&] {
+      return Error{Errc::not_ready, fmt::format("ClientOptions::credentials failed for {} ({}); nothing was executed",
+                                                server.endpoint.display, why)};
+    });
+  }
+
+  void run() noexcept {
+    for (;;) {
+      std::list<Call> done;  // joined without the mutex: the provider's thread-local objects may be slow to destroy
+      const MutexLock lock(mutex);
+      if (closed) return;
+      const Deadline now = LeaseClock::now();
+      const Deadline next = step(now);
+      if (const auto call = std::ranges::find_if(calls, &Call::done); call != calls.end()) {
+        done.splice(done.end(), calls, call);
+      } else {
+        changed.wait_for(mutex, next - now);
+      }
+    }
+  }
+
+  void close() noexcept {
+    const MutexLock lock(mutex);
+    closed = true;
+    changed.notify_all();
+    for (Call& call : calls) {
+      const Deadline until = deadline_after(call.started, shutdown_timeout);
+      while (!call.done && LeaseClock::now() < until) changed.wait_for(mutex, slice(until));
+      call.done ? call.thread.join() : call.thread.detach();
+    }
+  }
+
+  const std::shared_ptr<const Provider> provider;
+  Mutex mutex;
+  std::condition_variable_any changed;
+  std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
+  std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
+  // The Endpoint::primary of each server that has accepted a login. A sentinel's consent says nothing about its
+  // primary.
+  std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
+  bool closed REDLEASE_GUARDED_BY(mutex){false};
+};
+
+struct CredentialCache::Scheduler {
+  explicit Scheduler(std::shared_ptr<const Provider> provider) : state(std::make_shared<State>(std::move(provider))) {}
+  ~Scheduler() { state->close(); }
+
+  const std::shared_ptr<State> state;
+  std::jthread thread;  // started under the state's mutex
+};
+
+CredentialCache::CredentialCache(Provider provider)
+    : scheduler_([shared = std::make_shared<const Provider>(std::move(provider))] { return new Scheduler(shared); }) {}
+
+CredentialCache::~CredentialCache() = default;
+
+Result<CredentialCache::Login> CredentialCache::get(const Endpoint& at, const Limits& limits, bool retry) {
+  Scheduler& scheduler = scheduler_.get();
+  State& state = *scheduler.state;
+  const MutexLock lock(state.mutex);
+  State::Server& server = state.server_at(at);
+  const Deadline now = LeaseClock::now();
+  if (!server.schedule.expired(now) && !server.refused()) return Login(server.login);
+  try {
+    if (!scheduler.thread.joinable()) scheduler.thread = start_thread("redlease-login", [&state] { state.run(); });
+  } catch (const std::system_error&) {
+    return *State::failure_at(server, "no thread could be started for it");
+  }
+  server.urgent = true;
+  state.changed.notify_all();
+
+  // Half of the time is kept for trying the old login. Without one, a little is kept, so that this error reaches a
+  // caller that waits on another thread with the same limit.
+  const bool fall_back = server.known() && !retry;
+  const auto left = std::max(limits.deadline, now) - now;
+  const Deadline until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
+                                   : deadline_after(now, left - left / 8);
+  const LoginTicket before = server.login.ticket;  // also keeps `server` from being forgotten
+  const auto returned = [&, returns = server.returns] { return server.returns != returns; };
+  const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(true) > until;
+  while (!backing_off && !returned() && !limits.stop.stop_requested() && LeaseClock::now() < until) {
+    state.changed.wait_for(state.mutex, limits.stop, slice(until), returned);
+  }
+
+  if (limits.stop.stop_requested()) {
+    return Error{Errc::cancelled,
+                 fmt::format("a stop was requested while waiting for the credentials for {}", at.display)};
+  }
+  if (fall_back || server.login.ticket.version != before.version) return Login(server.login);
+  if (server.failure) return *server.failure;
+  if (server.known() && !server.schedule.pending_since()) return Login(server.login);  // backing off
+  return Error{Errc::timed_out,
+               fmt::format("ClientOptions::credentials gave no login for {} within the limit; nothing was executed. "
+                           "It hangs, or the limit is too short",
+                           at.display)};
+}
+
+void CredentialCache::on_accepted(const Endpoint& at, const LoginTicket& ticket) {
+  State& state = *scheduler_.get().state;
+  const MutexLock lock(state.mutex);
+  State::Server& server = state.server_at(at);
+  state.accepted_by.insert(at.primary);
+  server.refused_since.reset();
+  if (!server.failure) server.schedule.on_login();
+  std::uint64_t version = ticket.version;
+  ticket.last_refused->compare_exchange_strong(version, 0);  // the server has caught up with the provider
+}
+
+bool CredentialCache::on_refused(const Endpoint& at, const LoginTicket& ticket) {
+  ticket.refuse();
+  State& state = *scheduler_.get().state;
+  const MutexLock lock(state.mutex);
+  State::Server& server = state.server_at(at);
+  const Deadline now = LeaseClock::now();
+  if (!server.refused_since) server.refused_since = now;
+  return state.accepted_by.contains(at.primary) && now - *server.refused_since < State::max_rotation;
+}
+
+Endpoint with_credential_cache(Endpoint endpoint) {
+  for (Endpoint& sentinel : endpoint.sentinels) sentinel = with_credential_cache(std::move(sentinel));
+  if (endpoint.credentials) {
+    endpoint.credential_cache = std::make_shared<CredentialCache>(std::exchange(endpoint.credentials, nullptr));
+  }
+  return endpoint;
+}
+
+}  // namespace redlease::inline v0::detail

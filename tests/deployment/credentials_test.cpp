@@ -1,0 +1,173 @@
+// When ClientOptions::credentials is called, and what happens if it misbehaves.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <future>
+#include <vector>
+
+#include "deployment/secret_store.hpp"
+#include "redlease/store/redis_store.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "support/children.hpp"
+#include "support/sanitized.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::login_tests::provider {
+
+constexpr Millis patience{30'000};
+
+AcquireResult try_once(Client& client, const std::string& key = "job") {
+  return client.try_acquire(key, {.ttl = Millis(60'000), .op_timeout = Millis(20'000)});
+}
+bool works(Client& client, const std::string& key = "job") {
+  return try_once(client, key).outcome() == AcquireOutcome::acquired;
+}
+std::error_code code_of(const AcquireResult& result) {
+  return result.unavailable() != nullptr ? result.unavailable()->error.code : std::error_code();
+}
+
+class Provider : public ::testing::Test {
+ protected:
+  Provider() {
+    RawClient(server_.unix_url()).command({"ACL", "SETUSER", "default", "resetkeys"});
+    rotate(server_, 0);
+  }
+  RedisServer server_;
+  SecretStore secrets_;
+};
+
+TEST_F(Provider, IsCalledOnceForAllCallersAndOncePerRotation) {
+  Client client(server_.url(), secrets_.options());
+  for (int version = 0; version < 3; ++version) {
+    rotate(server_, secrets_->version = version);
+    secrets_->hangs = true;
+    std::deque<std::jthread> callers;
+    for (int i = 0; i < 32; ++i) callers.emplace_back([&, i] { EXPECT_TRUE(works(client, std::to_string(i))); });
+    std::this_thread::sleep_for(Millis(100));
+    secrets_->hangs = false;
+    callers.clear();
+    EXPECT_EQ(secrets_->calls, version + 1);
+  }
+}
+
+TEST_F(Provider, IsCalledAgainInTheBackgroundUntilTheClientEnds) {
+  {
+    Client client(server_.url(), secrets_.options(Millis(150)));
+    ASSERT_TRUE(works(client));
+    const int before = secrets_->calls;
+    EXPECT_TRUE(eventually([&] { return secrets_->calls >= before + 3; }, patience));
+  }
+  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, patience));
+}
+
+TEST_F(Provider, IsNotHammeredWhileItFailsOrLags) {
+  for (const bool throws : {true, false}) {
+    const SecretStore wrong;
+    wrong->version = 7;
+    wrong->throws = throws;
+    Client client(server_.url(), wrong.options());
+    const Stopwatch watch;
+    while (watch.elapsed() < Millis(700)) EXPECT_FALSE(works(client));
+    EXPECT_LE(wrong->calls, 6 + watch.elapsed() / Millis(1'000));
+  }
+}
+
+TEST_F(Provider, RefusalEndsAWaitOnlyIfNoLoginHasEverWorked) {
+  Client client(server_.url(), secrets_.options());
+  secrets_->version = 1;
+  EXPECT_EQ(code_of(client.acquire("job", {.wait = forever})), Errc::denied);
+  rotate(server_, 1);
+  EXPECT_TRUE(works(client));
+  rotate(server_, 2);
+  EXPECT_EQ(code_of(try_once(client)), Errc::not_ready);
+}
+
+TEST_F(Provider, HangingDelaysNoRenewalNoLossSignalAndNoDestructor) {
+  {
+    Client client(server_.url(), secrets_.options(Millis(100)));
+    const LeaseGuard guard(client, "job", {.ttl = Millis(3'000), .wait = patience});
+    secrets_->hangs = true;
+    ASSERT_TRUE(eventually([&] { return secrets_->running == 1; }, patience));
+    // The first renewal may need a new connection. It tries the expired login, which this server still accepts.
+    for (int renewal = 0; renewal < 2; ++renewal) {
+      const Deadline before = guard.deadline();
+      ASSERT_TRUE(eventually([&] { return guard.deadline() > before; }, patience));
+    }
+    rotate(server_, 1);
+    EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }, patience));
+  }
+  EXPECT_GE(secrets_->running, 1);
+  secrets_->hangs = false;
+  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, patience));
+}
+
+TEST_F(Provider, LateResultServesTheNextAttempt) {
+  Client client(server_.url(), secrets_.options());
+  secrets_->hangs = true;
+  EXPECT_EQ(code_of(client.try_acquire("job", {.op_timeout = Millis(100)})), Errc::timed_out);
+  secrets_->hangs = false;
+  EXPECT_TRUE(works(client));
+  EXPECT_EQ(secrets_->calls, 1);
+}
+
+TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
+  if (sanitized) GTEST_SKIP() << "sanitizers do not support new threads after a fork with threads";
+  Client client(server_.url(), secrets_.options());
+  secrets_->hangs = true;
+  EXPECT_EQ(code_of(client.try_acquire("job")), Errc::timed_out);
+  const auto child = [&](int) {
+    secrets_->hangs = false;
+    if (!works(client)) throw std::runtime_error("the child could not log in");
+  };
+  EXPECT_EQ(run_children(1, child, patience), std::vector<int>{0});
+}
+
+TEST_F(Provider, BelongsToTheEndpointOfAStoreThatIsHandedIn) {
+  Endpoint endpoint = parse_endpoint(server_.url());
+  endpoint.credentials = secrets_.options().credentials;
+  const auto store = std::make_shared<RedisStore>(endpoint);
+  EXPECT_THROW(Client(store, secrets_.options()), std::invalid_argument);
+  Client client(store);
+  EXPECT_TRUE(works(client));
+}
+
+// A connection that the server accepted while it had a password works without AUTH while it has none, and gets NOAUTH
+// when it has one again. So it looks like one whose token has expired.
+struct ExpiringServer {
+  ExpiringServer() {
+    admin.config_set("requirepass", "token");
+    proxy.stall();
+  }
+  RedisServer server;
+  RawClient admin{server.unix_url()};
+  FaultProxy proxy{server.url()};
+};
+
+void expect_new_login_after_noauth(std::size_t count, const std::function<bool(Client&)>& call) {
+  std::deque<ExpiringServer> servers(count);
+  std::string url = servers[0].proxy.url();
+  if (count == 3) url = fmt::format("quorum:{},{},{}", url, servers[1].proxy.url(), servers[2].proxy.url());
+  const auto expired = std::make_shared<std::atomic<bool>>(false);
+  const auto provider = [expired](const Endpoint&) { return Credentials{.password = *expired ? "token" : ""}; };
+  Client client(url, {.quarantine = Millis(0), .credentials = provider});
+  auto first = std::async(std::launch::async, [&] { return works(client, "first"); });
+  for (ExpiringServer& each : servers) {
+    EXPECT_TRUE(eventually([&] { return each.admin.info("connected_clients") != "1"; }, patience));
+    each.admin.command({"ACL", "SETUSER", "default", "nopass"});
+    each.proxy.heal();
+  }
+  ASSERT_TRUE(first.get());
+  *expired = true;
+  for (ExpiringServer& each : servers) each.admin.command({"ACL", "SETUSER", "default", ">token"});
+  EXPECT_TRUE(call(client));
+}
+
+TEST(ExpiredLogin, RequestIsSentAgainAfterANewLogin) {
+  expect_new_login_after_noauth(1, [](Client& client) { return works(client); });
+  expect_new_login_after_noauth(1, [](Client& client) { return client.ping().has_value(); });
+  expect_new_login_after_noauth(1, [](Client& client) { return client.inspect("job").has_value(); });
+  expect_new_login_after_noauth(3, [](Client& client) { return works(client); });
+}
+
+}  // namespace redlease::login_tests::provider

@@ -1,0 +1,52 @@
+#pragma once
+#include <atomic>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include "redlease/endpoint.hpp"
+#include "redlease/redlease.hpp"
+#include "redlease/testing/redis_server.hpp"
+#include "support/raw_client.hpp"
+
+namespace redlease::login_tests {
+
+inline std::string password_of(int version) { return "s3cret-" + std::to_string(version); }
+
+/// Makes this the only password of the user "app", and closes that user's connections.
+inline void rotate(const RedisServer& server, int version) {
+  RawClient admin(server.unix_url());
+  admin.command({"ACL", "SETUSER", "app", "on", "resetpass", ">" + password_of(version), "~*", "+@all"});
+  admin.command({"ACL", "SETUSER", "app", "&*"});  // Redis 6.0 refuses this, and does not need it
+  admin.command({"CLIENT", "KILL", "USER", "app"});
+}
+
+/// What a provider asks. It can fail and hang.
+class SecretStore {
+ public:
+  struct State {
+    std::atomic<int> version{0}, calls{0}, running{0};
+    std::atomic<bool> throws{false}, hangs{false};
+  };
+  ~SecretStore() { state_->hangs = false; }
+  State* operator->() const { return state_.get(); }
+  bool provider_exists() const { return state_.use_count() > 1; }
+
+  ClientOptions options(std::optional<Millis> valid_for = {}) const {
+    const auto provider = [state = state_, valid_for](const Endpoint&) {
+      ++state->running;
+      ++state->calls;
+      while (state->hangs) std::this_thread::sleep_for(Millis(5));
+      --state->running;
+      if (state->throws) throw std::runtime_error("the vault is sealed");
+      return Credentials{"app", password_of(state->version), valid_for};
+    };
+    return {.quarantine = Millis(0), .credentials = provider};
+  }
+
+ private:
+  std::shared_ptr<State> state_{std::make_shared<State>()};
+};
+
+}  // namespace redlease::login_tests

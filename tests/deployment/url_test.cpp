@@ -1,0 +1,54 @@
+// URLs as hosting providers hand them out.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <stdexcept>
+#include <string>
+
+#include "redlease/endpoint.hpp"
+#include "redlease/redlease.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "redlease/testing/redis_server.hpp"
+#include "support/raw_client.hpp"
+
+namespace redlease::url_tests {
+
+std::string error_of(const std::string& url) {
+  try {
+    const Client client(url);
+  } catch (const std::invalid_argument& error) {
+    return error.what();
+  }
+  return "accepted";
+}
+
+TEST(HostedUrl, ValkeySchemeAndDbParameterReachTheDatabase) {
+  const RedisServer server;
+  const FaultProxy proxy(fmt::format("valkey://127.0.0.1:{}?db=2", server.port()));
+  Client client(proxy.url());
+  const LeaseGuard guard(client, "job", {.wait = Millis(30'000)});
+  RawClient admin(server.unix_url());
+  admin.command({"SELECT", "2"});
+  EXPECT_TRUE(admin.exists("job"));
+}
+
+TEST(HostedUrl, ValkeySchemesWorkInEveryTopology) {
+  EXPECT_EQ(parse_endpoint("valkeys://u:p@h/2?db=2").display, "rediss://h:6379/2");
+  EXPECT_EQ(parse_endpoint("valkey+sentinel://a,b/main?db=2").display, "redis+sentinel://a:26379,b:26379/main/2");
+  EXPECT_EQ(parse_endpoint("valkeys+cluster://a,valkey?db=0").display, "rediss+cluster://a:6379,valkey:6379");
+  EXPECT_EQ(parse_quorum("quorum:valkey://a?db=1,valkeys://b,valkey://c").size(), 3U);
+  EXPECT_EQ(error_of("valkey+cluster://a?db=2"), "redlease: not a server URL: a cluster has only the database 0");
+}
+
+TEST(HostedUrl, UnknownParameterIsNamedUnlessItMayBePartOfAPassword) {
+  for (const char* url : {"rediss://u:p@h:6380?ssl_cert_reqs=none", "redis://h:6380/?db=1&ssl_cert_reqs=none"}) {
+    EXPECT_EQ(error_of(url), "redlease: not a server URL: unknown parameter 'ssl_cert_reqs' (known: db)");
+  }
+  for (const char* url : {"redis+sentinel://h/main?sentinel_password=top&secret=x", "redis://user:123?secret",
+                          "redis://user:123?secret=x@h", "unix://user:a@/b?secret=x@/run/redis.sock"}) {
+    EXPECT_NE(error_of(url).find("%3F"), std::string::npos) << error_of(url);
+    EXPECT_EQ(error_of(url).find("secret"), std::string::npos) << error_of(url);
+  }
+}
+
+}  // namespace redlease::url_tests
