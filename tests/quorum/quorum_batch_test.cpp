@@ -136,9 +136,9 @@ TEST(QuorumBatch, AnAdoptedLeaseIsRenewedIfAMajorityHasIt) {
     renew(*executor, Millis(5'000), BatchExecutor::Verb::adopt);
     return said(*executor);
   };
-  EXPECT_EQ(adopted_if_held_at(1), BatchExecutor::Said::not_ours);
   EXPECT_EQ(adopted_if_held_at(2), BatchExecutor::Said::done);
   EXPECT_TRUE(eventually([&] { return RawClient(servers[1].unix_url()).pttl("job") > 20'000; }));
+  EXPECT_EQ(adopted_if_held_at(1), BatchExecutor::Said::not_ours);
 }
 
 TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {

@@ -120,9 +120,11 @@ void AcquireCall::saw_first(std::size_t node, ScriptAnswer&& answer, Connection*
   };
   switch (reply.items[0].integer) {
     case 1: {
-      learn_time(reply.items[2]);
       const std::int64_t fence_time = to_number(reply.items[3].text);
-      if (fence_time > 0 && fence_time == proposed_time_) {
+      const bool accepted = fence_time > 0 && fence_time == proposed_time_;
+      // A slow round trip would spoil a good estimate, and the next acquire would wait for the difference.
+      if (!accepted || now - connection->called_at() <= connection->server_time_error(now)) learn_time(reply.items[2]);
+      if (accepted) {
         const std::int64_t ahead = fence_time - std::clamp<std::int64_t>(to_number(reply.items[2].text), 0, fence_time);
         const Deadline reached = deadline_after(now, std::chrono::microseconds(std::min(ahead, max_ahead_micros)));
         fence_reached_at_ = std::min(fence_reached_at_.value_or(reached), reached);
