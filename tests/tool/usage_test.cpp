@@ -27,7 +27,7 @@ TEST(ToolUsage, WhatIsWrongWithTheCommandLineIsSaidInItsOwnWords) {
       {{"renew", "nightly"}, "no token is given: say --token or set REDLEASE_TOKEN"},
       {{"show", "nightly", "--url", "foo"}, "redlease: --url: not a server URL: it does not begin with redis://"},
       {{"show", "nightly", "--url", "unix://tmp/s"}, "three slashes, as in unix:///"},
-      {{"run", "nightly", "--url", "http://127.0.0.1", "--", "true"}, "or memory: for leases within this process"}};
+      {{"run", "nightly", "--url", "http://127.0.0.1", "--", "true"}, "unknown scheme 'http' (known: redis"}};
   for (const auto& [words, said] : mistakes) {
     const auto result = run_tool(words, {.url = url});
     EXPECT_EQ(result.exit, 64) << result.err;
