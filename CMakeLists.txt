@@ -138,12 +138,15 @@ target_sources(redlease PRIVATE
   src/wire/dialer.cpp
   src/wire/handshake.cpp
   src/wire/pool.cpp
+  src/wire/primary_tracker.cpp
   src/wire/resolve.cpp
   src/wire/resp.cpp
+  src/wire/sentinel_query.cpp
   src/wire/sentinels.cpp
   src/wire/server_errors.cpp
   src/wire/tcp.cpp
   src/wire/tls.cpp
+  src/wire/tls_context.cpp
   src/wire/tls_transport.cpp)
 target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/client.hpp

@@ -75,15 +75,16 @@ class REDLEASE_EXPORT Client {
   /// again; it counts from the grant. Throws as try_acquire does.
   Lease adopt(const LeaseKey&, const OwnerToken&, const LeaseOptions& = {});
 
-  /// Tells who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most 1 s. Throws
-  /// std::invalid_argument if prefix and name together are no valid LeaseKey.
+  /// Tells who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
+  /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   Result<LeaseInfo> inspect(const LeaseKey&);
 
   /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. A key that
-  /// holds something else is left alone (not_a_lease). Takes at most 1 s. Throws as inspect does.
+  /// holds something else is left alone (not_a_lease). Takes at most ClientOptions::call_timeout. Throws as inspect
+  /// does.
   Result<bool> break_lease(const LeaseKey&);
 
-  /// Whether the server answers. Takes at most 1 s.
+  /// Whether the server answers. Takes at most ClientOptions::call_timeout.
   Result<Unit> ping();
 
  private:

@@ -15,7 +15,7 @@ namespace redlease::inline v0 {
 /// Stores a hash with the fields `fence` and `value` that never expires, since it is your data. A key that holds
 /// anything else is left alone (not_a_lease). If the server does not answer in time, the error is
 /// Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no LeaseKey and
-/// for a fence above 2^53 - 2. Takes at most 1 s.
+/// for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
 REDLEASE_EXPORT Result<Fenced> fenced_set(Client&, std::string_view resource_key, std::string_view value, FencingToken);
 
 }  // namespace redlease::inline v0

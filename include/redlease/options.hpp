@@ -117,6 +117,9 @@ struct ClientOptions {
   /// call that needs a new login fails with not_ready or timed_out; open connections go on. It is called as long as the
   /// Client or one of its leases exists. A call that takes over a second may outlive them, so capture by value.
   std::function<Credentials(const Endpoint&)> credentials{};
+
+  /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and fenced_set; 1 ms to 24 h.
+  Millis call_timeout{1'000};
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.

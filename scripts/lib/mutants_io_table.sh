@@ -444,13 +444,13 @@ mutant 'a server in quarantine grants nothing' store/quorum/fenced_call.cpp \
   quorum_client_test QuorumQuarantine.AServerThatHasRestartedGrantsNothingForThatLongAndSaysSo
 
 # --- Sentinels ---
-mutant 'the sentinel with the highest epoch is believed' wire/sentinels.cpp 's/each.answer->epoch > best->epoch/false/' \
+mutant 'the sentinel with the highest epoch is believed' wire/primary_tracker.cpp 's/ranges::max_element/ranges::min_element/' \
   sentinel_test SentinelTrouble.TheHigherEpochIsBelievedWhoeverAnswersFirst
-mutant 'the first sentinel that answers is not believed at once' wire/sentinels.cpp 's/settled_at_ = deadline_in(first_choice);/settled_at_ = Deadline::min();/' \
+mutant 'the first sentinel that answers is not believed at once' wire/sentinels.cpp 's/now >= settle_at_/true/' \
   sentinel_test SentinelTrouble.ANewProcessDoesNotBelieveTheFirstSentinelBeforeOthersHadTimeToAnswer
-mutant 'a replica is not taken for the primary' wire/dialer.cpp 's/ || role.items\[0\].text == "master") return/ || true) return/' \
+mutant 'a replica is not taken for the primary' wire/sentinel_query.cpp 's/role->items\[0\].text != "master"/false/' \
   sentinel_test SentinelTrouble.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
-mutant 'calls to a primary that was replaced are given up' wire/sentinels.cpp '/^    primary_->given_up.request_stop();$/d' \
+mutant 'calls to a primary that was replaced are given up' wire/sentinels.cpp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
   sentinel_test Failover.AHungPrimaryIsLeftAndNeverUsedAgain
 
 # --- Clusters ---

@@ -65,17 +65,17 @@ Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOpt
 
 Result<LeaseInfo> Client::inspect(const LeaseKey& key) {
   const std::shared_ptr<Core> core = state_->core;
-  return core->store->inspect(full_name(*core, key.str()), short_call());
+  return core->store->inspect(full_name(*core, key.str()), core->call_limits());
 }
 
 Result<bool> Client::break_lease(const LeaseKey& key) {
   const std::shared_ptr<Core> core = state_->core;
-  return core->store->break_lease(full_name(*core, key.str()), short_call());
+  return core->store->break_lease(full_name(*core, key.str()), core->call_limits());
 }
 
 Result<Unit> Client::ping() {
   const std::shared_ptr<Core> core = state_->core;
-  return core->store->ping(short_call());
+  return core->store->ping(core->call_limits());
 }
 
 }  // namespace redlease::inline v0

@@ -39,6 +39,7 @@ Core::Core(std::shared_ptr<LeaseStore> s, const ClientOptions& options)
       prefix(options.key_prefix),
       drift(options.drift),
       on_disk(options.on_disk),
+      call_timeout(options.call_timeout),
       stopped(stopped_token()),
       holder(&host_and_pid),
       keeper([this] { return new Keeper(store, observer, clock, prefix, stopped); }) {}

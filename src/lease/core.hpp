@@ -36,6 +36,7 @@ struct Core {
   std::string prefix;
   double drift;
   bool on_disk;
+  Millis call_timeout;
   std::stop_token stopped;         // has stopped: for work that has no lease
   PerProcess<std::string> holder;  // "host:pid"
   PerProcess<Keeper> keeper;
@@ -49,6 +50,8 @@ struct Core {
     using namespace std::chrono_literals;
     return std::chrono::nanoseconds(std::llround(static_cast<double>(ttl.count()) * drift * 1e6)) + 2ms;
   }
+
+  Limits call_limits() const noexcept { return {deadline_in(call_timeout), {}}; }
 
   // The time for observer events. Without an observer the clock is not read.
   Deadline told_at() const noexcept { return observer ? clock.now() : Deadline(); }
@@ -68,9 +71,6 @@ const Options& checked(const Options& options) {
   if (const auto what = flaw(options)) throw std::invalid_argument(fmt::format("redlease: {}::{}", type, *what));
   return options;
 }
-
-// The limits of inspect, break_lease, ping and fenced_set: 1 s.
-inline Limits short_call() noexcept { return {deadline_in(Millis(1'000)), {}}; }
 
 // Prefix and name joined. Throws std::invalid_argument if the result is not a valid name.
 std::string full_name(const Core&, std::string_view name);

@@ -12,7 +12,7 @@ Result<Fenced> fenced_set(Client& client, std::string_view resource_key, std::st
     throw std::invalid_argument("redlease: a fencing token is at most 2^53 - 2, as the servers' scripts count");
   }
   const std::shared_ptr<Core> core = LeaseMaker::core(client);
-  return core->store->fenced_set(full_name(*core, LeaseKey(resource_key).str()), value, fence, short_call());
+  return core->store->fenced_set(full_name(*core, LeaseKey(resource_key).str()), value, fence, core->call_limits());
 }
 
 }  // namespace redlease::inline v0

@@ -27,17 +27,6 @@ constexpr std::chrono::seconds plain_for{10};
 // Between two attempts to connect to the primary, while the sentinels are asked again.
 constexpr Millis first_pause{10}, longest_primary_pause{100};
 
-// Asks the server itself whether it is the primary, because sentinels may not know of a failover yet.
-std::optional<Error> refusal_as_primary(Connection& connection, const Limits& limits) {
-  std::string& frame = connection.frame();
-  append_command(frame, {"ROLE"});
-  if (connection.call(frame, limits) != Delivery::answered) return connection.error();
-  const Reply& role = connection.reply();
-  if (role.kind != Reply::Kind::array || role.elements == 0 || role.items[0].text == "master") return std::nullopt;
-  return Error{Errc::not_ready,
-               fmt::format("{} is a replica, though the sentinels name it as the primary", connection.server())};
-}
-
 // An attempt to connect to a hung server ends when the caller stops it, or when another server has replaced this one.
 class UntilReplaced {
  public:
@@ -144,13 +133,13 @@ Result<std::unique_ptr<Connection>> Dialer::dial_primary(const Limits& limits) {
     auto opened = dial(primary.endpoint, attempt.limits());
     std::optional<Error> error;
     if (opened.has_value()) {
-      error = refusal_as_primary(*opened.value(), attempt.limits());
+      error = sentinels_.get().verify(primary, *opened.value(), attempt.limits());
       if (!error) opened.value()->end_with(primary.given_up);
     } else {
       error = opened.error();
     }
     if (!error) return opened;
-    sentinels_.get().ask_again();
+    sentinels_.get().on_failure(primary, *error);
     const Deadline next = deadline_in(pause);
     if (!is_passing(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.

@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cerrno>
 #include <condition_variable>
 #include <memory>
@@ -15,43 +14,16 @@
 
 #include <fmt/format.h>
 #include "../base/mutex.hpp"
+#include "../base/nap.hpp"
+#include "../base/process_wide.hpp"
 #include "../base/thread.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr std::size_t most_lookups = 16;
+constexpr std::size_t max_lookups = 16, max_host_names = 1'024;
 // An older lookup may hang on a name server that has since recovered, so it is not shared.
-constexpr Millis fresh{1'000};
-
-struct Pending {
-  Pending(std::string name, Lookup by, Deadline now) : host(std::move(name)), lookup(by), started(now) {}
-  const std::string host;
-  const Lookup lookup;
-  const Deadline started;
-  Mutex mutex{};
-  std::condition_variable_any done{};
-  std::optional<Found> found REDLEASE_GUARDED_BY(mutex){};
-};
-
-struct Running {
-  std::uint64_t generation;
-  Mutex mutex{};
-  std::vector<std::shared_ptr<Pending>> lookups REDLEASE_GUARDED_BY(mutex){};  // newest last
-};
-
-// Leaked on purpose. At exit a lookup may outlive every static. In a forked child the parent's mutex may be locked. Not
-// a static with an initialiser, since a fork could leave its guard locked as well.
-Running& running() {
-  static constinit std::atomic<Running*> current{nullptr};
-  const std::uint64_t now = fork_generation();
-  Running* known = current.load();
-  if (known != nullptr && known->generation == now) return *known;
-  auto* made = new Running{now};
-  if (current.compare_exchange_strong(known, made)) return *made;
-  delete made;
-  return *known;
-}
+constexpr Millis share_lookup_for{1'000};
 
 Found addresses_of(const std::string& host, int flags) {
   addrinfo hints{};
@@ -73,44 +45,12 @@ Found addresses_of(const std::string& host, int flags) {
   return found;
 }
 
-void look_up(Running& all, const std::shared_ptr<Pending>& pending) {
-  Found found;
-  try {
-    found = pending->lookup(pending->host);
-  } catch (const std::bad_alloc&) {
-    found.code = EAI_MEMORY;
-  }
-  {
-    const MutexLock lock(all.mutex);
-    std::erase(all.lookups, pending);
-  }
-  {
-    const MutexLock lock(pending->mutex);
-    pending->found = std::move(found);
-  }
-  pending->done.notify_all();
-}
-
-// Returns a lookup to wait for. Null if there are too many.
-std::shared_ptr<Pending> join_or_start(const std::string& host, Lookup lookup) {
-  Running& all = running();
-  const MutexLock lock(all.mutex);
-  const bool full = all.lookups.size() >= most_lookups;
-  const Deadline now = LeaseClock::now();
-  const auto shared = std::find_if(all.lookups.rbegin(), all.lookups.rend(), [&](const auto& one) {
-    return one->host == host && one->lookup == lookup && (full || now - one->started < fresh);
-  });
-  if (shared != all.lookups.rend()) return *shared;
-  if (full) return nullptr;
-  auto pending = std::make_shared<Pending>(host, lookup, now);
-  all.lookups.push_back(pending);
-  try {
-    start_thread("redlease-dns", [&all, pending] { look_up(all, pending); }).detach();
-  } catch (...) {
-    all.lookups.pop_back();
-    throw;
-  }
-  return pending;
+// Whether the name server has answered. "No such name" is an answer: the old address may be another server's now.
+bool is_dns_answer(const Found& found) noexcept {
+#ifdef EAI_NODATA
+  if (found.code == EAI_NODATA) return true;
+#endif
+  return found.code == 0 || found.code == EAI_NONAME;
 }
 
 Error failure(Errc code, const std::string& host, const std::string& why) {
@@ -134,6 +74,105 @@ Result<std::vector<SocketAddress>> with_port(const Found& found, const std::stri
   return addresses;
 }
 
+class Resolver {
+ public:
+  Result<std::vector<SocketAddress>> resolve(const std::string& name, std::uint16_t port, const Limits&, Lookup);
+
+ private:
+  // The mutex guards all that changes. Lookups of one host are numbered from 1, and may end in any order.
+  struct Host {
+    std::string name;
+    Lookup lookup;
+    std::uint64_t started{0}, finished{0}, answered{0};  // the highest number of each
+    Found answer{}, error{};                             // the latest of each
+    Deadline started_at{};
+    std::optional<Deadline> silent_since{};  // no lookup has ended since one began at this time
+  };
+
+  std::shared_ptr<Host> host_of(const std::string& name, Lookup) REDLEASE_REQUIRES(mutex_);
+  std::optional<std::string> join_or_start(const std::shared_ptr<Host>&, Deadline now) REDLEASE_REQUIRES(mutex_);
+  void look_up(Host&, std::uint64_t number) noexcept;
+
+  Mutex mutex_;
+  std::condition_variable_any finished_;
+  std::vector<std::shared_ptr<Host>> hosts_ REDLEASE_GUARDED_BY(mutex_);  // the most recently used last
+  std::size_t running_ REDLEASE_GUARDED_BY(mutex_){0};
+};
+
+std::shared_ptr<Resolver::Host> Resolver::host_of(const std::string& name, Lookup lookup) {
+  const auto found =
+      std::ranges::find_if(hosts_, [&](const auto& host) { return host->name == name && host->lookup == lookup; });
+  if (found != hosts_.end()) {
+    std::rotate(found, found + 1, hosts_.end());
+  } else {
+    if (hosts_.size() == max_host_names) hosts_.erase(hosts_.begin());
+    hosts_.push_back(std::make_shared<Host>(Host{name, lookup}));
+  }
+  return hosts_.back();
+}
+
+// Makes sure that a lookup of the host is running, or returns why none can.
+std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& host, Deadline now) {
+  const bool full = running_ >= max_lookups;
+  if (host->finished < host->started && (full || now - host->started_at < share_lookup_for)) return std::nullopt;
+  if (full) return fmt::format("{} other lookups have had no answer yet; is the name server down?", max_lookups);
+  try {
+    start_thread("redlease-dns", [this, host, number = host->started + 1] { look_up(*host, number); }).detach();
+  } catch (const std::system_error& error) {
+    return fmt::format("no thread could be started for it ({})", error.what());
+  }
+  ++running_;
+  ++host->started;
+  host->started_at = now;
+  return std::nullopt;
+}
+
+void Resolver::look_up(Host& host, std::uint64_t number) noexcept {
+  Found found;
+  try {
+    found = host.lookup(host.name);
+  } catch (const std::bad_alloc&) {
+    found.code = EAI_MEMORY;
+  }
+  const MutexLock lock(mutex_);
+  --running_;
+  host.silent_since.reset();
+  host.finished = std::max(host.finished, number);
+  if (!is_dns_answer(found)) {
+    host.error = std::move(found);
+  } else if (number > host.answered) {
+    host.answered = number;
+    host.answer = std::move(found);
+  }
+  finished_.notify_all();
+}
+
+Result<std::vector<SocketAddress>> Resolver::resolve(const std::string& name, std::uint16_t port, const Limits& limits,
+                                                     Lookup lookup) {
+  const MutexLock lock(mutex_);
+  const std::shared_ptr<Host> host = host_of(name, lookup);
+  const bool known = !host->answer.addresses.empty();
+  const Deadline now = LeaseClock::now();
+  if (const auto why = join_or_start(host, now)) {
+    if (known) return with_port(host->answer, name, port);
+    return failure(Errc::resolve_failed, name, *why);
+  }
+  if (!host->silent_since) host->silent_since = now;
+  // The name may have moved, so a new answer is worth half of the time. The rest is for connecting.
+  const Deadline until =
+      known ? deadline_after(*host->silent_since, (std::max(limits.deadline, now) - now) / 2) : limits.deadline;
+  const std::uint64_t own = host->started, answered = host->answered;
+  const auto done = [&] { return host->finished >= own || host->answered != answered; };
+  while (!done()) {
+    if (limits.stop.stop_requested()) return failure(Errc::cancelled, name, "stopped while waiting for an answer");
+    if (LeaseClock::now() >= until) break;
+    finished_.wait_for(mutex_, limits.stop, slice(until), done);
+  }
+  if (known || host->answered != answered) return with_port(host->answer, name, port);
+  if (done()) return with_port(host->error, name, port);
+  return failure(Errc::timed_out, name, "no answer within the limit; is the name server down?");
+}
+
 }  // namespace
 
 Found system_lookup(const std::string& host) { return addresses_of(host, 0); }
@@ -143,28 +182,7 @@ Result<std::vector<SocketAddress>> resolve(const std::string& host, std::uint16_
   if (const Found literal = addresses_of(host, AI_NUMERICHOST); literal.code == 0) {
     return with_port(literal, host, port);
   }
-  std::shared_ptr<Pending> pending;
-  try {
-    pending = join_or_start(host, lookup);
-  } catch (const std::system_error& e) {
-    return failure(Errc::resolve_failed, host, std::string("no thread could be started for it (") + e.what() + ")");
-  }
-  if (pending == nullptr) {
-    return failure(Errc::resolve_failed, host,
-                   std::to_string(most_lookups) + " other lookups have had no answer yet; is the name server down?");
-  }
-  const MutexLock lock(pending->mutex);
-  while (!pending->found) {
-    if (limits.stop.stop_requested()) return failure(Errc::cancelled, host, "stopped while waiting for an answer");
-    if (LeaseClock::now() >= limits.deadline) {
-      return failure(Errc::timed_out, host, "no answer within the limit; is the name server down?");
-    }
-    // In steps, since the library adds to the time it is given, which could overflow.
-    const Deadline until = std::min(limits.deadline, deadline_in(std::chrono::hours(1)));
-    pending->done.wait_until(pending->mutex, limits.stop, until,
-                             [&]() REDLEASE_REQUIRES(pending->mutex) { return pending->found.has_value(); });
-  }
-  return with_port(*pending->found, host, port);
+  return process_wide<Resolver>().resolve(host, port, limits, lookup);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -17,8 +17,9 @@ using Lookup = Found (*)(const std::string& host);
 REDLEASE_EXPORT Found system_lookup(const std::string& host);
 
 // Returns literal addresses at once. Looks up a name on a detached thread, which keeps running if it exceeds the
-// limits. Calls for the same name share a recent lookup. At most 16 lookups run in the process. `lookup` is for tests.
-// Errors: resolve_failed, timed_out, cancelled.
+// limits; its answer then serves later calls. If the name server fails, or is silent for half of the limit, returns
+// the last addresses that it gave. Calls for the same name share a recent lookup. At most 16 lookups run in the
+// process. `lookup` is for tests. Errors: resolve_failed, timed_out, cancelled.
 REDLEASE_EXPORT Result<std::vector<SocketAddress>> resolve(const std::string& host, std::uint16_t port, const Limits&,
                                                            Lookup lookup = system_lookup);
 

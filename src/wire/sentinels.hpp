@@ -2,17 +2,17 @@
 // Finds out from sentinels which server is the primary.
 #include <condition_variable>
 #include <cstddef>
-#include <cstdint>
-#include <deque>
+#include <list>
 #include <optional>
 #include <stop_token>
-#include <string>
-#include <string_view>
 #include <thread>
+#include <vector>
 
 #include "../base/event_fd.hpp"
 #include "../base/mutex.hpp"
+#include "background_timeout.hpp"
 #include "connection.hpp"
+#include "primary_tracker.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
@@ -26,8 +26,8 @@ struct Primary {
   std::stop_source given_up{};
 };
 
-// Asks sentinels for the primary, and again when one of them reports a failover. Thread-safe. Each sentinel has a
-// thread that asks it and then listens to it, so a hung one delays nobody.
+// Asks sentinels for the primary, and again when one of them reports a failover. Thread-safe. Each address of each
+// host name has a thread that asks it and then listens to it, so a hung one delays nobody.
 class Sentinels {
  public:
   // `group`: the endpoint that names the sentinels. It must outlive this object.
@@ -36,50 +36,52 @@ class Sentinels {
   Sentinels(const Sentinels&) = delete;
   Sentinels& operator=(const Sentinels&) = delete;
 
-  // The primary, as far as it is known. The first call waits until a sentinel has named it, and for up to 50 ms more
-  // until most have answered. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or why no
-  // sentinel answered.
+  // The primary, as far as it is known. The first call waits until a sentinel has named it, and then until most have
+  // answered, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
+  // why no sentinel answered.
   Result<Primary> primary(const Limits&);
 
-  // The primary could not be used. The sentinels are asked again, in the background.
-  void ask_again() noexcept;
+  // Checks that a new connection has reached that primary, and not a replica or another server at its address.
+  std::optional<Error> verify(const Primary&, Connection&, const Limits&);
 
-  // What one sentinel said.
-  struct Answer {
-    std::string host;
-    std::uint16_t port;
-    // Sentinels number the failovers. Of two that disagree, the one with the higher number is right.
-    std::int64_t epoch;
-  };
-  // Asks one sentinel for the primary of this name, and subscribes to its failovers.
-  static Result<Answer> asked(Connection&, std::string_view primary, const Limits&);
+  // The primary could not be used. The sentinels are asked again, in the background.
+  void on_failure(const Primary&, const Error&) noexcept;
 
  private:
-  struct Sentinel {
-    const Endpoint* at{nullptr};
+  // Once its thread runs, only that changes it, and with the mutex.
+  struct Watcher {
+    const Endpoint* name{nullptr};      // as in the URL
+    std::optional<Endpoint> address{};  // one address of that name
     EventFd woken{};
-    std::optional<Answer> answer{};
-    Error error{};         // of the last attempt, if there is no answer
-    std::size_t tries{0};  // that have ended
+    std::optional<SentinelReport> report{};
+    Error error{};  // of the last query, if there is no report
+    bool tried{false};
     std::jthread thread{};
   };
 
   void start() REDLEASE_REQUIRES(mutex_);
-  void follow(Sentinel&, const std::stop_token&) noexcept;
-  bool ask(Sentinel&, const std::stop_token&);
-  void listen(Sentinel&, Connection&, const std::stop_token&) const noexcept;
-  void saw(Sentinel&, Result<Answer>);
-  void choose() REDLEASE_REQUIRES(mutex_);
-  bool settled() const REDLEASE_REQUIRES(mutex_);
+  void watch(Watcher&, const std::stop_token&) noexcept;
+  bool assign(Watcher&, std::vector<Endpoint> addresses, const std::stop_token&);
+  bool query(Watcher&, const std::stop_token&);
+  void listen(Watcher&, Connection&, const std::stop_token&) const noexcept;
+  void on_error(Watcher&, Error) noexcept;
+  void on_report(Watcher&, SentinelReport);
+  void count_result(Watcher&) noexcept REDLEASE_REQUIRES(mutex_);
+  bool is_current(const Primary&) const noexcept REDLEASE_REQUIRES(mutex_);
+  std::vector<SentinelReport> reports() const REDLEASE_REQUIRES(mutex_);
   Error why_unknown() const REDLEASE_REQUIRES(mutex_);
 
   const Endpoint& group_;
+  BackgroundTimeout timeout_;
   Mutex mutex_;
-  std::condition_variable_any told_;
+  std::condition_variable_any changed_;
+  PrimaryTracker tracker_ REDLEASE_GUARDED_BY(mutex_);
   std::optional<Primary> primary_ REDLEASE_GUARDED_BY(mutex_);
-  Deadline settled_at_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};  // when to stop waiting for other sentinels
-  std::int64_t epoch_ REDLEASE_GUARDED_BY(mutex_){-1};                // of the answer that named it
-  std::deque<Sentinel> sentinels_;  // its size changes only before the threads start; what they say needs the mutex
+  bool settled_ REDLEASE_GUARDED_BY(mutex_){false};  // callers no longer wait for more reports
+  Deadline settle_at_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};
+  std::size_t results_ REDLEASE_GUARDED_BY(mutex_){0};  // queries that have ended
+  std::list<Watcher> watchers_ REDLEASE_GUARDED_BY(mutex_);
+  std::list<Watcher> retired_ REDLEASE_GUARDED_BY(mutex_);  // their addresses are gone; not joined yet
 };
 
 }  // namespace redlease::inline v0::detail

@@ -10,12 +10,11 @@
 #include <string>
 #include <utility>
 
+#include "tls_context.hpp"
 #include "tls_transport.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
-
-using Context = std::unique_ptr<SSL_CTX, OpensslFree>;
 
 Error failure(Errc code, const Endpoint& endpoint, const std::string& why) {
   return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
@@ -25,43 +24,15 @@ Error setup_failed(const Endpoint& endpoint) {
   return failure(Errc::tls_failed, endpoint, "OpenSSL could not be set up: " + take_openssl_error().message());
 }
 
-Result<Context> make_context(const Endpoint& endpoint) {
-  const TlsOptions& options = endpoint.tls;
-  const auto unusable = [&](const std::string& what, const std::string& file) {
-    return failure(
-        Errc::tls_failed, endpoint,
-        fmt::format("{} '{}' cannot be used: {}; nothing was sent", what, file, take_openssl_error().message()));
-  };
-  ::ERR_clear_error();
-  Context context(::SSL_CTX_new(::TLS_client_method()));
-  SSL_CTX* raw = context.get();
-  if (raw == nullptr || ::SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION) != 1) return setup_failed(endpoint);
-  ::SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION);
-  ::SSL_CTX_set_verify(raw, options.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
-  // Without this OpenSSL asks on the terminal for the password of an encrypted key.
-  ::SSL_CTX_set_default_passwd_cb_userdata(raw, const_cast<char*>(""));
-  if (options.verify) {
-    if (options.ca_file.empty()) {
-      if (::SSL_CTX_set_default_verify_paths(raw) != 1) return setup_failed(endpoint);
-    } else if (::SSL_CTX_load_verify_locations(raw, options.ca_file.c_str(), nullptr) != 1) {
-      return unusable("the CA file", options.ca_file);
-    }
-  }
-  if (!options.cert_file.empty() && ::SSL_CTX_use_certificate_chain_file(raw, options.cert_file.c_str()) != 1) {
-    return unusable("the certificate file", options.cert_file);
-  }
-  if (!options.key_file.empty() &&
-      ::SSL_CTX_use_PrivateKey_file(raw, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return unusable("the key file (which must be PEM, unencrypted, and belong to the certificate)", options.key_file);
-  }
-  return context;
-}
-
-const std::string& expected_name(const Endpoint& endpoint) {
-  return endpoint.tls.server_name.empty() ? endpoint.host : endpoint.tls.server_name;
+std::string expected_name(const Endpoint& endpoint) {
+  std::string name = endpoint.tls.server_name.empty() ? endpoint.host : endpoint.tls.server_name;
+  // Certificates and SNI have no final dot. An empty name would switch the check off.
+  if (name.size() > 1 && name.back() == '.') name.pop_back();
+  return name;
 }
 
 Result<TlsSession> make_session(SSL_CTX* context, const Endpoint& endpoint) {
+  ::ERR_clear_error();
   TlsSession session(::SSL_new(context));
   std::unique_ptr<BIO, OpensslFree> in(::BIO_new(::BIO_s_mem()));
   std::unique_ptr<BIO, OpensslFree> out(::BIO_new(::BIO_s_mem()));
@@ -134,8 +105,8 @@ bool is_tls_error(const std::error_code& error) noexcept { return error.category
 
 Result<std::unique_ptr<Transport>> connect_tls(OwnedFd fd, const Endpoint& endpoint, const Limits& limits) {
   if (!openssl_lives()) return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
-  auto context = make_context(endpoint);
-  if (!context.has_value()) return context.error();
+  auto context = tls_context(endpoint.tls);
+  if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
   auto session = make_session(context.value().get(), endpoint);
   if (!session.has_value()) return session.error();
   auto transport = std::make_unique<TlsTransport>(std::move(fd), std::move(session).value());

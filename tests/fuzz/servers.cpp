@@ -6,7 +6,7 @@
 #include "fuzz/server.hpp"
 #include "store/cluster/slots.hpp"
 #include "store/quorum/quorum_nodes.hpp"
-#include "wire/sentinels.hpp"
+#include "wire/sentinel_query.hpp"
 #include "wire/server_errors.hpp"
 
 using namespace redlease;
@@ -34,7 +34,7 @@ void shake_hands(std::string_view bytes) {
 }
 
 void ask_a_sentinel(std::string_view bytes) {
-  const auto answer = Sentinels::asked(*fuzz::connected(bytes), "primary", {});
+  const auto answer = query_sentinel(*fuzz::connected(bytes), "primary", {});
   if (!answer.has_value()) return check(!answer.error().detail.empty(), "a failure says why");
   check(!answer.value().host.empty() && answer.value().port != 0, "a primary has a host and a port");
   check(bytes.find(std::to_string(answer.value().port) + "\r\n") != bytes.npos, "its port is read as it stands there");

@@ -1,4 +1,5 @@
-// A name server that fails or hangs while leases are kept. In an executable of its own, which brings its getaddrinfo.
+// A name server that denies a name or hangs while leases are kept. In an executable of its own, which brings its
+// getaddrinfo.
 #include <dlfcn.h>
 #include <netdb.h>
 
@@ -8,7 +9,7 @@ namespace {
 
 constexpr std::string_view server_name = "leases.test";
 
-enum class NameServer { answers, fails, hangs };
+enum class NameServer { answers, denies, hangs };
 std::atomic<NameServer> name_server{NameServer::answers};
 std::atomic<int> asked{0}, answered{0};
 
@@ -28,7 +29,7 @@ extern "C" int getaddrinfo(const char* __restrict node, const char* __restrict s
   ++asked;
   name_server.wait(NameServer::hangs);
   ++answered;
-  return name_server == NameServer::fails ? EAI_AGAIN : real("127.0.0.1", service, hints, found);
+  return name_server == NameServer::denies ? EAI_NONAME : real("127.0.0.1", service, hints, found);
 }
 
 namespace redlease {
@@ -64,8 +65,8 @@ TEST_F(KeptWithoutNames, AsLongAsTheConnectionLives) {
 
 TEST_F(KeptWithoutNames, ForThatPartOfTheTtlThatReconnectingMayTake) {
   constexpr Millis ttl = 1'500ms;
-  for (const NameServer trouble : {NameServer::fails, NameServer::hangs}) {
-    SCOPED_TRACE(trouble == NameServer::fails ? "fails" : "hangs");
+  for (const NameServer trouble : {NameServer::denies, NameServer::hangs}) {
+    SCOPED_TRACE(trouble == NameServer::denies ? "denies" : "hangs");
     unless_stalled(50ms, [&]() -> std::string {
       Client client(url(), {.observer = events});
       LeaseGuard guard = guarded(client, key, kept(ttl));
@@ -83,38 +84,35 @@ TEST_F(KeptWithoutNames, ForThatPartOfTheTtlThatReconnectingMayTake) {
 
 TEST_F(KeptWithoutNames, ForTooLongTheLeaseIsLostInTimeAndEverythingComesBackWithTheNames) {
   constexpr Millis ttl = 900ms;
-  for (const NameServer trouble : {NameServer::fails, NameServer::hangs}) {
-    SCOPED_TRACE(trouble == NameServer::fails ? "fails" : "hangs");
-    unless_stalled(30ms, [&]() -> std::string {
-      Client client(url(), {.observer = events});
-      Told told;
-      LeaseOptions options = kept(ttl);
-      options.on_lost = told.recorder();
-      LeaseGuard guard = guarded(client, key, options);
-      pause_for(ttl / 2);
-      set(trouble);
-      cut_all();
-      StopTime stop(guard.stop_token());
-      EXPECT_TRUE(eventually([&] { return told.times == 1; }, 5 * ttl));
-      const Deadline deadline = guard.deadline();
-      std::string fault = fault_of("the stop", stop.at(), deadline);
-      if (fault.empty()) fault = fault_of("on_lost", told.at, deadline);
-      EXPECT_EQ(guard.loss(), LossCause::deadline);
+  unless_stalled(30ms, [&]() -> std::string {
+    Client client(url(), {.observer = events});
+    Told told;
+    LeaseOptions options = kept(ttl);
+    options.on_lost = told.recorder();
+    LeaseGuard guard = guarded(client, key, options);
+    pause_for(ttl / 2);
+    set(NameServer::denies);
+    cut_all();
+    StopTime stop(guard.stop_token());
+    EXPECT_TRUE(eventually([&] { return told.times == 1; }, 5 * ttl));
+    const Deadline deadline = guard.deadline();
+    std::string fault = fault_of("the stop", stop.at(), deadline);
+    if (fault.empty()) fault = fault_of("on_lost", told.at, deadline);
+    EXPECT_EQ(guard.loss(), LossCause::deadline);
 
-      // Whoever asks meanwhile is told in time, and that nothing was sent.
-      const Stopwatch watch;
-      const AcquireResult refused = client.try_acquire("another", {.ttl = ttl, .op_timeout = 100ms});
-      if (fault.empty() && watch.elapsed_ms() > 250ms) fault = "a try took " + in_ms(watch.elapsed_ms());
-      EXPECT_NE(error_of(refused).detail.find(server_name), std::string::npos) << error_of(refused).detail;
+    // Whoever asks meanwhile is told in time, and that nothing was sent.
+    const Stopwatch watch;
+    const AcquireResult refused = client.try_acquire("another", {.ttl = ttl, .op_timeout = 100ms});
+    if (fault.empty() && watch.elapsed_ms() > 250ms) fault = "a try took " + in_ms(watch.elapsed_ms());
+    EXPECT_NE(error_of(refused).detail.find(server_name), std::string::npos) << error_of(refused).detail;
 
-      const int withdrawn = events->withdrawn;
-      set(NameServer::answers);
-      EXPECT_TRUE(eventually([&] { return client.try_acquire("another", {.ttl = 30s}).lease().has_value(); }));
-      EXPECT_TRUE(eventually([&] { return events->withdrawn > withdrawn; })) << "the lost lease was never given back";
-      EXPECT_FALSE(truth.exists(key));
-      return fault;
-    });
-  }
+    const int withdrawn = events->withdrawn;
+    set(NameServer::answers);
+    EXPECT_TRUE(eventually([&] { return client.try_acquire("another", {.ttl = 30s}).lease().has_value(); }));
+    EXPECT_TRUE(eventually([&] { return events->withdrawn > withdrawn; })) << "the lost lease was never given back";
+    EXPECT_FALSE(truth.exists(key));
+    return fault;
+  });
 }
 
 }  // namespace

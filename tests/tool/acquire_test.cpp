@@ -235,6 +235,16 @@ TEST_F(ToolAcquire, AServerThatDoesNotEvenTakeTheConnectionLeavesNothing) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
+TEST_F(ToolAcquire, EveryCommandTakesTheOpTimeout) {
+  const std::string token = acquired("nightly");
+  for (Words command : {Words{"show"}, Words{"renew", "--token", token}, Words{"release", "--token", token}}) {
+    command.insert(command.end(), {"nightly", "--op-timeout", "10s"});
+    raw_.command({"CLIENT", "PAUSE", "1400"});
+    const auto result = run(command);
+    EXPECT_EQ(result.exit, 0) << command[0] << ": " << result.err;
+  }
+}
+
 TEST_F(ToolAcquire, AnAnswerThatDoesNotComeLeavesItUnknownAndNothingBehind) {
   // So that the server knows the scripts.
   ASSERT_EQ(run({"release", "other", "--token", acquired("other")}).exit, 0);

@@ -156,8 +156,15 @@ TEST(DoctorSentinel, AGoodGroupIsCalledGoodButForItsOneHost) {
   EXPECT_TRUE(contains(text.out, "`redis-cli -h 127.0.0.1 -p " + port + "`")) << text.out;
 }
 
+TEST(DoctorSentinel, WarnsIfTheUrlLeadsToFewerSentinelsThanExist) {
+  const FaultProxy balancer(group().sentinel(0).url());
+  const std::string hosts =
+      "127.0.0.1:" + std::to_string(balancer.port()) + ",127.0.0.1:" + std::to_string(group().sentinel(0).port());
+  expect_found(examine("redis+sentinel://" + hosts + "/mymaster"), "sentinel.servers", "warn", "1 of 3 sentinels");
+}
+
 TEST(DoctorSentinel, SentinelsThatHangAreNamedAndWithoutAMajorityThereIsNoFailover) {
-  for (const std::size_t hung : {1, 2}) group().sentinel(hung).pause();
+  for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).pause();
   const std::string name = "127.0.0.1:" + std::to_string(group().sentinel(1).port());
   Examined examined;
   EXPECT_TRUE(becomes([&] {
@@ -166,7 +173,7 @@ TEST(DoctorSentinel, SentinelsThatHangAreNamedAndWithoutAMajorityThereIsNoFailov
   })) << examined.json;
   expect_found(examined, "sentinel.servers", "warn", name);
   expect_found(examined, "sentinel.majority", "fail", "1 usable");
-  for (const std::size_t hung : {1, 2}) group().sentinel(hung).resume();
+  for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).resume();
   group().settle();
 }
 

@@ -86,7 +86,7 @@ TEST_F(SlowResolver, IsLeftBehindAtTheDeadline) {
 TEST_F(SlowResolver, IsLeftBehindAtAStop) {
   std::stop_source source;
   Result<std::vector<SocketAddress>> result = Error{};
-  std::jthread waiting([&] { result = resolve("slow.test", 80, within(30s, source.get_token()), slow_lookup); });
+  std::jthread waiting([&] { result = resolve("stopped.test", 80, within(30s, source.get_token()), slow_lookup); });
   ASSERT_TRUE(eventually([] { return asked == 1; }));
   const Stopwatch watch;
   source.request_stop();

@@ -58,17 +58,17 @@ struct Held {
   Millis ttl{LeaseOptions{}.ttl};
 };
 
-Lease adopted(Client& client, const Held& held) {
+Lease adopted(Client& client, const Held& held, std::optional<Millis> op_timeout) {
   if (held.token.empty()) {
     throw Failure(Exit::usage, "usage", "no token is given: say --token or set REDLEASE_TOKEN to what acquire printed");
   }
-  return client.adopt(held.key, OwnerToken(held.token), {.ttl = held.ttl});
+  return client.adopt(held.key, OwnerToken(held.token), {.ttl = held.ttl, .op_timeout = op_timeout});
 }
 
 int renew(const Context& context, const Held& held) {
   context.insist_on_a_server();
   Client client = context.client();
-  Lease lease = adopted(client, held);
+  Lease lease = adopted(client, held, context.op_timeout());
   const RenewOutcome outcome = lease.renew();
   const Json renewed = about(lease);
   const Error error = lease.last_error();
@@ -87,10 +87,12 @@ int renew(const Context& context, const Held& held) {
 
 int release(const Context& context, Held held) {
   context.insist_on_a_server();
+  held.ttl =
+      std::max(held.ttl, 3 * std::min<Millis>(context.timeout({}), std::chrono::hours(8)));  // room for the timeout
   const bool quarantine = context.on_quorum() && context.quarantine() > Millis(0);
   if (quarantine) held.ttl = std::min(held.ttl, context.quarantine());  // a quorum refuses to renew for longer
   Client client = context.client();
-  Lease lease = adopted(client, held);
+  Lease lease = adopted(client, held, context.op_timeout());
   // Otherwise the release fails while the slot moves, and wakes no waiters of a quorum.
   if (context.on_cluster() || context.on_quorum()) (void)lease.renew();
   give_back(lease);
@@ -117,6 +119,7 @@ void add_acquire(CLI::App& app, Context& context) {
   add_lease_options(*command, given->options);
   add_busy_exit(*command, given->busy_exit);
   command->callback([&context, given] {
+    given->options.op_timeout = context.op_timeout();
     context.action = [&context, given] { return acquire(context, given->key, given->options, given->busy_exit); };
   });
 }

@@ -43,9 +43,9 @@ struct Figures {
   LeaseClock::duration cycling{};
 };
 
-void clean_up(const Endpoint& server, const std::string& key) {
+void clean_up(const Endpoint& server, const std::string& key, Millis timeout) {
   const HelperNames names(key);
-  const Limits limits{deadline_in(1'000ms)};
+  const Limits limits{deadline_in(timeout)};
   auto connection = Dialer(server).open(limits);
   if (!connection.has_value()) return;
   std::string frame;
@@ -61,7 +61,8 @@ void clean_up(const Endpoint& server, const std::string& key) {
 void clean_up(const Context& context, const std::string& key) {
   if (context.in_memory()) return;
   try {
-    for (const auto& server : context.servers()) clean_up(server->endpoint(), context.prefix() + key);
+    for (const auto& server : context.servers())
+      clean_up(server->endpoint(), context.prefix() + key, context.timeout(1s));
   } catch (const Failure&) {
     // No node of a cluster answers.
   }
@@ -95,6 +96,13 @@ class Bench {
     } while (!over(end));
   }
 
+  LeaseOptions scratch_options(Millis wait) const {
+    return {.ttl = std::max(scratch_ttl, 3 * context_.timeout({})),
+            .wait = wait,
+            .op_timeout = context_.op_timeout(),
+            .label = "redlease bench"};
+  }
+
   Lease acquired(const LeaseOptions& options) {
     auto lease = lease_or_explain(context_, client_.acquire(key_, options, stop_), key_, 0, number(Exit::busy));
     return *std::move(lease);  // never empty: a busy key throws Failure
@@ -103,7 +111,7 @@ class Bench {
   void cycle(Latencies& latencies, Deadline end) {
     do {
       const Deadline before = LeaseClock::now();
-      Lease lease = acquired({.ttl = scratch_ttl, .label = "redlease bench"});
+      Lease lease = acquired(scratch_options(0ms));
       give_back(lease);
       latencies.add(LeaseClock::now() - before);
     } while (!over(end));
@@ -136,8 +144,7 @@ class Bench {
     const auto take_turns = [&] {
       try {
         while (!done()) {
-          auto result = client_.acquire(key_, {.ttl = scratch_ttl, .wait = scratch_ttl, .label = "redlease bench"},
-                                        enough.get_token());
+          auto result = client_.acquire(key_, scratch_options(scratch_ttl), enough.get_token());
           const Deadline got = LeaseClock::now();
           if (enough.stop_requested()) return;
           Lease lease = *lease_or_explain(context_, std::move(result), key_, 0, number(Exit::busy));

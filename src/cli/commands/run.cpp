@@ -78,7 +78,7 @@ struct NotBegun {
   /// Says what became of the lease.
   std::string give_back() {
     begun = true;
-    Lease lease = client.adopt(key, token);  // an adopted lease has no min_hold
+    Lease lease = client.adopt(key, token, {.ttl = options.ttl, .op_timeout = options.op_timeout});  // no min_hold
     switch (lease.release()) {
       case ReleaseOutcome::released: return "the lease was given back";
       case ReleaseOutcome::not_held: return "the lease had ended already";
@@ -91,6 +91,7 @@ struct NotBegun {
   Client& client;
   const LeaseKey& key;
   const OwnerToken& token;
+  const LeaseOptions& options;
   bool begun{false};
 };
 
@@ -105,7 +106,7 @@ int hold(const Context& context, Client& client, Events& events, Lease lease, La
   options.on_lost = [&events](LossCause) { events.wake(); };
   LeaseMaker::state(lease)->unused = true;  // if the guard cannot be made, min_hold does not apply
   LeaseGuard guard(client, std::move(lease), options);
-  NotBegun work{client, guard.key(), guard.token()};
+  NotBegun work{client, guard.key(), guard.token(), options};
   const std::string key = printable(guard.key().str());
   Watchdog watchdog(context.inherited, guard.deadline(), key);
   Terminal terminal;
@@ -156,7 +157,7 @@ int run(const Context& context, const RunInput& given) {
   const int signal = signals.end();
   auto lease = lease_or_explain(context, std::move(result), key, signal, given.busy_exit);
   if (!lease) return given.busy_exit;
-  NotBegun work{client, key, lease->token()};
+  NotBegun work{client, key, lease->token(), given.options};
   if (signal != 0) throw interrupted(signal, "before the command was started");
   Events events;
   work.begun = true;  // from here on, hold() gives the lease back
@@ -180,7 +181,10 @@ void add_run(CLI::App& app, Context& context) {
       "Keep others from the lease for at least so long, also when the command has ended: for cron, whose clocks "
       "differ");
   add_busy_exit(*command, given->busy_exit);
-  command->callback([&context, given] { context.action = [&context, given] { return run(context, *given); }; });
+  command->callback([&context, given] {
+    given->options.op_timeout = context.op_timeout();
+    context.action = [&context, given] { return run(context, *given); };
+  });
 }
 
 }  // namespace redlease::cli

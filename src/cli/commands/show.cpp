@@ -18,8 +18,6 @@
 namespace redlease::cli {
 namespace {
 
-constexpr Millis to_answer{1'000};  // as Client::inspect
-
 std::string row(std::string_view name, std::string_view value) { return fmt::format("{:<10}{}\n", name, value); }
 
 std::string fence_of(const LeaseInfo& info) {
@@ -85,8 +83,9 @@ int show_at_quorum(const Context& context, const LeaseKey& name) {
   const std::vector<Endpoint> servers = context.endpoints();
   const LeaseKey key(context.prefix() + name.str());
   QuorumStore store(servers, context.quarantine());
-  const auto each = store.inspect_each(key.str(), {deadline_in(to_answer), {}});
-  const auto all = store.inspect(key.str(), {deadline_in(to_answer), {}});
+  const Millis timeout = context.op_timeout().value_or(ClientOptions{}.call_timeout);
+  const auto each = store.inspect_each(key.str(), {deadline_in(timeout), {}});
+  const auto all = store.inspect(key.str(), {deadline_in(timeout), {}});
   if (context.json()) {
     if (!all.has_value()) throw failure(all.error());
     Json out = lease_json(name.str(), all.value());

@@ -2,11 +2,11 @@
 
 _redlease_options() { # command
   case $1 in
-    every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
+    every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
     run)
-      echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --op-timeout --fence-floor --busy-exit
+      echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --busy-exit
       ;;
-    acquire) echo --ttl --wait --op-timeout --label --fence-floor --busy-exit ;;
+    acquire) echo --ttl --wait --label --fence-floor --busy-exit ;;
     renew) echo --token --ttl ;;
     release) echo --token ;;
     show) ;;
@@ -15,7 +15,7 @@ _redlease_options() { # command
     break) echo --yes ;;
     watch) echo --interval --for ;;
     trace) echo --pattern --for --interval --output ;;
-    doctor) echo --ttl --op-timeout --limit --accept --scratch-key --node --server-only ;;
+    doctor) echo --ttl --limit --accept --scratch-key --node --server-only ;;
     bench) echo --for ;;
   esac
 }

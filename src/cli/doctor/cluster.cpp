@@ -285,7 +285,7 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
     throw Failure(Exit::usage, "usage",
                   "--scratch-key: on a cluster, a name without braces, since each primary needs one in its own slots");
   }
-  const Limits limits{deadline_in(std::min(patience, cluster.options.limit)), stop};
+  const Limits limits{deadline_in(std::min(cluster.context.timeout(patience), cluster.options.limit)), stop};
   std::vector<Endpoint> at;
   const Endpoint whole = context.endpoints().front();
   for (const Endpoint& seed : whole.cluster) at.push_back(context.node(seed)->endpoint());
@@ -308,7 +308,8 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
     options.scratch_key = name_in(cluster.map->slots_of(primary), context.prefix(),
                                   options.scratch_is_free ? random_scratch_key() : options.scratch_key);
   }
-  cluster.primaries = ask_nodes(at, {deadline_in(std::min(patience, cluster.options.limit)), stop});
+  cluster.primaries =
+      ask_nodes(at, {deadline_in(std::min(cluster.context.timeout(patience), cluster.options.limit)), stop});
   cluster.title = fmt::format("a cluster with {} {}", at.size(), at.size() == 1 ? "primary" : "primaries");
 }
 

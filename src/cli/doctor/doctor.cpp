@@ -200,8 +200,6 @@ void add_doctor(CLI::App& app, Context& context) {
   CLI::App* command =
       app.add_subcommand("doctor", "Tell what can go wrong with leases on this server, and what mends it");
   add_duration(*command, "--ttl", options->ttl, "The ttl of the leases that are meant; default 30s");
-  add_duration(*command, "--op-timeout", options->op_timeout,
-               "Their op_timeout; default a third of the ttl, at most 1s (3s with --on-disk)");
   add_duration(*command, "--limit", options->limit, "How long all of it may take; default 30s");
   command
       ->add_option("--accept", options->accepted,
@@ -215,6 +213,7 @@ void add_doctor(CLI::App& app, Context& context) {
       ->type_name("URL");
   command->add_flag("--server-only", options->server_only, "Leave out what concerns this host");
   command->callback([&context, options, command] {
+    options->op_timeout = context.op_timeout().value_or(Millis(0));
     options->given = given_words(*command);
     context.action = [&context, options] { return doctor::run(context, *options); };
   });

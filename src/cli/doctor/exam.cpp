@@ -44,7 +44,7 @@ Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
     options_.scratch_is_free = true;
   }
   const LeaseKey fits(scratch_key()), alone(options_.scratch_key);  // else std::invalid_argument
-  auto opened = dialer_.open({std::min(deadline_in(to_connect), end_), stop_});
+  auto opened = dialer_.open({std::min(deadline_in(context_.timeout(to_connect)), end_), stop_});
   if (!opened.has_value()) throw failure(opened.error());
   connection_ = std::move(opened).value();
   server_ = endpoint().sentinels.empty() ? endpoint() : parse_endpoint(connection_->server());
@@ -79,8 +79,9 @@ Millis Exam::op_timeout() const {
 Millis Exam::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }
 
 Millis Exam::patience() const {
-  if (!first_time_) return Millis(2'000);
-  return std::clamp(std::chrono::ceil<Millis>(first_time_->round_trip() * 8), Millis(2'000), Millis(10'000));
+  if (!first_time_) return context_.timeout(Millis(2'000));
+  return context_.timeout(
+      std::clamp(std::chrono::ceil<Millis>(first_time_->round_trip() * 8), Millis(2'000), Millis(10'000)));
 }
 
 Limits Exam::limits() const { return {std::min(deadline_in(patience()), end_), stop_}; }

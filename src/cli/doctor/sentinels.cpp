@@ -7,12 +7,14 @@
 #include <algorithm>
 #include <array>
 #include <future>
+#include <set>
 
 #include "base/number.hpp"
 #include "cli/doctor/exam.hpp"
 #include "cli/doctor/independence.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
+#include "wire/sentinel_query.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
@@ -23,12 +25,14 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
   if (!opened.has_value()) return sentinel.trouble = user_message(opened.error()), sentinel;
   Connection& connection = *opened.value();
   std::string& frame = connection.frame();
-  for (const auto* question : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM"}) {
+  for (const auto* question : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
     append_command(frame, {"SENTINEL", question, name});
   }
+  append_command(frame, {"SENTINEL", "MYID"});
   Reply primary;
-  bool answered = connection.send(frame, limits, 4);
-  for (Reply* into : {&primary, &sentinel.others, &sentinel.replicas, &sentinel.quorum}) {
+  bool answered = connection.send(frame, limits, 6);
+  for (Reply* into :
+       {&primary, &sentinel.others, &sentinel.replicas, &sentinel.quorum, &sentinel.state, &sentinel.id}) {
     const Reply* const reply = answered ? connection.next_owed(limits) : nullptr;
     answered = reply != nullptr;
     if (answered) *into = *reply;
@@ -45,19 +49,49 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
   return sentinel;
 }
 
+std::vector<Sentinel> ask_each_address(const Endpoint& host, const std::string& name, const Limits& limits) {
+  const auto addresses = resolve_sentinels(host, limits);
+  if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
+  std::vector<std::future<Sentinel>> answers;
+  for (const Endpoint& at : addresses.value()) {
+    answers.push_back(std::async(std::launch::async, [&] { return asked(at, name, limits); }));
+  }
+  std::vector<Sentinel> sentinels(answers.size());
+  std::ranges::transform(answers, sentinels.begin(), [](auto& answer) { return answer.get(); });
+  return sentinels;
+}
+
+// Whether the URL leads to all sentinels that exist. Several addresses may lead to the same one.
+Verdict coverage(const std::vector<Sentinel>& sentinels) {
+  std::set<std::string> reached;
+  std::size_t existing = 0;
+  for (const Sentinel& each : sentinels) {
+    reached.insert(each.id.kind == Reply::Kind::text ? each.id.text : each.at.display);
+    auto fields = fields_of(each.state);
+    existing = std::max(existing, number_in<std::size_t>(fields["num-other-sentinels"]).value_or(0) + 1);
+  }
+  if (reached.size() >= existing) return ok(fmt::format("{0} of {0} in the URL can be asked", sentinels.size()));
+  return warn(fmt::format("the URL leads to {} of {} sentinels", reached.size(), existing),
+              "a new process that asks only sentinels which are cut off uses the former primary: two holders",
+              "name every sentinel in the URL, or use a host name that has all their addresses; no load balancer");
+}
+
 Verdict servers(Exam& exam) {
   const Limits limits{deadline_in(std::min(exam.left(), exam.patience())), exam.stop()};
-  std::vector<std::future<Sentinel>> answers;
+  std::vector<std::future<std::vector<Sentinel>>> answers;
   for (const Endpoint& at : exam.endpoint().sentinels) {
-    answers.push_back(std::async(std::launch::async, [&] { return asked(at, exam.endpoint().primary, limits); }));
+    answers.push_back(
+        std::async(std::launch::async, [&] { return ask_each_address(at, exam.endpoint().primary, limits); }));
   }
   Names troubles;
   for (auto& answer : answers) {
-    exam.sentinels.push_back(answer.get());
-    if (!exam.sentinels.back().trouble.empty()) troubles.push_back(exam.sentinels.back().trouble);
+    for (Sentinel& sentinel : answer.get()) {
+      if (!sentinel.trouble.empty()) troubles.push_back(sentinel.trouble);
+      exam.sentinels.push_back(std::move(sentinel));
+    }
   }
   const std::size_t all = exam.sentinels.size();
-  if (troubles.empty()) return ok(fmt::format("{} of {} in the URL can be asked", all, all));
+  if (troubles.empty()) return coverage(exam.sentinels);
   return warn(fmt::format("{} of {} in the URL cannot be asked: {}", troubles.size(), all, fmt::join(troubles, "; ")),
               "clients that reach no sentinel do not learn which server is the primary",
               "start these sentinels, mend the network between them and this host, or correct the URL");

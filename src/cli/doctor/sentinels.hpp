@@ -13,7 +13,7 @@ struct Sentinel {
   Endpoint at;
   std::string trouble{};  ///< why it does not tell the primary; the rest is empty then
   std::string primary{};  ///< "host:port"
-  Reply others{}, replicas{}, quorum{};
+  Reply others{}, replicas{}, quorum{}, state{}, id{};
 };
 
 /// One item of a sentinel's lists: names and values in turn.

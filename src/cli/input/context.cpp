@@ -76,6 +76,9 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
       ->envname("REDLEASE_PREFIX")
       ->type_name("TEXT")
       ->group(group);
+  add_duration(app, "--op-timeout", op_timeout_,
+               "The limit of one call to the server; default a third of the ttl, at most 1s (3s with --on-disk)")
+      ->group(group);
   app.add_option("--tls-ca", tls_.ca_file, "rediss://: trust these authorities (PEM) instead of the system's")
       ->envname("REDLEASE_TLS_CA")
       ->type_name("FILE")
@@ -104,6 +107,7 @@ Context::Context(const Context& whole, std::string url, Access access)
       url_(std::move(url)),
       password_file_(whole.password_file_),
       prefix_(whole.prefix_),
+      op_timeout_(whole.op_timeout_),
       tls_(whole.tls_),
       access_(std::move(access)),
       json_(whole.json_),
@@ -182,6 +186,7 @@ std::vector<Endpoint> Context::parsed(const std::string& url) const {
 
 Client Context::client(ClientOptions base) const {
   base.name = "redlease-cli";
+  base.call_timeout = op_timeout_.value_or(base.call_timeout);
   base.key_prefix = prefix_;
   base.quarantine = quarantine_;
   base.fence_retention = fence_retention_;
@@ -238,7 +243,7 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
   std::vector<std::unique_ptr<const Context>> servers;
   if (on_cluster()) {
     detail::ClusterNodes nodes({endpoints().front(), 1, nullptr, &Clock::real(), 1, 0});
-    const auto owners = nodes.owners({deadline_in(patience_with_cluster), {}});
+    const auto owners = nodes.owners({deadline_in(timeout(patience_with_cluster)), {}});
     if (!owners.has_value()) throw failure(owners.error());
     for (const detail::ClusterNode* owner : owners.value()) servers.push_back(node(owner->endpoint()));
     return servers;

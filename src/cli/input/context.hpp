@@ -68,6 +68,9 @@ class Context {
   std::string command_line(const std::vector<std::string>& words, const std::string& key = {}) const;
   /// A shell command that opens a command prompt on this server.
   std::string server_shell(const Endpoint&) const;
+  std::optional<Millis> op_timeout() const { return op_timeout_; }
+  /// The timeout of a request that the tool sends itself: `usual`, or --op-timeout if that is longer.
+  Millis timeout(Millis usual) const { return op_timeout_ > usual ? *op_timeout_ : usual; }
   const std::string& prefix() const { return prefix_; }
   Millis quarantine() const { return quarantine_; }
   bool on_disk() const { return on_disk_; }
@@ -99,6 +102,7 @@ class Context {
   std::string url_{"redis://127.0.0.1:6379"};
   std::string password_file_;
   std::string prefix_;
+  std::optional<Millis> op_timeout_;
   TlsOptions tls_;
   mutable std::optional<Access> access_;
   bool json_{false}, quiet_{false};

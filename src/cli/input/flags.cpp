@@ -16,6 +16,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::quarantine", "--quarantine"},
     {"add ?sentinel_password=… to the URL", "set REDLEASE_SENTINEL_PASSWORD"},
     {"see sentinel_password in the URL", "see sentinel_password in the URL, or REDLEASE_SENTINEL_PASSWORD"},
+    {"ClientOptions::call_timeout", "--op-timeout"},
     {"ClientOptions::tls needs", "TLS needs"},
     {"ClientOptions::tls.cert_file and tls.key_file", "--tls-cert and --tls-key"},
     {"LeaseOptions::fence_floor", "--fence-floor"},

@@ -26,8 +26,6 @@ bool tells_of_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILEN
 void add_lease_options(CLI::App& app, LeaseOptions& options) {
   add_duration(app, "--ttl", options.ttl, "How long the server keeps the lease without a renewal; default 30s");
   add_duration(app, "--wait", options.wait, "How long to wait while another holds it; default 0", "forever");
-  add_duration(app, "--op-timeout", options.op_timeout,
-               "The limit of one call to the server; default a third of the ttl, at most 1s (3s with --on-disk)");
   app.add_option("--label", options.label, "Shown to whoever looks at the lease; up to 256 bytes")->type_name("TEXT");
   app.add_option_function<std::uint64_t>(
          "--fence-floor", [&options](std::uint64_t n) { options.fence_floor = FencingToken{n}; },

@@ -9,7 +9,7 @@
 
 namespace redlease::cli {
 
-/// Adds --ttl, --wait, --op-timeout, --label and --fence-floor.
+/// Adds --ttl, --wait, --label and --fence-floor.
 void add_lease_options(CLI::App&, LeaseOptions&);
 
 /// --busy-exit N.

@@ -47,6 +47,7 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   if (acks_ != 0 || hides("REDLEASE_ACKS")) say("--acks", std::to_string(acks_));
   if (on_disk_ || hides("REDLEASE_ON_DISK")) line += on_disk_ ? " --on-disk" : " --on-disk=false";
   if (!prefix_.empty() || hides("REDLEASE_PREFIX")) say("--prefix", prefix_);
+  if (op_timeout_) say("--op-timeout", fmt::format("{}ms", op_timeout_->count()));
   say_file("--tls-ca", tls_.ca_file, "REDLEASE_TLS_CA");
   say_file("--tls-cert", tls_.cert_file, "REDLEASE_TLS_CERT");
   say_file("--tls-key", tls_.key_file, "REDLEASE_TLS_KEY");

@@ -126,7 +126,7 @@ class Pass {
     append_command(frame, {"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
   }
 
-  Limits limits() const { return {deadline_in(reply_limit), stop_}; }
+  Limits limits() const { return {deadline_in(context_.timeout(reply_limit)), stop_}; }
 
   void connect() {
     auto opened = Dialer(context_.endpoint()).open(limits());

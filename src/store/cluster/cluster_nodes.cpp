@@ -19,7 +19,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis between_rounds{100};
-// How long one node may take to answer at first, and at last if none answers.
+// How long one node may take to answer at first, and at last if none answers and no caller allows more.
 constexpr Millis first_patience{300}, last_patience{2'400};
 
 Endpoint node_endpoint(const Endpoint& seeds, std::string host, std::uint16_t port) {
@@ -40,6 +40,7 @@ ClusterNodes::ClusterNodes(ClusterTerms terms) : terms_(std::move(terms)), patie
 ClusterNodes::~ClusterNodes() = default;
 
 std::optional<Error> ClusterNodes::await_slots(const Limits& limits) {
+  timeout_.extend_to(limits);
   const std::size_t begun = rounds_;
   while (!known_) {
     if (rounds_ != begun) return error_;
@@ -179,7 +180,10 @@ std::vector<Endpoint> ClusterNodes::to_ask() {
 
 std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
   const std::vector<Endpoint> nodes = to_ask();
-  for (Millis patience = patience_;; patience *= 2) {
+  const bool first_map = known_owner(0) == nullptr;
+  const auto max_timeout = [this] { return std::max(last_patience, timeout_.get()); };
+  // Callers wait for the first map, so their time is not spent on more than one short round.
+  for (Millis patience = patience_;; patience = std::max(patience * 2, first_map ? timeout_.get() : patience)) {
     std::optional<Error> all;
     bool slow = false;
     for (const Endpoint& node : nodes) {
@@ -187,7 +191,7 @@ std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
       std::optional<Error> error = ask_one(node, {deadline_after(begun, patience), stop});
       if (!error) {
         const auto enough = std::chrono::ceil<Millis>(2 * (LeaseClock::now() - begun));
-        patience_ = std::clamp(enough, first_patience, last_patience);
+        patience_ = std::clamp(enough, first_patience, max_timeout());
         return std::nullopt;
       }
       slow = slow || error->code == Errc::timed_out;
@@ -202,7 +206,7 @@ std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
       const MutexLock lock(mutex_);
       error_ = *all;
     }
-    if (!slow || stop.stop_requested() || patience >= last_patience) return all;
+    if (!slow || stop.stop_requested() || patience >= max_timeout()) return all;
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "../../base/mutex.hpp"
+#include "../../wire/background_timeout.hpp"
 #include "cluster_node.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
@@ -59,6 +60,7 @@ class REDLEASE_EXPORT ClusterNodes {
   std::uint16_t place_of(const NodeAddress&, const Endpoint& from) REDLEASE_REQUIRES(mutex_);
 
   const ClusterTerms terms_;
+  BackgroundTimeout timeout_;
   Mutex mutex_;
   std::condition_variable_any told_;
   std::deque<ClusterNode> nodes_ REDLEASE_GUARDED_BY(mutex_);

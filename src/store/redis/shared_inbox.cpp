@@ -15,8 +15,7 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-constexpr Millis patience{1'000};  // the limit of one attempt to connect
-constexpr Millis idle_time{500};   // without a waiter, before the thread ends
+constexpr Millis idle_time{500};  // without a waiter, before the thread ends
 constexpr Millis after_refusal{5'000};
 
 }  // namespace
@@ -78,6 +77,7 @@ WaitSession::Subscribed SharedInbox::Ticket::connect(const Limits& limits) {
 WaitSession::Subscribed SharedInbox::Ticket::await(const Limits& limits) {
   SharedInbox& all = *inbox_;
   const MutexLock lock(all.mutex_);
+  all.connect_timeout_.extend_to(limits);
   all.waiting_.emplace(token_, this);
   message_.reset();
   if (unheard_ && seen_losses_ == all.losses_ && all.state_ == State::up) {
@@ -179,7 +179,7 @@ bool SharedInbox::over() {
 }
 
 bool SharedInbox::connect(const std::stop_token& stop) {
-  const WaitSession::Subscribed result = subscription_.connect({deadline_in(patience), stop});
+  const WaitSession::Subscribed result = subscription_.connect({deadline_in(connect_timeout_.get()), stop});
   {
     const MutexLock lock(mutex_);
     ++attempts_;

@@ -8,6 +8,7 @@
 
 #include "../../base/event_queue.hpp"
 #include "../../base/mutex.hpp"
+#include "../../wire/background_timeout.hpp"
 #include "inbox.hpp"
 #include "redlease/observer.hpp"
 
@@ -80,6 +81,7 @@ class SharedInbox {
   const std::shared_ptr<Observer> observer_;
   const std::shared_ptr<Postponed> postponed_;  // null: there is no observer
   Subscription subscription_;                   // used by the thread
+  BackgroundTimeout connect_timeout_;
   Mutex mutex_;
   std::condition_variable_any changed_;
   State state_ REDLEASE_GUARDED_BY(mutex_){State::down};

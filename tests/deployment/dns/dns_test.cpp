@@ -1,0 +1,170 @@
+// Name servers that are slow, fail, rotate their answers or change them.
+#include <dlfcn.h>
+#include <netdb.h>
+
+#include <algorithm>
+#include <mutex>
+#include <thread>
+#include <vector>
+
+#include "deployment/lone_sentinel.hpp"
+#include "support/sockets.hpp"
+#include "support/temp_dir.hpp"
+#include "wire/certificates.hpp"
+
+namespace {
+
+// What every name that begins with "dns-test" resolves to.
+struct Record {
+  std::vector<std::string> addresses{"127.0.0.1"};
+  int error{0};
+  std::chrono::milliseconds delay{0};
+};
+
+struct NameServer {
+  void set(Record next) {
+    const std::lock_guard lock(mutex);
+    record = std::move(next);
+  }
+  Record next_answer() {
+    const std::lock_guard lock(mutex);
+    std::rotate(record.addresses.begin(), record.addresses.begin() + 1, record.addresses.end());
+    return record;
+  }
+  std::mutex mutex;
+  Record record;
+};
+NameServer& name_server = *new NameServer;  // lookups may outlive main()
+
+}  // namespace
+
+// Found before the C library's.
+extern "C" int getaddrinfo(const char* __restrict node, const char* __restrict service,
+                           const addrinfo* __restrict hints, addrinfo** __restrict found) {
+  static const auto real = reinterpret_cast<decltype(&::getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
+  const bool literals_only = hints != nullptr && (hints->ai_flags & AI_NUMERICHOST) != 0;
+  if (node == nullptr || literals_only || !std::string_view(node).starts_with("dns-test"))
+    return real(node, service, hints, found);
+  const Record answer = name_server.next_answer();
+  std::this_thread::sleep_for(answer.delay);
+  if (answer.error != 0) return answer.error;
+  for (const std::string& address : answer.addresses) {
+    if (const int error = real(address.c_str(), service, hints, found); error != 0) return error;
+    while (*found != nullptr) found = &(*found)->ai_next;
+  }
+  return 0;
+}
+
+namespace redlease::testing_support::dns {
+
+class Dns : public ::testing::Test {
+ protected:
+  Dns() { name_server.set({}); }
+  // Configuration of a server at another address of the name.
+  static std::string at(const std::string& address, const RedisServer& same_port) {
+    return fmt::format("bind {}\nport {}", address, same_port.port());
+  }
+  std::string sentinels(const RedisServer& one) const {
+    return fmt::format("redis+sentinel://{}:{}/mymaster", name, one.port());
+  }
+
+  static inline int names = 0;
+  const std::string name = fmt::format("dns-test{}.test", ++names);  // the process remembers addresses
+  RedisServer server;
+  Client client{fmt::format("redis://{}:{}", name, server.port())};
+};
+
+TEST_F(Dns, LateAnswerServesALaterAttempt) {
+  name_server.set({.delay = 2s});
+  const AcquireResult result = client.acquire("job", {.wait = 15s, .op_timeout = 500ms});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+}
+
+TEST_F(Dns, LateAnswerServesSentinelDiscovery) {
+  const LoneSentinel sentinel(server);
+  name_server.set({.delay = 2'500ms});
+  EXPECT_EQ(Client(sentinels(sentinel)).acquire("job", {.wait = 15s}).outcome(), AcquireOutcome::acquired);
+}
+
+TEST_F(Dns, GuardSurvivesAnOutageBeforeItsFirstRenewal) {
+  Lease lease = taken(client, "job", {.ttl = 3s});
+  name_server.set({.error = EAI_AGAIN});
+  const LeaseGuard guard(client, std::move(lease), {.ttl = 3s});
+  const Deadline first = guard.deadline();
+  EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }));
+}
+
+TEST_F(Dns, LastAddressServesWhileTheNameServerHangs) {
+  ASSERT_TRUE(acquires_at(client, server));
+  name_server.set({.error = EAI_AGAIN, .delay = 10min});
+  disconnect_clients(server);
+  EXPECT_TRUE(acquires_at(client, server, 4s));
+}
+
+TEST_F(Dns, NewConnectionFollowsAChangedAnswer) {
+  const RedisServer moved({at("127.0.0.2", server)});
+  ASSERT_TRUE(acquires_at(client, server));
+  name_server.set({.addresses = {"127.0.0.2"}, .delay = 100ms});
+  disconnect_clients(server);
+  EXPECT_TRUE(acquires_at(client, moved, 20s));
+}
+
+TEST_F(Dns, AddressOfADeletedNameIsForgotten) {
+  ASSERT_TRUE(acquires_at(client, server));
+  disconnect_clients(server);
+  for (const int error : {EAI_NONAME, EAI_AGAIN}) {
+    name_server.set({.error = error});
+    EXPECT_FALSE(acquires_at(client, server));
+  }
+}
+
+TEST_F(Dns, EveryAddressOfANameIsASentinel) {
+  const RedisServer former;
+  const LoneSentinel stale(former, 1), second(server, 2, at("127.0.0.2", stale)),
+      third(server, 2, at("127.0.0.3", stale));
+  name_server.set({.addresses = {"127.0.0.1", "127.0.0.2", "127.0.0.3"}});
+  for (int i = 0; i < 12; ++i) {
+    Client fresh(sentinels(stale));
+    EXPECT_TRUE(acquires_at(fresh, server, 30s)) << i;
+  }
+}
+
+TEST_F(Dns, SentinelsFollowTheAddressesOfTheirName) {
+  const RedisServer promoted, foreign;
+  LoneSentinel first(server, 1), second(server, 1, at("127.0.0.2", first));
+  name_server.set({.addresses = {"127.0.0.1", "127.0.0.2"}});
+  Client follower(sentinels(first));
+  ASSERT_TRUE(acquires_at(follower, server, 30s));
+  const LoneSentinel third(promoted, 2, at("127.0.0.3", first));
+  name_server.set({.addresses = {"127.0.0.3"}});
+  first.kill();
+  second.kill();
+  EXPECT_TRUE(eventually([&] { return acquires_at(follower, promoted); }));
+  const LoneSentinel of_another_group(foreign, 9, at("127.0.0.2", first));
+  std::this_thread::sleep_for(1'200ms);  // longer than the backoff
+  EXPECT_TRUE(acquires_at(follower, promoted));
+}
+
+TEST_F(Dns, NameWithAFinalDotMatchesItsCertificate) {
+  const TempDir dir;
+  const Identity identity(dir.path() + "/server", {.name = "server", .san = "DNS:" + name});
+  const auto tls_at = [&](std::uint16_t port) {
+    return fmt::format("tls-port {0}\ntls-cert-file {1}\ntls-key-file {2}\ntls-ca-cert-file {1}\ntls-auth-clients no",
+                       port, identity.cert_file, identity.key_file);
+  };
+  const ClientOptions options{.tls = {.ca_file = identity.cert_file}};
+  const std::uint16_t port = free_port();
+  const RedisServer secure({tls_at(port)});
+  Client direct(fmt::format("rediss://{}.:{}", name, port), options);
+  EXPECT_TRUE(acquires_at(direct, secure));
+  Client misnamed(fmt::format("rediss://dns-test.test.:{}", port), options);
+  EXPECT_EQ(error_of(misnamed.try_acquire("job", limited(10s))).code, Errc::tls_failed);
+
+  // A sentinel is reached by its address, but checked by its name.
+  const std::uint16_t sentinel_port = free_port();
+  const LoneSentinel sentinel(server, 0, tls_at(sentinel_port));
+  Client indirect(fmt::format("redis+sentinel://{}.:{}/mymaster?sentinel_tls=yes", name, sentinel_port), options);
+  EXPECT_TRUE(acquires_at(indirect, server));
+}
+
+}  // namespace redlease::testing_support::dns

@@ -1,0 +1,33 @@
+#pragma once
+#include <string>
+
+#include <fmt/format.h>
+#include "lease/promise_support.hpp"
+
+namespace redlease::testing_support {
+
+// A real sentinel in the state that a partition leaves: it names this primary, with this epoch, and replaces nobody.
+struct LoneSentinel : RedisServer {
+  explicit LoneSentinel(const RedisServer& primary, int epoch = 0, const std::string& more_config = "")
+      : RedisServer(
+            RedisServerOptions{.config = {fmt::format("sentinel monitor mymaster 127.0.0.1 {} 9", primary.port()),
+                                          fmt::format("sentinel config-epoch mymaster {}", epoch), more_config},
+                               .arguments = {"--sentinel"}}) {}
+};
+
+inline std::string sentinel_url(std::uint16_t port) {
+  return fmt::format("redis+sentinel://127.0.0.1:{}/mymaster", port);
+}
+
+// Whether the client gets a new lease, and from this server.
+inline bool acquires_at(Client& client, const RedisServer& server, Millis op_timeout = 5s) {
+  const std::string key = fresh_key();
+  const AcquireResult result = client.try_acquire(key, limited(op_timeout, 10min));
+  return result.outcome() == AcquireOutcome::acquired && RawClient(server.unix_url()).exists(key);
+}
+
+inline void disconnect_clients(const RedisServer& server) {
+  RawClient(server.unix_url()).command({"CLIENT", "KILL", "TYPE", "normal"});
+}
+
+}  // namespace redlease::testing_support

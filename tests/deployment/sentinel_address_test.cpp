@@ -1,0 +1,148 @@
+// An address proves nothing: neither which sentinel answers there, nor which server.
+#include "deployment/lone_sentinel.hpp"
+
+namespace redlease::testing_support::sentinel_address {
+
+class SentinelBehindBalancer : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(acquires_at(client, primary)); }
+
+  // Returns when the client has read that sentinel's report.
+  void route_to(const RedisServer& sentinel) {
+    balancer.retarget(sentinel.url());
+    RawClient raw(sentinel.unix_url());
+    const auto subscriptions = [&] { return raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text; };
+    for (int query = 0; query < 3; ++query) {
+      const std::size_t before = balancer.connections();
+      balancer.cut_all();
+      ASSERT_TRUE(eventually(
+          [&] { return balancer.connections() > before && !subscriptions().empty() && balancer.newest().down > 500; }));
+    }
+  }
+
+  RedisServer former, primary;
+  LoneSentinel stale{former, 1}, informed{primary, 2};
+  FaultProxy balancer{informed.url()};
+  Client client{sentinel_url(balancer.port())};
+};
+
+TEST_F(SentinelBehindBalancer, StaleSentinelDoesNotLowerTheEpoch) {
+  route_to(stale);
+  EXPECT_TRUE(acquires_at(client, primary));
+  disconnect_clients(primary);
+  EXPECT_TRUE(acquires_at(client, primary));
+}
+
+TEST_F(SentinelBehindBalancer, ShortStallOfThePrimaryDoesNotLowerTheEpoch) {
+  route_to(stale);
+  disconnect_clients(primary);
+  primary.pause();
+  EXPECT_FALSE(acquires_at(client, former, 200ms));
+  primary.resume();
+  route_to(stale);
+  EXPECT_TRUE(acquires_at(client, primary));
+}
+
+TEST_F(SentinelBehindBalancer, StaleSentinelAtTwoAddressesIsNoMajority) {
+  FaultProxy second(informed.url());
+  Client both(fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/mymaster", balancer.port(), second.port()));
+  ASSERT_TRUE(acquires_at(both, primary));
+  second.retarget(stale.url());
+  second.cut_all();
+  route_to(stale);
+  EXPECT_TRUE(acquires_at(both, primary));
+}
+
+TEST_F(SentinelBehindBalancer, RecreatedGroupIsUsedOnceThePrimaryIsGone) {
+  primary.kill();
+  route_to(stale);
+  EXPECT_TRUE(acquires_at(client, former, 30s));
+}
+
+TEST(SentinelMajority, LowersTheEpochAfterReconfiguration) {
+  const RedisServer former, primary;
+  const LoneSentinel one(former, 5), other(former, 5);
+  Client client(fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/mymaster", one.port(), other.port()));
+  ASSERT_TRUE(acquires_at(client, former));
+  for (const LoneSentinel* sentinel : {&one, &other})
+    RawClient(sentinel->unix_url()).command({"SENTINEL", "REMOVE", "mymaster"});
+  for (const LoneSentinel* sentinel : {&one, &other}) {
+    RawClient raw(sentinel->unix_url());
+    raw.command({"SENTINEL", "MONITOR", "mymaster", "127.0.0.1", std::to_string(primary.port()), "2"});
+    raw.command({"CLIENT", "KILL", "TYPE", "pubsub"});
+  }
+  EXPECT_TRUE(eventually([&] { return acquires_at(client, primary); }));
+}
+
+TEST(SentinelFailoverInProgress, AnotherServerAtTheNamedAddressGrantsNothing) {
+  RedisServer server({"repl-diskless-sync-delay 0"});
+  // It refuses its promotion, so the failover goes on, and the sentinel keeps naming the former address.
+  const RedisServer replica({fmt::format("replicaof 127.0.0.1 {}", server.port())});
+  RawClient(replica.unix_url()).command({"ACL", "SETUSER", "default", "-slaveof", "-replicaof"});
+  ASSERT_TRUE(eventually([&] { return RawClient(replica.unix_url()).info("master_link_status") == "up"; }, 60s));
+  const LoneSentinel sentinel(server);
+  Client client(sentinel_url(sentinel.port())), newcomer(sentinel_url(sentinel.port()));
+  ASSERT_TRUE(acquires_at(client, server));
+  RawClient raw(sentinel.unix_url());
+  ASSERT_TRUE(eventually(
+      [&] {
+        raw.command({"SENTINEL", "FAILOVER", "mymaster"});
+        return contains(sentinel.log(), "+selected-slave");
+      },
+      60s));
+  server.restart();
+  EXPECT_FALSE(acquires_at(client, server, 2s));  // time for the sentinel to connect to it
+  EXPECT_FALSE(acquires_at(newcomer, server, 500ms));
+}
+
+class SentinelPrimaryAddress : public ::testing::Test {
+ protected:
+  RedisServer server{{"appendonly yes"}};
+  LoneSentinel sentinel{server, 1};
+  FaultProxy network{sentinel.url()};
+  Client client{sentinel_url(network.port())};
+};
+
+TEST_F(SentinelPrimaryAddress, ReusedAfterAMissedFailoverGrantsNothing) {
+  ASSERT_TRUE(acquires_at(client, server));
+  const RedisServer promoted;
+  const LoneSentinel informed(promoted, 2);
+  network.retarget(informed.url());  // the subscription stays open, and reports nothing
+  server.restart();
+  Client rival(sentinel_url(informed.port()));
+  const Lease lease = taken(rival, "job");
+  EXPECT_EQ(client.try_acquire("job", limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
+}
+
+TEST_F(SentinelPrimaryAddress, WithoutSentinelsOnlyTheKnownServerIsUsed) {
+  ASSERT_TRUE(acquires_at(client, server));
+  sentinel.kill();
+  disconnect_clients(server);
+  EXPECT_TRUE(acquires_at(client, server));
+  server.restart();
+  EXPECT_TRUE(eventually([&] {
+    const AcquireResult result = client.try_acquire("job", limited(300ms));
+    return result.unavailable() != nullptr && contains(error_of(result).detail, "have not confirmed");
+  }));
+  EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
+}
+
+TEST_F(SentinelPrimaryAddress, RestartedPrimaryKeepsItsLeases) {
+  Lease lease = taken(client, "job", limited(5s));
+  server.restart_with_data();
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
+  Client newcomer(sentinel_url(sentinel.port()));
+  EXPECT_TRUE(acquires_at(newcomer, server));
+}
+
+TEST_F(SentinelPrimaryAddress, UserWithoutInfoStillConnects) {
+  RawClient(server.unix_url()).command({"ACL", "SETUSER", "app", "on", ">word", "~*", "+@all", "-info"});
+  Client restricted(fmt::format("redis+sentinel://app:word@127.0.0.1:{}/mymaster", sentinel.port()));
+  EXPECT_TRUE(acquires_at(restricted, server));
+  sentinel.kill();
+  disconnect_clients(server);
+  EXPECT_TRUE(acquires_at(restricted, server));
+}
+
+}  // namespace redlease::testing_support::sentinel_address
