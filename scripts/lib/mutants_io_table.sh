@@ -76,8 +76,22 @@ script 'a fence is no lower than the clock' insert/next_fence 's/^local fence = 
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
 script 'a fence is above the floor' insert/next_fence '/^if floor ~= /d' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence ahead of the clock is remembered for longer' insert/remember_for 's/if fence > clock/if false/' \
-  script_rules_test ScriptRules.AFenceAheadOfTheClockIsRememberedForLonger
+script 'a fence ahead of the clock is remembered for longer' insert/remember_for 's/fence > clock and/false and/' \
+  script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
+script 'a last fence equal to the clock is exceeded' insert/next_fence 's/last >= fence/last > fence/' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'a floor equal to the next fence is exceeded' insert/next_fence 's/floor + 1 > fence/floor - 1 > fence/' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
+  script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
+script 'a release shortens the life of meta' insert/expire_meta '/PEXPIRE/d' \
+  deployment_test Servers/FenceRetention.CountsFromTheEndOfTheLease/1
+script 'a release keeps a fence that is ahead of the clock' insert/expire_meta 's/ahead > ends_in and/false and/' \
+  deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackDuringTheLease/1
+script 'renewals keep meta alive' insert/lengthen 's/^if meta_key then/if false then/' \
+  deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
+script 'quorum: a server that may have forgotten a successor does not repair' quorum_renew '/and not confirmed then/d' \
+  deployment_test FenceRetentionAtAQuorum.LeaseIsNotRepairedAfterItsSuccessorIsForgotten
 script 'no fence above 2^53 - 2 is granted' insert/remember_fence '/NO_FENCE/d' \
   script_rules_test ScriptRules.AFenceThatCannotGrowIsNotGranted
 script 'nothing is granted if its fence cannot be stored' insert/remember_fence '/stored.err/d' \
@@ -163,19 +177,19 @@ script 'an entry of the releasing token is dropped' insert/hand_over 's/if waite
   queue_test QueueLeave.AnEntryOfWhoeverReleasesIsDroppedAndNotGranted
 script 'whoever cannot be reached is passed over' insert/hand_over 's/if alive and subscribers ~= 0/if alive/' \
   queue_test QueueOfTheDead.WhoCannotBeReachedIsPassedOver
-script 'a lease is reserved for a waiter without an inbox for half its lifetime' insert/hand_over 's/subscribers and its_ttl or until_it_asks/its_ttl/' \
+script 'a lease is reserved for a waiter without an inbox for half its lifetime' insert/hand_over 's/subscribers and granted_ttl or until_it_asks/granted_ttl/' \
   queue_test QueueReserve.TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsItsOwnWhenItAsks
 script 'whoever finds the lease reserved for a waiter is told for how long' insert/hand_over 's/next_ttl, unheard = until_it_asks, true/unheard = true/' \
   script_rules_test ScriptRules.WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserved
 script 'no fence above 2^53 - 2 is handed over' insert/hand_over 's/local set = fence <= 2^53 - 2 and/local set =/' \
   queue_test QueueHandOver.AFenceThatCannotGrowIsNotGrantedAndTheWaiterStaysWithItsQueueExpiring
-script 'the fence is stored before the key' insert/hand_over "s/if set and not set.err then set = call('SET', key, waiter, 'PX', next_ttl) end//" \
+script 'the fence is stored before the key' insert/hand_over "s/if set and not set.err then set = call('SET', key, waiter, .*) end//" \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that cannot be served keeps its place' insert/hand_over "/if not set or set.err then/,/break/s/call('ZADD', queue_key, arrival, entry)//" \
+script 'a waiter that cannot be served keeps its place' insert/hand_over "/if not set or set.err then/,/break/s/-- insert requeue//" \
   queue_test QueueReserve.WhoMayNotWriteFreesTheLeaseAndTheWaitersStayInOrder
-script 'the queue of a waiter that cannot be served expires' insert/hand_over "/if not set or set.err then/,/break/s/call('PEXPIRE', queue_key, queue_life)//" \
+script 'the queue of a waiter that cannot be served expires' insert/requeue "s/call('PEXPIRE', queue_key, queue_life)//" \
   queue_test QueueHandOver.AFenceThatCannotGrowIsNotGrantedAndTheWaiterStaysWithItsQueueExpiring
-script 'a waiter keeps its place if the server refuses to tell the time' insert/hand_over "/if time.err then/,/break/s/call('ZADD', queue_key, arrival, entry)//" \
+script 'a waiter keeps its place if the server refuses to tell the time' insert/hand_over "/if time.err then/,/break/s/-- insert requeue//" \
   queue_test QueueReserve.WhoMayNotReadTheTimeFreesTheLeaseAndTheWaitersStay
 script 'a waiter is told its grant' insert/hand_over "s/type(call('PUBLISH', .* key)) ~= 'number'/false/" \
   queue_test QueueHandOver.TheWaiterHearsFenceAndTimeOfItsGrantAndOthersHearNothing
@@ -213,13 +227,13 @@ script 'quorum: only the holder is raised' quorum_raise '/^if holder ~= token/d'
   script_rules_test QuorumScripts.RaiseOnlyTheHoldersFenceAndNeverLowerIt
 script 'quorum: no fence is lowered' quorum_raise '/>= wanted + 0/d' \
   script_rules_test QuorumScripts.RaiseOnlyTheHoldersFenceAndNeverLowerIt
-script 'quorum: a raised fence expires as before' quorum_raise "s/, 'KEEPTTL')/)/" \
-  script_rules_test QuorumScripts.RaiseOnlyTheHoldersFenceAndNeverLowerIt
+script 'quorum: a raised fence is kept for longer' quorum_raise 's/ + (wanted - old_fence) . 1048.576//' \
+  script_rules_test GrantRules.RaisedFenceIsKeptLonger
 script 'quorum: a release tells those who wait' insert/free_key "s/call('PUBLISH', channel, waiting\[2\])/waiting = nil/" \
   script_rules_test QuorumScripts.TellThoseWhoWaitHowManyTheyAre
 script 'quorum: only the holder releases' quorum_release '/^if holder and holder ~= token/d' \
   script_rules_test QuorumScripts.ReleaseOnlyTheHolders
-script 'quorum: a lost lease is put back' quorum_renew "s/^local set = call('SET', key, token, 'PX', ttl)/local set = {}/" \
+script 'quorum: a lost lease is put back' quorum_renew "s/^local set = call('SET', key, token, 'NX', 'PX', ttl)/local set = {}/" \
   script_rules_test QuorumScripts.PutALostLeaseBackWithItsFence
 script 'quorum: a lease is not put back without a fence' quorum_renew "/^if its_fence == '0'/d" \
   script_rules_test QuorumScripts.PutNothingBackThatMayBeOver

@@ -67,6 +67,12 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
     return std::ranges::all_of(all, [](RedisServer* each) { return RawClient(each->unix_url()).keys().empty(); });
   }
   // A quorum's call returns before the slowest server has executed it.
+  Lease acquire_everywhere() {
+    Lease lease = taken(client, "order", patient);
+    const auto everywhere = [&] { return servers.holding("order", lease.token().str()) == servers.size(); };
+    EXPECT_TRUE(eventually([&] { return everywhere() || (lease.renew() == RenewOutcome::renewed && everywhere()); }));
+    return lease;
+  }
   void release_everywhere(Lease& lease) {
     lease.release();
     EXPECT_TRUE(eventually([&] { return servers.holding("order", "") == servers.size(); }));
@@ -83,13 +89,13 @@ INSTANTIATE_TEST_SUITE_P(Servers, FenceRetention, ::testing::Values(1U, 3U), ::t
 TEST_P(FenceRetention, CountsFromTheEndOfTheLease) { expect_retention(url, all); }
 
 TEST_P(FenceRetention, CrashedHolderLeavesNothingAfterADay) {
-  taken(client, "order", patient).abandon();
+  acquire_everywhere().abandon();
   advance(24h);
   EXPECT_TRUE(nothing_left());
 }
 
 TEST_P(FenceRetention, ReleaseAfterExpiryCleansUpToo) {
-  Lease lease = taken(client, "order", patient);
+  Lease lease = acquire_everywhere();
   advance(1min);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   for (RedisServer* server : all) {
@@ -98,7 +104,7 @@ TEST_P(FenceRetention, ReleaseAfterExpiryCleansUpToo) {
 }
 
 TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
-  Lease lease = taken(client, "order", patient);
+  Lease lease = acquire_everywhere();
   const std::uint64_t fence = fence_of(lease);
   advance(-72h);
   release_everywhere(lease);
@@ -150,8 +156,10 @@ TEST(FenceRetentionAtAQuorum, MinorityIsRepairedAlthoughTheTtlIsLonger) {
   QuorumServers servers(3);
   Client client(servers.url(), retaining(1s));
   const LeaseGuard guard(client, "order", {.ttl = 4s});
+  const auto everywhere = [&] { return servers.holding("order", guard.token().str()) == 3; };
+  ASSERT_TRUE(eventually(everywhere, 20s));
   RawClient(servers[2].unix_url()).flushall();
-  EXPECT_TRUE(eventually([&] { return servers.holding("order", guard.token().str()) == 3; }, 20s));
+  EXPECT_TRUE(eventually(everywhere, 20s));
 }
 
 TEST(FenceRetentionWithSentinels, CountsFromTheEndOfTheLease) {

@@ -59,6 +59,7 @@ TEST(DoctorQuorum, ClocksThatDifferAreMeasured) {
   third.offset = 5'500'000;
   const std::string url = quorum_of({servers[0].unix_url(), third.url(), servers[1].unix_url()});
   expect_found(examine(url), "quorum.clocks", "warn", "5.");
+  expect_found(examine(url, {"--fence-retention", "3s"}), "quorum.clocks", "fail", "5.");
   third.offset = 0;
   EXPECT_EQ(examine(url).status("quorum.clocks"), "ok");
 }

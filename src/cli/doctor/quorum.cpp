@@ -185,8 +185,12 @@ Verdict clocks(Quorum& quorum) {
   for (const Clock& clock : clocks) {
     if (&clock != &*slow) each.push_back(fmt::format("{} by {}", clock.server, show(ahead(clock))));
   }
-  return warn(fmt::format("{} apart: ahead of {} are {}", most, slow->server, listed(each)),
-              "the servers choose different fences, so most leases take a second round trip to agree on one",
+  const std::string found = fmt::format("{} apart: ahead of {} are {}", most, slow->server, listed(each));
+  if (ahead(*fast) >= quorum.context.fence_retention()) {
+    return fail(found, "that is more than --fence-retention (ClientOptions::fence_retention), so a fence can fall",
+                "run chrony or ntpd on all of them");
+  }
+  return warn(found, "the servers choose different fences, so most leases take a second round trip to agree on one",
               "run chrony or ntpd on all of them");
 }
 

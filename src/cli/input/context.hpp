@@ -73,6 +73,7 @@ class Context {
   Millis timeout(Millis usual) const { return op_timeout_ > usual ? *op_timeout_ : usual; }
   const std::string& prefix() const { return prefix_; }
   Millis quarantine() const { return quarantine_; }
+  Millis fence_retention() const { return fence_retention_; }
   bool on_disk() const { return on_disk_; }
 
   bool json() const { return json_; }
