@@ -80,7 +80,7 @@ script 'a fence ahead of the clock is remembered for longer' insert/remember_for
   script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
 script 'a last fence equal to the clock is exceeded' insert/next_fence 's/last >= fence/last > fence/' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
-script 'a floor equal to the next fence is exceeded' insert/next_fence 's/floor + 1 > fence/floor - 1 > fence/' \
+script 'a floor equal to the next fence is exceeded' insert/next_fence 's/floor + 1 > fence/floor + 0 > fence/' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
   script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
@@ -90,8 +90,6 @@ script 'a release keeps a fence that is ahead of the clock' insert/expire_meta '
   deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackDuringTheLease/1
 script 'renewals keep meta alive' insert/lengthen 's/^if meta_key then/if false then/' \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
-script 'quorum: a server that may have forgotten a successor does not repair' quorum_renew '/and not confirmed then/d' \
-  deployment_test FenceRetentionAtAQuorum.LeaseIsNotRepairedAfterItsSuccessorIsForgotten
 script 'no fence above 2^53 - 2 is granted' insert/remember_fence '/NO_FENCE/d' \
   script_rules_test ScriptRules.AFenceThatCannotGrowIsNotGranted
 script 'nothing is granted if its fence cannot be stored' insert/remember_fence '/stored.err/d' \

@@ -142,7 +142,7 @@ TEST(FenceRetentionAtOneServer, AlsoLimitsTheQueue) {
   EXPECT_LE(Millis(raw.pttl(queue_of("order"))), 1min);
 }
 
-TEST(FenceRetentionAtAQuorum, LeaseIsNotRepairedAfterItsSuccessorIsForgotten) {
+TEST(FenceRetentionAtAQuorum, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   QuorumServers servers(3);
   Client client(servers.url(), retaining(1s));
   Lease first = taken(client, "order", {.ttl = 1min, .op_timeout = 10s});
@@ -150,16 +150,6 @@ TEST(FenceRetentionAtAQuorum, LeaseIsNotRepairedAfterItsSuccessorIsForgotten) {
   taken(client, "order", patient).release();
   ASSERT_TRUE(eventually([&] { return servers.holding(meta_of("order"), "") >= 2; }, 20s));
   EXPECT_EQ(first.renew(), RenewOutcome::lost);
-}
-
-TEST(FenceRetentionAtAQuorum, MinorityIsRepairedAlthoughTheTtlIsLonger) {
-  QuorumServers servers(3);
-  Client client(servers.url(), retaining(1s));
-  const LeaseGuard guard(client, "order", {.ttl = 4s});
-  const auto everywhere = [&] { return servers.holding("order", guard.token().str()) == 3; };
-  ASSERT_TRUE(eventually(everywhere, 20s));
-  RawClient(servers[2].unix_url()).flushall();
-  EXPECT_TRUE(eventually(everywhere, 20s));
 }
 
 TEST(FenceRetentionWithSentinels, CountsFromTheEndOfTheLease) {

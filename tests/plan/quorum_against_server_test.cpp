@@ -71,11 +71,9 @@ class QuorumModel {
   Compared renew(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
     const std::uint64_t fence = dice.chance(20) ? 0 : fence_ - dice.one_of(2) * std::min<std::uint64_t>(fence_, 1);
     const bool min_hold = dice.chance(50);
-    const bool confirmed = dice.chance(30);
-    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold, confirmed);
+    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold);
     const QuorumGrants::Grant grant{.who = "host:1 " + name(token), .fence = FencingToken{fence}};
-    server.add(QuorumRenewCommand(lease_.retention, key, name(token), ttl, grant, min_hold)
-                   .at(limit, FencingToken{confirmed ? fence : 0}));
+    server.add(QuorumRenewCommand(lease_.retention, key, name(token), ttl, grant, min_hold).at(limit));
     return {name(token) + numbered(" renews, with fence ", fence) + (limit.server_time < now_ ? ", too late" : ""),
             answer.said == Said::yes        ? "renewed"
             : answer.said == Said::put_back ? "put back"

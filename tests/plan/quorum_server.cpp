@@ -35,7 +35,7 @@ QuorumServer::Answer QuorumServer::acquire(Token token, Millis ttl, std::int64_t
 }
 
 QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t fence, std::int64_t not_after,
-                                         std::int64_t now, bool min_hold, bool confirmed) {
+                                         std::int64_t now, bool min_hold) {
   forget_expired(now);
   if (holder_ == token) {
     if (min_hold && meta_->spent) return {.said = Said::not_ours};
@@ -45,7 +45,6 @@ QuorumServer::Answer QuorumServer::renew(Token token, Millis ttl, std::uint64_t 
   const bool spent = meta_ && meta_->token == token && meta_->spent;
   if (holder_ != 0 || fence == 0 || spent || now > not_after) return {.said = Said::not_ours};
   if (this->fence() > fence && !lowers_fences) return {.said = Said::not_ours, .fence = this->fence()};
-  if (this->fence() == 0 && ttl > retention && !confirmed) return {.said = Said::not_ours, .fence = fence};
   meta_ = {fence, token, false, now};
   hold(token, ttl, now);
   return {.said = Said::put_back};

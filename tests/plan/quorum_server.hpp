@@ -24,8 +24,7 @@ class QuorumServer {
   // `not_after`, `proposed`: 0: none.
   Answer acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now, std::int64_t proposed);
   // `fence`: 0: the lease is not put back.
-  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false,
-               bool confirmed = false);
+  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false);
   Answer raise(Token, std::uint64_t fence, std::int64_t now);
   // `unsettled`: an earlier request may still be on its way.
   Answer release(Token, bool unsettled, std::int64_t now, std::optional<Millis> min_hold = {});

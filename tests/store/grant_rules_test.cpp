@@ -107,9 +107,9 @@ TEST_F(GrantRules, KeyTakenDuringTheScriptIsNotOverwritten) {
     EXPECT_EQ(holder(), "rival") << path.name;
     EXPECT_EQ(members().size(), path.queued ? 1U : 0U) << path.name;
   }
-  EXPECT_EQ(run({"repair", Scripts::quorum_renew, {"t", "60000", "7", now, "host:1 ", "0", "0", retention, "0"}}, 0, 0,
-                rival),
-            "-1");
+  EXPECT_EQ(
+      run({"repair", Scripts::quorum_renew, {"t", "60000", "7", now, "host:1 ", "0", "0", retention}}, 0, 0, rival),
+      "-1");
   EXPECT_EQ(holder(), "rival");
 }
 

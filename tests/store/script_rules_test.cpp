@@ -261,8 +261,8 @@ class QuorumScripts : public ScriptRules {
     return answer(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time, retention});
   }
   std::string renew(const std::string& token, std::uint64_t fence, int seconds_left = 10) {
-    return answer(Scripts::quorum_renew, {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ",
-                                          "0", "0", retention, "0"});
+    return answer(Scripts::quorum_renew,
+                  {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ", "0", "0", retention});
   }
 };
 

@@ -83,7 +83,8 @@ TEST(DoctorPlayedCluster, ANodeThatDoesNotTellTheSlotsIsAnErrorThatSaysWhy) {
       {"+OK\r\n", 69, "did not answer CLUSTER SLOTS with slots"},
       {"", 69, "did not answer in time"}};
   for (const auto& [answer, exit, said] : answers) {
-    const ScriptedServer node([&](const Command& command) { return command[0] == "CLUSTER" ? answer : "+OK\r\n"; });
+    const ScriptedServer node(
+        [reply = answer](const Command& command) { return command[0] == "CLUSTER" ? reply : "+OK\r\n"; });
     const auto result =
         run_tool({"doctor", "--limit", "1s"}, {.url = "redis+cluster://127.0.0.1:" + std::to_string(node.port())});
     EXPECT_EQ(result.exit, exit) << result.err;

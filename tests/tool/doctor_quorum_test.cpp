@@ -102,7 +102,7 @@ TEST(DoctorQuorum, AServerThatIsDownOrHungIsNamedAndTheOthersAreExamined) {
   EXPECT_EQ(examined.json.at("servers").at(2).at("exit"), 0);
   servers[0].kill();
   expect_found(examine(servers.url()), "quorum.majority", "fail", "2 of 5 servers grant leases now");
-  for (const std::size_t last : {2, 4}) servers[last].kill();
+  for (const std::size_t last : {2U, 4U}) servers[last].kill();
   EXPECT_EQ(run_tool({"doctor"}, {.url = servers.url()}).exit, 69);
 }
 

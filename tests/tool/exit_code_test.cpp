@@ -47,7 +47,7 @@ TEST(ExitCode, SaysWhatTheServerAnswered) {
       {"-ERR unknown command\r\n", 65, "unsupported"},
       {"-NOAUTH Authentication required.\r\n", 77, "denied"}};
   for (const auto& [answer, exit, code] : answers) {
-    const ScriptedServer server([&](const ScriptedServer::Command&) { return answer; });
+    const ScriptedServer server([reply = answer](const ScriptedServer::Command&) { return reply; });
     expect_error(run_tool({"show", "nightly", "--json"}, {.url = server.url()}), exit, code);
   }
 }
@@ -61,7 +61,7 @@ TEST(ExitCode, OfLsSaysTheSame) {
       {":1\r\n", 69, "bad_reply"}};
   for (const auto& [answer, exit, code] : answers) {
     const ScriptedServer server(
-        [&](const ScriptedServer::Command& command) { return command[0] == "SCAN" ? answer : "+OK\r\n"; });
+        [reply = answer](const ScriptedServer::Command& command) { return command[0] == "SCAN" ? reply : "+OK\r\n"; });
     expect_error(run_tool({"ls", "--json"}, {.url = server.url()}), exit, code);
   }
 }

@@ -99,7 +99,9 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
 }
 
 TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
-  const LeaseGuard lease(client_, "nightly", long_);
+  LeaseOptions unrepaired = long_;
+  unrepaired.renew = false;
+  const LeaseGuard lease(client_, "nightly", unrepaired);
   ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", lease.token().str()) == 5; }));
   RawClient(servers_[1].unix_url()).command({"DEL", "nightly"});
   servers_[2].pause();

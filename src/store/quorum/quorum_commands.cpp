@@ -46,13 +46,10 @@ QuorumRenewCommand::QuorumRenewCommand(Millis retention, std::string_view key, s
       ttl_((min_hold ? std::max(ttl, millis_between(LeaseClock::now(), grant.until)) : ttl).count()),
       age_(millis_between(grant.granted_at, LeaseClock::now()).count()),
       its_fence_(grant.fence),
-      words_{key, names_.meta(), token, ttl_, {}, {}, grant.who, age_, min_hold ? "1" : "0", retention_, {}},
+      words_{key, names_.meta(), token, ttl_, {}, {}, grant.who, age_, min_hold ? "1" : "0", retention_},
       call_{Scripts::quorum_renew, 2, words_} {}
 
-const ScriptCall& QuorumRenewCommand::at(const NotAfter& not_after, FencingToken granted_since) noexcept {
-  const bool confirmed = granted_since != FencingToken{0};
-  const FencingToken fence = confirmed ? granted_since : its_fence_;
-  words_[10] = confirmed ? "1" : "0";
+const ScriptCall& QuorumRenewCommand::at(const NotAfter& not_after, FencingToken fence) noexcept {
   words_[4] = fence_.emplace(static_cast<std::int64_t>(fence));
   words_[5] = not_after_.emplace(not_after.server_time);
   return call_;

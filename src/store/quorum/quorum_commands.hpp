@@ -63,7 +63,7 @@ class QuorumRenewCommand {
   QuorumRenewCommand(const QuorumRenewCommand&) = delete;
   QuorumRenewCommand& operator=(const QuorumRenewCommand&) = delete;
 
-  const ScriptCall& at(const NotAfter& not_after) noexcept { return at(not_after, FencingToken{0}); }
+  const ScriptCall& at(const NotAfter& not_after) noexcept { return at(not_after, its_fence_); }
   // To a server that has granted another this fence since, once a majority has confirmed the lease.
   const ScriptCall& at(const NotAfter&, FencingToken granted_since) noexcept;
 
@@ -72,7 +72,7 @@ class QuorumRenewCommand {
   const Decimal retention_, ttl_, age_;
   const FencingToken its_fence_;
   std::optional<Decimal> fence_, not_after_;
-  std::array<std::string_view, 11> words_;
+  std::array<std::string_view, 10> words_;
   const ScriptCall call_;
 };
 

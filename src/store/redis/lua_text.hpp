@@ -671,7 +671,7 @@ inline constexpr std::string_view quorum_release_sha = "6ea7557807bc489c7b68f48e
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
 local key,meta_key,token,ttl,its_fence=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
-local retention,confirmed=ARGV[8],ARGV[9]=='1'
+local retention=ARGV[8]
 local holder=call('GET',key)
 if holder==token then
 if ARGV[7]=='1' then
@@ -718,7 +718,6 @@ local now,now_text=seconds*1000000+micros,time[1]..micros
 if now>ARGV[4]+0 then return {0,now_text} end
 local fence=its_fence+0
 if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
-if (tonumber(old_fence) or 0)==0 and ttl+0>retention+0 and not confirmed then return {0,now_text,its_fence} end
 now_text=string.format('%.0f',now - ARGV[6]*1000)
 local clock,granted_ttl=seconds*1048576,ttl
 local lead=fence>clock and (fence - clock)/1048.576 or 0
@@ -730,7 +729,7 @@ if not set then return -1 end
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "684ab48e056afaaecd069620b47c2ed5afdac63f";
+inline constexpr std::string_view quorum_renew_sha = "598c4c769da6c894ba557f4e96a9d3027e587b7d";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall

@@ -5,14 +5,14 @@
 --
 -- KEYS: lease, meta
 -- ARGV: token, ttl in ms, fence (0: do not put it back), not-after in server microseconds, "host:pid label",
---   ms since the grant, "1" if the lease may have a min_hold, retention in ms, "1" if a majority has confirmed the lease
+--   ms since the grant, "1" if the lease may have a min_hold, retention in ms
 -- Answers: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
 --   {0, now, fence} gone, and another was granted it since, with this fence; {-2, command, error, key} the server
 --   refused a command
 local REFUSED = -2
 local call = redis.pcall
 local key, meta_key, token, ttl, its_fence = KEYS[1], KEYS[2], ARGV[1], ARGV[2], ARGV[3]
-local retention, confirmed = ARGV[8], ARGV[9] == '1'
+local retention = ARGV[8]
 
 local holder = call('GET', key)
 if holder == token then
@@ -37,8 +37,6 @@ if mark == '-' then return 0 end
 if now > ARGV[4] + 0 then return {0, now_text} end
 local fence = its_fence + 0
 if (tonumber(old_fence) or 0) > fence then return {0, now_text, old_fence} end
--- Within so long a ttl, another client's whole lease may have come, gone and been forgotten.
-if (tonumber(old_fence) or 0) == 0 and ttl + 0 > retention + 0 and not confirmed then return {0, now_text, its_fence} end
 -- A min_hold counts from the grant, not from now.
 now_text = string.format('%.0f', now - ARGV[6] * 1000)
 local clock, granted_ttl = seconds * 1048576, ttl
