@@ -11,6 +11,7 @@
 #include "../../wire/cluster_member.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
+#include "redlease/options.hpp"
 #include "redlease/store/redis_store.hpp"
 #include "slots.hpp"
 
@@ -26,7 +27,7 @@ struct ClusterTerms {
   std::size_t max_inboxes;
   unsigned acks{0};
   bool on_disk{false};
-  Millis retention{};
+  Millis retention{ClientOptions{}.fence_retention};
 };
 
 // One node, with a store for its leases. Exists as long as the ClusterNodes, even if the node leaves the cluster.
