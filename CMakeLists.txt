@@ -90,6 +90,7 @@ target_sources(redlease PRIVATE
   src/store/cluster/cluster_nodes.cpp
   src/store/cluster/cluster_store.cpp
   src/store/cluster/cluster_wait_session.cpp
+  src/store/cluster/membership.cpp
   src/store/cluster/route.cpp
   src/store/cluster/slots.cpp
   src/store/lease_store.cpp

@@ -39,6 +39,7 @@
 #include "../../src/store/cluster/cluster_nodes.cpp"
 #include "../../src/store/cluster/cluster_store.cpp"
 #include "../../src/store/cluster/cluster_wait_session.cpp"
+#include "../../src/store/cluster/membership.cpp"
 #include "../../src/store/cluster/route.cpp"
 #include "../../src/store/cluster/slots.cpp"
 #include "../../src/store/lease_store.cpp"

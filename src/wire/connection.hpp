@@ -56,6 +56,9 @@ class REDLEASE_EXPORT Connection {
   const Reply* hear(const Limits&) noexcept;
 
   const Reply& reply() const noexcept { return reader_.reply(); }
+  /// See ReplyReader::raise_limits() and restore_limits().
+  void raise_reply_limits() noexcept { reader_.raise_limits(); }
+  void restore_reply_limits() noexcept { reader_.restore_limits(); }
   const Error& error() const noexcept { return error_; }
   /// Why next_owed() returned null although a reply is owed. `stopped`: a stop was requested.
   Error why_silent(bool stopped = false) const { return dead_ && error_.code ? error_ : no_answer(server_, stopped); }

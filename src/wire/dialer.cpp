@@ -106,12 +106,14 @@ Result<std::unique_ptr<Connection>> Dialer::dial_with_login(const Endpoint& endp
 }
 
 Result<std::unique_ptr<Connection>> Dialer::dial_node(const Limits& limits) {
+  if (auto error = node_->address_error()) return *std::move(error);
   const std::stop_source primary = node_->primary();
-  auto opened = dial(endpoint_, UntilReplaced(limits, primary).limits());
-  if (opened.has_value()) {
-    opened.value()->end_with(primary);
-    opened.value()->join(*node_, asking_);
-  }
+  const UntilReplaced attempt(limits, primary);
+  auto opened = dial(endpoint_, attempt.limits());
+  if (!opened.has_value()) return node_->on_connect_error(opened.error(), limits);
+  if (auto error = node_->verify(*opened.value(), attempt.limits())) return *std::move(error);
+  opened.value()->end_with(primary);
+  opened.value()->join(*node_, asking_);
   return opened;
 }
 

@@ -1,5 +1,6 @@
 #include "resp.hpp"
 
+#include <fmt/format.h>
 #include <hiredis/hiredis.h>
 
 #include <algorithm>
@@ -105,7 +106,7 @@ struct ReplyBuilder {
     std::size_t depth = 1;
     for (const redisReadTask* t = task->parent; t != nullptr; t = t->parent) ++depth;
     const auto elements = static_cast<std::size_t>(count);
-    if (depth > ReplyReader::max_depth || elements > ReplyReader::max_elements - reader->elements_) return nullptr;
+    if (depth > ReplyReader::max_depth || elements > reader->element_limit_ - reader->elements_) return nullptr;
     reader->elements_ += elements;
     reply->kind = Reply::Kind::array;
     reply->elements = elements;
@@ -167,11 +168,17 @@ ReplyReader::ReplyReader() {
 
 ReplyReader::~ReplyReader() = default;
 
+void ReplyReader::restore_limits() noexcept {
+  element_limit_ = max_elements, byte_limit_ = max_bytes;
+  root_.elements = 0;
+  if (root_.items.size() > 16) root_.items = std::vector<Reply>();
+}
+
 void ReplyReader::feed(std::string_view bytes) {
   if (!trouble_.empty()) return;
   bytes_ += bytes.size();
-  if (bytes_ > max_bytes) {
-    trouble_ = "a reply of more than 1 MiB";
+  if (bytes_ > byte_limit_) {
+    trouble_ = fmt::format("a reply of more than {} MiB", byte_limit_ >> 20);
     return;
   }
   if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) == REDIS_OK) return;

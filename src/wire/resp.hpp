@@ -63,6 +63,11 @@ class ReplyReader {
   /// The reply that next() parsed; valid until the next call of next().
   const Reply& reply() const noexcept { return root_; }
 
+  /// Raises the size limits to fit the slot map of any cluster.
+  void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
+  /// Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
+  void restore_limits() noexcept;
+
   /// All bytes fed have been parsed.
   bool empty() const noexcept { return bytes_ == 0; }
 
@@ -77,6 +82,7 @@ class ReplyReader {
   std::unique_ptr<redisReader, Free> reader_;
   Reply root_;
   std::size_t elements_{0}, bytes_{0};
+  std::size_t element_limit_{max_elements}, byte_limit_{max_bytes};
   bool short_of_memory_{false};
   std::string trouble_;
 };

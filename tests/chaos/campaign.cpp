@@ -23,7 +23,7 @@ constexpr Millis back_within{60'000};  // service, after a fault. Sentinels may 
 // What a fault did, in all.
 struct Seen {
   int times{};
-  std::int64_t sections{}, lost{}, unknown{}, unavailable{}, overlaps{};
+  std::int64_t sections{}, lost{}, unknown{}, unavailable{}, overlaps{}, robbed{};
   Millis until_back{};  // the longest time until both leases were granted again
 };
 
@@ -43,6 +43,17 @@ class Standstill {
   Contest* const contest_;
   const int seat_;
 };
+
+std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const std::vector<Fault>& faults) {
+  std::vector<Fault> all;
+  for (const BackgroundFault& first : background) {
+    for (const Fault& second : faults) {
+      const auto both = [first, second](Dice& dice) { first.around(dice, [&] { second.strike(dice); }); };
+      all.push_back({fmt::format("{} + {}", first.name, second.name), both, second.of_a_client});
+    }
+  }
+  return all;
+}
 
 class Round {
  public:
@@ -148,7 +159,7 @@ class Round {
   const std::vector<std::string>& flaws() const { return flaws_; }
 
   void print() {
-    fmt::print("{:<47} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n",
+    fmt::print("{:<64} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n",
                lossy_ ? "faults that may break exclusion" : "faults under which exclusion is promised", "times",
                "sections", "lost", "unknown", "unavailable", "overlaps", "back (ms)");
     Seen all = total();
@@ -174,7 +185,7 @@ class Round {
 
  private:
   static void print(const std::string& name, const Seen& seen) {
-    fmt::print("{:<47} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n", name, seen.times, seen.sections, seen.lost,
+    fmt::print("{:<64} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n", name, seen.times, seen.sections, seen.lost,
                seen.unknown, seen.unavailable, seen.overlaps, seen.until_back.count());
   }
 
@@ -185,6 +196,7 @@ class Round {
       seen.lost += (*arena)[Arena::lost];
       seen.unknown += arena->board.count(Board::unknown);
       seen.unavailable += arena->board.count(Board::unavailable);
+      seen.robbed += arena->board.count(Board::robbed);
       seen.overlaps += arena->board.count(Board::overlaps);
     }
     return seen;
@@ -234,6 +246,9 @@ class Round {
     deployment_.mend();
     const Millis until_back = await_service();
     const Seen after = total();
+    if (!lossy_ && after.overlaps + after.robbed > before.overlaps + before.robbed) {
+      broken(fmt::format("exclusion failed during or just before: {}", fault.name));
+    }
     Seen& seen = seen_[fault.name];
     ++seen.times;
     seen.sections += after.sections - before.sections;
@@ -256,7 +271,8 @@ class Round {
 
 }  // namespace
 
-std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& diary) {
+std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& diary,
+                                      bool overlap) {
   std::vector<std::string> flaws;
   RedisServer witness(keep_a_history());
   std::vector<std::unique_ptr<Round>> rounds;
@@ -265,6 +281,7 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
     std::vector<Fault> faults = lossy ? deployment.lossy_faults() : deployment.safe_faults();
     if (!lossy) {
       for (Fault& fault : round.client_faults()) faults.push_back(std::move(fault));
+      if (overlap) faults = pairs(deployment.background_faults(), faults);
     }
     // If the first fails, the second may fail too, as a server may still hang. Both reasons are told.
     const auto attempt = [&](auto step) {

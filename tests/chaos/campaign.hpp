@@ -11,6 +11,12 @@ namespace redlease::inline v0 {
 ///
 /// Prints each fault on stderr, and a table of them at the end. Returns the promises that were broken. `diary`: the
 /// file of the clients' Diary; "-lossy" is added to its name for the faults that may break exclusion. Empty: none.
-std::vector<std::string> run_campaign(Deployment&, unsigned seed, Millis length, const std::string& diary);
+/// `overlap`: each fault of the first kind strikes during a background fault.
+std::vector<std::string> run_campaign(Deployment&, unsigned seed, Millis length, const std::string& diary,
+                                      bool overlap);
+
+/// Kills or stops (in turns) a primary of a new cluster, `runs` times. Prints how long its replica took to replace it,
+/// and how many guards of each ttl were lost.
+void measure_failover(int runs, Millis node_timeout);
 
 }  // namespace redlease::inline v0

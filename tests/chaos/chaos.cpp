@@ -28,6 +28,9 @@ int main(int argc, char** argv) {
   std::string topology = "all";
   std::string persistence = "always";
   std::string history;
+  bool overlap = false;
+  int failovers = 0;
+  int node_timeout = 15;
 
   CLI::App app{"Breaks servers, networks and clients on purpose. Fails if a lease does not keep its promises."};
   app.add_option("--minutes", minutes, "for each topology")->capture_default_str()->check(CLI::PositiveNumber);
@@ -39,7 +42,18 @@ int main(int argc, char** argv) {
       ->capture_default_str()
       ->check(CLI::IsMember(persistences));
   app.add_option("--history", history, "a file for all that the clients asked for and were told, in Jepsen's form");
+  app.add_flag("--overlap", overlap, "two faults at a time; this also finds limits of the servers");
+  app.add_option("--measure-failover", failovers, "no campaign: time this many failovers of a cluster")
+      ->check(CLI::PositiveNumber);
+  app.add_option("--node-timeout", node_timeout, "cluster-node-timeout for that, in seconds")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
   CLI11_PARSE(app, argc, argv);
+
+  if (failovers > 0) {
+    measure_failover(failovers, std::chrono::seconds(node_timeout));
+    return 0;
+  }
 
   if (!history.empty() && !std::ofstream(history)) {
     fmt::print(stderr, "the history cannot be written to {}\n", history);
@@ -54,13 +68,14 @@ int main(int argc, char** argv) {
   int broken = 0;
   for (const auto& [name, make] : topologies) {
     if (topology != "all" && topology != name) continue;
-    fmt::print("== --topology {} --persistence {} --minutes {} --seed {}\n", name, persistence, minutes, seed);
+    fmt::print("== --topology {} --persistence {} --minutes {} --seed {}{}\n", name, persistence, minutes, seed,
+               overlap ? " --overlap" : "");
     std::fflush(stdout);
     std::vector<std::string> flaws;
     try {
       const std::unique_ptr<Deployment> deployment = make(persistences.at(persistence));
       flaws = run_campaign(*deployment, seed, Millis(static_cast<Millis::rep>(minutes * 60'000)),
-                           history.empty() ? "" : diaries + name);
+                           history.empty() ? "" : diaries + name, overlap);
     } catch (const std::exception& e) {
       flaws.emplace_back(e.what());
     }

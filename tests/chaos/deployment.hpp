@@ -20,6 +20,8 @@ class Deployment {
 
   virtual std::vector<Fault> safe_faults() = 0;   ///< exclusion is promised under these
   virtual std::vector<Fault> lossy_faults() = 0;  ///< it may fail under these; first faults_that_lose_data()
+  /// Exclusion is promised under each of these alone. Any safe fault can strike meanwhile.
+  virtual std::vector<BackgroundFault> background_faults() = 0;
   /// Returns when all servers are in their places again, after a fault.
   virtual void mend() {}
   /// For the contenders; `lossy`: while lossy faults are tried.

@@ -115,6 +115,14 @@ void withhold(FaultProxy& proxy, bool requests, bool replies, Millis length) {
 
 }  // namespace
 
+BackgroundFault slow_network(const std::vector<FaultProxy*>& proxies, Millis max_delay) {
+  return {"slow network", [=](Dice& dice, const std::function<void()>& second) {
+            for (FaultProxy* proxy : proxies) proxy->delay(dice.up_to(max_delay));
+            second();
+            for (FaultProxy* proxy : proxies) proxy->heal();
+          }};
+}
+
 std::vector<Fault> joined(std::vector<Fault> all, const std::vector<Fault>& more) {
   all.insert(all.end(), more.begin(), more.end());
   return all;

@@ -17,6 +17,15 @@ struct Fault {
   bool of_a_client{false};  ///< if not, a client may be stopped at the same time
 };
 
+/// A fault that lasts while a second one strikes.
+struct BackgroundFault {
+  std::string name;
+  std::function<void(Dice&, const std::function<void()>& second)> around;
+};
+
+/// Delays all that passes these proxies, replication included, by at most `max_delay` each way.
+BackgroundFault slow_network(const std::vector<FaultProxy*>&, Millis max_delay);
+
 std::vector<Fault> joined(std::vector<Fault>, const std::vector<Fault>&);
 
 /// The servers that the next fault is for.

@@ -62,6 +62,8 @@ class OneServer final : public Deployment {
     return all;
   }
 
+  std::vector<BackgroundFault> background_faults() override { return {slow_network({&proxy_}, Millis(40))}; }
+
   std::vector<std::string> flaws_in_history(const std::string& key) override {
     if (persistence_ == Persistence::off) return {};
     server_.shut_down();
@@ -119,6 +121,16 @@ class Quorum final : public Deployment {
 
   // No clock is set forward: clients notice that one after another, and if data is lost meanwhile, fences may repeat.
   std::vector<Fault> lossy_faults() override { return faults_that_lose_data(all_); }
+
+  std::vector<BackgroundFault> background_faults() override {
+    return {slow_network({&proxies_[0], &proxies_[1], &proxies_[2]}, Millis(100)),
+            {"partition", [this](Dice& dice, const std::function<void()>& second) {
+               FaultProxy& proxy = proxies_[dice.one_of(size)];
+               proxy.stall();
+               second();
+               proxy.heal();
+             }}};
+  }
 
  private:
   static constexpr std::size_t size = 3;

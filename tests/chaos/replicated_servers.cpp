@@ -1,7 +1,9 @@
 // Servers with replicas that take over: Sentinel and Cluster.
 #include <functional>
+#include <map>
 #include <stdexcept>
 #include <thread>
+#include <utility>
 
 #include "cluster/test_cluster.hpp"
 #include "deployment.hpp"
@@ -84,6 +86,9 @@ class Sentinels final : public Deployment {
     return joined(joined(faults_that_lose_data(primary_), {clocks_set_forward(all_, terms(true).ttl)}),
                   failovers_.faults());
   }
+  std::vector<BackgroundFault> background_faults() override {
+    return {slow_network({&group_.proxy(0), &group_.proxy(1)}, Millis(60))};
+  }
 
   void mend() override {
     group_.settle();  // else one sentinel may still name the former primary
@@ -147,6 +152,17 @@ class Cluster final : public Deployment {
     return joined(joined(faults_that_lose_data(owner_), {clocks_set_forward(all_, terms(true).ttl)}),
                   failovers_.faults());
   }
+  std::vector<BackgroundFault> background_faults() override {
+    std::vector<FaultProxy*> proxies(cluster_.size());
+    for (std::size_t i = 0; i < proxies.size(); ++i) proxies[i] = &cluster_.proxy(i);
+    return {slow_network(proxies, Millis(60)),
+            {"slot migration", [this](Dice& dice, const std::function<void()>& second) {
+               for (const std::string& each : keys_) begin_move(each, dice);
+               second();
+               mend();
+               finish_moves();
+             }}};
+  }
 
   void mend() override {
     for (std::size_t i = 0; i < primaries; ++i) {
@@ -168,12 +184,40 @@ class Cluster final : public Deployment {
   }
   bool is_primary(std::size_t node) { return RawClient(cluster_.node(node).unix_url()).info("role") == "master"; }
   const std::string& key(Dice& dice) const { return keys_[dice.one_of(2)]; }
+  std::size_t primary_of(std::size_t shard) { return is_primary(shard) ? shard : partner(shard); }
+  std::size_t other_shard(const std::string& key, Dice& dice) {
+    return (cluster_.owner(key) + 1 + dice.one_of(primaries - 1)) % primaries;
+  }
   void move(const std::string& key, Dice& dice) {
-    const std::size_t to = (cluster_.owner(key) + 1 + dice.one_of(primaries - 1)) % primaries;
-    cluster_.move(key, is_primary(to) ? to : partner(to));
+    finish_moves();
+    cluster_.move(key, primary_of(other_shard(key, dice)));
+  }
+  void begin_move(const std::string& key, Dice& dice) {
+    await_agreement(key);
+    const std::size_t to = primary_of(open_moves_[key] = other_shard(key, dice));
+    cluster_.begin_move(key, to);
+    cluster_.move_keys(key, to);
+  }
+  // From the start, because a replica that has taken over may know nothing of the move.
+  void finish_moves() {
+    for (const auto& [moving, shard] : std::exchange(open_moves_, {})) {
+      await_agreement(moving);
+      cluster_.move(moving, primary_of(shard));
+      await_agreement(moving);
+    }
+  }
+  void await_agreement(const std::string& key) {
+    await("all nodes name the same owner", [&] {
+      const std::size_t owner = cluster_.owner(key);
+      for (std::size_t i = 1; i < cluster_.size(); ++i) {
+        if (cluster_.owner(key, i) != owner) return false;
+      }
+      return is_primary(owner);
+    });
   }
 
   TestCluster cluster_;
+  std::map<std::string, std::size_t> open_moves_;  // the shard that each key is moving to
   const std::vector<std::string> keys_{cluster_.key_at(0), cluster_.key_at(1)};
   const Victims all_{[this](Dice&) { return servers(); }};
   const Victims owner_{[this](Dice& dice) { return std::vector{&cluster_.node(cluster_.owner(key(dice)))}; }};

@@ -18,7 +18,8 @@ std::optional<std::vector<SlotRange>> ranges_in(const std::string& bytes) {
   ReplyReader reader;
   reader.feed(bytes);
   EXPECT_EQ(reader.next(), ReplyReader::State::ready);
-  return slot_ranges(reader.reply());
+  const auto map = slot_map(reader.reply());
+  return map ? std::optional(map->ranges) : std::nullopt;
 }
 
 TEST(Slots, TheHashTagIsWhatTheServerTakesForIt) {
@@ -65,11 +66,17 @@ TEST(Slots, AreReadFromAReplyWithReplicasAndMore) {
 
 TEST(Slots, AReplyThatNoNodeGivesIsRefused) {
   for (const char* bytes :
-       {"+OK\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n:0\r\n:1\r\n", "*1\r\n*3\r\n:0\r\n:1\r\n*0\r\n",
-        "*1\r\n*3\r\n:0\r\n:16384\r\n*2\r\n$1\r\nh\r\n:1\r\n", "*1\r\n*3\r\n:5\r\n:4\r\n*2\r\n$1\r\nh\r\n:1\r\n",
-        "*1\r\n*3\r\n:0\r\n:1\r\n*2\r\n$1\r\nh\r\n:0\r\n"}) {
+       {"+OK\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n:0\r\n:1\r\n", "*1\r\n*3\r\n:0\r\n:16384\r\n*2\r\n$1\r\nh\r\n:1\r\n",
+        "*1\r\n*3\r\n:5\r\n:4\r\n*2\r\n$1\r\nh\r\n:1\r\n"}) {
     EXPECT_FALSE(ranges_in(bytes).has_value()) << bytes;
   }
+}
+
+TEST(Slots, UnusableNodeDoesNotSpoilTheMap) {
+  for (const std::string node : {"*0\r\n", "*2\r\n$1\r\nh\r\n:0\r\n", "*2\r\n$1\r\n?\r\n:1\r\n"}) {
+    EXPECT_FALSE(ranges_in("*1\r\n*3\r\n:0\r\n:1\r\n" + node).value().at(0).primary.usable()) << node;
+  }
+  for (const char* text : {"MOVED 1 :0", "ASK 1 ?:6379"}) EXPECT_EQ(redirection_in(text).value().kind, Kind::down);
 }
 
 TEST(Slots, ARedirectionNamesSlotAndNode) {

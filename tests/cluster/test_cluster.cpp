@@ -164,7 +164,7 @@ void TestCluster::move_keys(const std::string& key, std::size_t to) {
     const RawReply keys = well(from.command({"CLUSTER", "GETKEYSINSLOT", slot, "10"}));
     if (keys.elements.empty()) return;
     for (const RawReply& each : keys.elements) {
-      well(from.command({"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), each.text, "0", "5000"}));
+      well(from.command({"MIGRATE", "127.0.0.1", std::to_string(ports_[to]), each.text, "0", "5000", "REPLACE"}));
     }
   }
 }

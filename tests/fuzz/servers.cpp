@@ -54,10 +54,10 @@ void read_redirection(const std::string& text) {
 }
 
 void read_slots(const Reply& reply) {
-  const auto ranges = slot_ranges(reply);
-  if (!ranges) return;
-  std::string again = "*" + std::to_string(ranges->size()) + "\r\n";
-  for (const SlotRange& range : *ranges) {
+  const auto map = slot_map(reply);
+  if (!map) return;
+  std::string again = "*" + std::to_string(map->ranges.size()) + "\r\n";
+  for (const SlotRange& range : map->ranges) {
     check(range.first <= range.last && range.last < slot_count, "slots have numbers below 16384");
     again += "*3\r\n:" + std::to_string(range.first) + "\r\n:" + std::to_string(range.last) + "\r\n*2\r\n$" +
              std::to_string(range.primary.host.size()) + "\r\n" + range.primary.host +
@@ -66,8 +66,8 @@ void read_slots(const Reply& reply) {
   ReplyReader reader;
   reader.feed(again);
   check(reader.next() == ReplyReader::State::ready, "slots can be written", again);
-  const auto same = slot_ranges(reader.reply());
-  check(same && std::ranges::equal(*same, *ranges,
+  const auto same = slot_map(reader.reply());
+  check(same && std::ranges::equal(same->ranges, map->ranges,
                                    [](const SlotRange& one, const SlotRange& other) {
                                      return one.first == other.first && one.last == other.last &&
                                             one.primary == other.primary;

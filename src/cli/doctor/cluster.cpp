@@ -22,9 +22,11 @@ constexpr Millis patience{5'000};
 constexpr Millis to_elect{2'000};  // a failover takes about so much longer than cluster-node-timeout
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
-  const std::vector<Endpoint> known = other.primaries();
-  return std::ranges::any_of(one.primaries(), [&](const Endpoint& primary) {
-    return std::ranges::find(known, primary.display, &Endpoint::display) != known.end();
+  // By node ID: two clusters may list the same address, if it was reused.
+  return std::ranges::any_of(one.slots, [&](const SlotRange& range) {
+    return std::ranges::any_of(other.slots, [&](const SlotRange& known) {
+      return range.primary_id.empty() ? range.primary == known.primary : range.primary_id == known.primary_id;
+    });
   });
 }
 
@@ -130,6 +132,12 @@ Verdict moves(Cluster& cluster) {
 }
 
 Verdict primaries(Cluster& cluster) {
+  for (const SlotRange& range : cluster.map->slots) {
+    if (range.primary.usable()) continue;
+    return fail(
+        no_address(range.primary_id).detail, "no lease in its slots is granted, renewed or given back",
+        "when its replica has taken over, CLUSTER FORGET it at every node, and add the server again as a replica");
+  }
   Names reasons, examined;
   const std::size_t all = cluster.members.size();
   for (std::size_t i = 0; i < all; ++i) {

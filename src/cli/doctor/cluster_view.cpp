@@ -31,7 +31,7 @@ NodeView ask(const Endpoint& at, const Limits& limits) {
   if (!opened.has_value()) return view.error = opened.error(), view;
   Connection& node = *opened.value();
   std::string& frame = node.frame();
-  // The slots last: if a reply is too long, the connection ends with it.
+  node.raise_reply_limits();
   for (const auto* what : {"INFO", "NODES", "SLOTS"}) append_command(frame, {"CLUSTER", what});
   Reply info, nodes, slots;
   bool answered = node.send(frame, limits, 3);
@@ -44,19 +44,15 @@ NodeView ask(const Endpoint& at, const Limits& limits) {
     view.error = node.dead() ? node.error() : Error{Errc::timed_out, at.display + " did not answer in time"};
     return view;
   }
-  auto ranges = slot_ranges(slots);
-  if (!ranges) return view.error = refusal(at.display, slots), view;
-  view.slots = *std::move(ranges);
+  auto map = slot_map(slots);
+  if (!map) return view.error = refusal(at.display, slots), view;
+  view.slots = std::move(map->ranges);
   for (SlotRange& range : view.slots) {
     if (range.primary.host.empty()) range.primary.host = at.host;
   }
   if (info.kind == Reply::Kind::text) view.info = info_fields(info.text);
   if (nodes.kind == Reply::Kind::text) view.nodes = known_nodes(nodes.text);
   return view;
-}
-
-bool is_at(const SlotRange& range, const Endpoint& node) {
-  return range.primary.host == node.host && range.primary.port == node.port;
 }
 
 }  // namespace
@@ -86,7 +82,8 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
 std::vector<Endpoint> NodeView::primaries() const {
   std::vector<Endpoint> all;
   for (const SlotRange& range : slots) {
-    if (std::ranges::any_of(all, [&](const Endpoint& known) { return is_at(range, known); })) continue;
+    if (!range.primary.usable()) continue;
+    if (std::ranges::any_of(all, [&](const Endpoint& known) { return same_address(range.primary, known); })) continue;
     Endpoint& primary = all.emplace_back(at);
     primary.host = range.primary.host;
     primary.port = range.primary.port;
@@ -97,7 +94,8 @@ std::vector<Endpoint> NodeView::primaries() const {
 
 std::vector<SlotRange> NodeView::slots_of(const Endpoint& primary) const {
   std::vector<SlotRange> its;
-  std::ranges::copy_if(slots, std::back_inserter(its), [&](const SlotRange& range) { return is_at(range, primary); });
+  std::ranges::copy_if(slots, std::back_inserter(its),
+                       [&](const SlotRange& range) { return same_address(range.primary, primary); });
   return its;
 }
 

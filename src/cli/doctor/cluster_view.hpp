@@ -30,7 +30,7 @@ struct NodeView {
   std::vector<KnownNode> nodes{};             ///< empty: refused
   std::map<std::string, std::string> info{};  ///< CLUSTER INFO; empty: refused
 
-  /// The endpoints of the primaries, each once, as this node tells them to clients.
+  /// The endpoints of the primaries that have one, each once, as this node tells them to clients.
   std::vector<Endpoint> primaries() const;
   /// The slots of one of them.
   std::vector<SlotRange> slots_of(const Endpoint& primary) const;

@@ -245,7 +245,10 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
     detail::ClusterNodes nodes({endpoints().front(), 1, nullptr, &Clock::real(), 1, 0});
     const auto owners = nodes.owners({deadline_in(timeout(patience_with_cluster)), {}});
     if (!owners.has_value()) throw failure(owners.error());
-    for (const detail::ClusterNode* owner : owners.value()) servers.push_back(node(owner->endpoint()));
+    for (const detail::ClusterNode* owner : owners.value()) {
+      if (owner->endpoint().port == 0) throw failure(detail::no_address(owner->endpoint().host));
+      servers.push_back(node(owner->endpoint()));
+    }
     return servers;
   }
   const Access& all = access();

@@ -1,5 +1,6 @@
 #pragma once
 // One node of a cluster, and its redirections to other nodes.
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -30,6 +31,10 @@ struct ClusterTerms {
   Millis retention{ClientOptions{}.fence_retention};
 };
 
+// Asks a server for CLUSTER SLOTS. The map is empty if the user lacks that permission. An error if the server is in no
+// cluster.
+Result<SlotMap> read_slot_map(Connection&, const Limits&);
+
 // One node, with a store for its leases. Exists as long as the ClusterNodes, even if the node leaves the cluster.
 class ClusterNode final : public ClusterMember {
  public:
@@ -37,6 +42,7 @@ class ClusterNode final : public ClusterMember {
   ClusterNode(const ClusterNode&) = delete;
   ClusterNode& operator=(const ClusterNode&) = delete;
 
+  // If the cluster lists no usable address, the port is 0 and the host is the node ID.
   const Endpoint& endpoint() const noexcept { return endpoint_; }
   std::size_t number() const noexcept { return number_; }
   // `yes`: for a key that has already moved here, while the rest of its slot has not.
@@ -45,6 +51,9 @@ class ClusterNode final : public ClusterMember {
 
   std::error_code redirection(std::string_view error_text) override;
   std::stop_source primary() override;
+  std::optional<Error> address_error() const override;
+  std::optional<Error> verify(Connection&, const Limits&) override;
+  Error on_connect_error(Error, const Limits&) override;
   // Another node has taken its place: closes all connections to it.
   void retire() noexcept;
   // Whether its connections were closed and nobody has connected to it since.
@@ -54,6 +63,7 @@ class ClusterNode final : public ClusterMember {
   ClusterNodes& all_;
   const std::size_t number_;
   const Endpoint endpoint_;
+  std::atomic<bool> verified_{false};  // at least one connection was
   Mutex mutex_;
   std::stop_source primary_ REDLEASE_GUARDED_BY(mutex_);
   RedisStore store_, asking_;  // the last members: their connections use the others

@@ -31,6 +31,17 @@ Endpoint node_endpoint(const Endpoint& seeds, std::string host, std::uint16_t po
   return endpoint;
 }
 
+Result<SlotMap> fetch_map(const Endpoint& node, const Limits& limits) {
+  auto opened = Dialer(node).open(limits);
+  if (!opened.has_value()) return opened.error();
+  Result<SlotMap> map = read_slot_map(*opened.value(), limits);
+  if (!map.has_value()) return map;
+  for (auto& [id, address] : map.value().nodes) {
+    if (address.host.empty()) address.host = node.host;
+  }
+  return map;
+}
+
 }  // namespace
 
 ClusterNodes::ClusterNodes(ClusterTerms terms) : terms_(std::move(terms)), patience_(first_patience) {
@@ -123,8 +134,40 @@ std::error_code ClusterNodes::saw(const ClusterNode& from, const Redirection& re
 void ClusterNodes::saw_failure(const ClusterNode& at) noexcept {
   const MutexLock lock(mutex_);
   // If CLUSTER SLOTS is refused, the next node that answers gets the requests for this node's slots.
-  if (!listed_) std::ranges::replace(owners_, static_cast<std::uint16_t>(at.number()), nobody);
+  if (map_.ranges.empty()) std::ranges::replace(owners_, static_cast<std::uint16_t>(at.number()), nobody);
   start_asking();
+}
+
+bool ClusterNodes::refresh(const ClusterNode& failed, const Limits& limits) {
+  saw_failure(failed);
+  const MutexLock lock(mutex_);
+  const std::size_t begun = rounds_;
+  const auto done = [&]() REDLEASE_REQUIRES(mutex_) { return !asking_ || rounds_ != begun; };
+  while (!told_.wait_for(mutex_, limits.stop, slice(limits.deadline), done)) {
+    if (limits.stop.stop_requested() || LeaseClock::now() >= limits.deadline) return false;
+  }
+  return !error_.code;
+}
+
+bool ClusterNodes::has_slots(const ClusterNode& node) {
+  const MutexLock lock(mutex_);
+  return std::ranges::find(owners_, node.number()) != owners_.end();
+}
+
+std::optional<Error> ClusterNodes::check_member(const Endpoint& server, const SlotMap& map, const Limits& limits) {
+  const MutexLock lock(mutex_);
+  if (auto error = await_slots(limits)) return error;
+  return membership_error(server, map);
+}
+
+std::optional<Error> ClusterNodes::membership_error(const Endpoint& server, const SlotMap& map) const {
+  if (map_.nodes.empty() || same_cluster(map_, map)) return std::nullopt;
+  return Error{
+      Errc::connect_failed,
+      fmt::format(
+          "{} {}; nothing was executed. Has another server got the address of a node of {}?", server.display,
+          map.ranges.empty() ? "does not allow +cluster|slots, unlike the other nodes" : "is in another cluster",
+          terms_.seeds.display)};
 }
 
 void ClusterNodes::start_asking() noexcept {
@@ -156,25 +199,28 @@ void ClusterNodes::ask(const std::stop_token& stop) noexcept {
   asked_at_ = LeaseClock::now();
   asking_ = false;
   ++rounds_;
-  if (error) error_ = *std::move(error);
+  error_ = error ? *std::move(error) : Error{};
   told_.notify_all();
 }
 
-// The nodes that are known to have slots, then those of the URL. Each time another one comes first, because a node that
-// is cut off from the others may give outdated answers.
+// The nodes that are known to have slots, then those of the URL, then replicas. Each time another one comes first,
+// because a node that is cut off from the others may give outdated answers.
 std::vector<Endpoint> ClusterNodes::to_ask() {
   const MutexLock lock(mutex_);
   std::vector<Endpoint> nodes;
+  const auto add = [&](const NodeAddress& address) {
+    const auto same = [&](const Endpoint& other) { return same_address(other, address); };
+    if (address.usable() && std::ranges::none_of(nodes, same))
+      nodes.push_back(node_endpoint(terms_.seeds, address.host, address.port));
+  };
   for (const ClusterNode& node : nodes_) {
-    if (std::ranges::find(owners_, node.number()) != owners_.end()) nodes.push_back(node.endpoint());
+    if (std::ranges::find(owners_, node.number()) != owners_.end()) add({node.endpoint().host, node.endpoint().port});
   }
   if (!nodes.empty()) {
     std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(rounds_ % nodes.size()), nodes.end());
   }
-  for (const Endpoint& seed : terms_.seeds.cluster) {
-    const auto same = [&](const Endpoint& other) { return other.host == seed.host && other.port == seed.port; };
-    if (std::ranges::none_of(nodes, same)) nodes.push_back(node_endpoint(terms_.seeds, seed.host, seed.port));
-  }
+  for (const Endpoint& seed : terms_.seeds.cluster) add({seed.host, seed.port});
+  for (const auto& [id, address] : map_.nodes) add(address);
   return nodes;
 }
 
@@ -184,11 +230,13 @@ std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
   const auto max_timeout = [this] { return std::max(last_patience, timeout_.get()); };
   // Callers wait for the first map, so their time is not spent on more than one short round.
   for (Millis patience = patience_;; patience = std::max(patience * 2, first_map ? timeout_.get() : patience)) {
+    SeedVote vote(terms_.seeds.cluster);
     std::optional<Error> all;
     bool slow = false;
     for (const Endpoint& node : nodes) {
       const Deadline begun = LeaseClock::now();
-      std::optional<Error> error = ask_one(node, {deadline_after(begun, patience), stop});
+      Result<SlotMap> map = fetch_map(node, {deadline_after(begun, patience), stop});
+      std::optional<Error> error = map.has_value() ? on_map(node, std::move(map).value(), vote) : map.error();
       if (!error) {
         const auto enough = std::chrono::ceil<Millis>(2 * (LeaseClock::now() - begun));
         patience_ = std::clamp(enough, first_patience, max_timeout());
@@ -206,66 +254,58 @@ std::optional<Error> ClusterNodes::ask_all(const std::stop_token& stop) {
       const MutexLock lock(mutex_);
       error_ = *all;
     }
-    if (!slow || stop.stop_requested() || patience >= max_timeout()) return all;
+    if (stop.stop_requested()) return all;
+    const bool last = !slow || patience >= max_timeout();
+    // If no known node is left and most seeds agree on other nodes, the cluster was rebuilt. New processes use it too.
+    const SeedVote::Ballot* const winner = first_map ? vote.unopposed(!last) : last ? vote.majority() : nullptr;
+    if (winner != nullptr) {
+      learn(winner->seed, winner->map);
+      return std::nullopt;
+    }
+    if (last) return all.value_or(Error{Errc::connect_failed, "no node of the cluster has a usable address"});
   }
 }
 
-std::optional<Error> ClusterNodes::ask_one(const Endpoint& node, const Limits& limits) {
-  auto opened = Dialer(node).open(limits);
-  if (!opened.has_value()) return opened.error();
-  Connection& connection = *opened.value();
-  std::string& frame = connection.frame();
-  append_command(frame, {"CLUSTER", "SLOTS"});
-  const bool answered = connection.call(frame, limits) == Delivery::answered;
-  if (answered && !connection.reply().is_error()) {
-    const auto ranges = slot_ranges(connection.reply());
-    if (!ranges) return Error{Errc::bad_reply, fmt::format("{} did not answer CLUSTER SLOTS with slots", node.display)};
-    if (ranges->empty()) {  // it has left the cluster, or not joined it yet
-      return Error{Errc::not_ready, fmt::format("{} knows no node that has slots; nothing was executed", node.display)};
+// Takes the map if it is our cluster's, or returns why not.
+std::optional<Error> ClusterNodes::on_map(const Endpoint& from, SlotMap map, SeedVote& vote) {
+  vote.add(from, map);
+  {
+    const MutexLock lock(mutex_);
+    if (auto error = membership_error(from, map)) return error;
+    const SeedVote::Ballot* const majority = vote.majority();
+    if (!known_ && (majority == nullptr || !same_cluster(majority->map, map))) {
+      return Error{Errc::not_ready, fmt::format("{} is in a cluster that no majority of the URL's nodes confirms; "
+                                                "nothing was executed. Name only nodes of one cluster",
+                                                from.display)};
     }
-    learn(node, *ranges);
-    return std::nullopt;
   }
-  if (answered) {
-    const std::string text(quotable(connection.reply().text));
-    const Errc code = classify(text).code;
-    if (code != Errc::denied) {
-      return Error{code == Errc::server_error ? Errc::unsupported : code,
-                   fmt::format("{} answered CLUSTER SLOTS with {}; nothing was executed. If it is no cluster node, its "
-                               "URL begins with redis://",
-                               node.display, text)};
-    }
-  } else if (connection.error().code != Errc::bad_reply) {
-    return connection.error();
-  }
-  // CLUSTER SLOTS is refused, or its reply is too long. Then redirections from this node say where each slot is.
-  learn(node, {});
+  learn(from, std::move(map));
   return std::nullopt;
 }
 
-void ClusterNodes::learn(const Endpoint& from, const std::vector<SlotRange>& ranges) {
+void ClusterNodes::learn(const Endpoint& from, SlotMap map) {
   std::vector<ClusterNode*> retired;
   {
     const MutexLock lock(mutex_);
-    listed_ = !ranges.empty();
-    if (!listed_) {
+    const bool listed = !map.ranges.empty();
+    const bool rebuilt = listed && membership_error(from, map).has_value();
+    if (!listed) {
       std::ranges::replace(owners_, nobody, place_of({from.host, from.port}, from));
     } else {
       owners_.fill(nobody);
-      for (const SlotRange& range : ranges) {
-        std::fill(owners_.begin() + range.first, owners_.begin() + range.last + 1, place_of(range.primary, from));
+      for (const SlotRange& range : map.ranges) {
+        const NodeAddress address = range.primary.usable() ? range.primary : NodeAddress{range.primary_id, 0};
+        std::fill(owners_.begin() + range.first, owners_.begin() + range.last + 1, place_of(address, from));
       }
     }
-    if (nodes_.empty()) (void)place_of({from.host, from.port}, from);
+    map_ = std::move(map);
     known_ = true;
     for (ClusterNode& node : nodes_) {
-      const auto has_slots = [&](const auto& owners) {
-        return std::ranges::find(owners, node.number()) != owners.end();
-      };
+      const auto is_in = [&](const auto& owners) { return std::ranges::find(owners, node.number()) != owners.end(); };
       // Compared with the last list: a node that has just got its first slots may be missing in this one.
-      if (has_slots(listed_owners_) && !has_slots(owners_)) retired.push_back(&node);
+      if (rebuilt || (is_in(listed_owners_) && !is_in(owners_))) retired.push_back(&node);
     }
-    if (listed_) listed_owners_ = owners_;
+    if (listed) listed_owners_ = owners_;
     told_.notify_all();
   }
   for (ClusterNode* node : retired) node->retire();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include <fmt/format.h>
 #include "../../base/number.hpp"
 #include "../redis/key_names.hpp"
 
@@ -38,9 +39,17 @@ std::optional<NodeAddress> address_in(std::string_view text) {
   const auto colon = text.rfind(':');
   if (colon == text.npos) return std::nullopt;
   const auto port = number_up_to(text.substr(colon + 1), 65'535);
-  if (!port || *port == 0) return std::nullopt;
+  if (!port) return std::nullopt;
   return NodeAddress{std::string(text.substr(0, colon)), *port};
 }
+
+// A node in CLUSTER SLOTS is its host, its port, its ID and more. A malformed one has no usable address.
+NodeAddress listed_address(const Reply& node) {
+  if (node.elements < 2) return {};
+  return {node.items[0].text, number_up_to(node.items[1].integer, 65'535).value_or(0)};
+}
+
+std::string listed_id(const Reply& node) { return node.elements < 3 ? std::string() : node.items[2].text; }
 
 }  // namespace
 
@@ -63,23 +72,32 @@ bool fits_one_slot(std::string_view lease_key) {
   return hashed_part(helper_name(lease_key, meta_suffix)) == hashed_part(lease_key);
 }
 
-std::optional<std::vector<SlotRange>> slot_ranges(const Reply& reply) {
+Error no_address(std::string_view node_id) {
+  return {
+      Errc::connect_failed,
+      fmt::format("the cluster lists no address for its primary {}; nothing was sent. If that node restarted without "
+                  "its cluster-config-file (nodes.conf), run CLUSTER FAILOVER FORCE at its replica, and keep the file "
+                  "on a persistent disk. Otherwise check its cluster-announce-port and cluster-announce-hostname",
+                  node_id)};
+}
+
+std::optional<SlotMap> slot_map(const Reply& reply) {
   if (reply.kind != Reply::Kind::array) return std::nullopt;
-  std::vector<SlotRange> ranges;
+  SlotMap map;
   for (std::size_t i = 0; i < reply.elements; ++i) {
-    // First slot, last slot, the primary, its replicas. A node is its host, its port and more.
+    // First slot, last slot, the primary, its replicas.
     const Reply& range = reply.items[i];
     if (range.kind != Reply::Kind::array || range.elements < 3) return std::nullopt;
-    const Reply& node = range.items[2];
-    if (node.kind != Reply::Kind::array || node.elements < 2) return std::nullopt;
     const auto first = number_up_to(range.items[0].integer, slot_count - 1);
     const auto last = number_up_to(range.items[1].integer, slot_count - 1);
-    const auto port = number_up_to(node.items[1].integer, 65'535);
-    if (!first || !last || *first > *last || !port || *port == 0) return std::nullopt;
-    const Reply& host = node.items[0];
-    ranges.push_back({*first, *last, {host.kind == Reply::Kind::nil ? std::string() : host.text, *port}});
+    if (!first || !last || *first > *last) return std::nullopt;
+    map.ranges.push_back({*first, *last, listed_address(range.items[2]), listed_id(range.items[2])});
+    for (std::size_t k = 2; k < range.elements; ++k) {
+      std::string id = listed_id(range.items[k]);
+      if (!id.empty()) map.nodes.try_emplace(std::move(id), listed_address(range.items[k]));
+    }
   }
-  return ranges;
+  return map;
 }
 
 std::optional<Redirection> redirection_in(std::string_view error_text) {
@@ -96,6 +114,7 @@ std::optional<Redirection> redirection_in(std::string_view error_text) {
   const auto slot = number_up_to(take(), slot_count - 1);
   auto to = address_in(take());
   if (!slot || !to) return std::nullopt;
+  if (!to->usable()) return Redirection{Kind::down};
   return Redirection{word == "MOVED" ? Kind::moved : Kind::ask, *slot, *std::move(to)};
 }
 

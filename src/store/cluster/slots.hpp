@@ -1,12 +1,14 @@
 #pragma once
 // What a cluster's nodes say about their slots, and which slot a key is in. No I/O.
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "../../wire/resp.hpp"
+#include "redlease/error.hpp"
 #include "redlease/export.hpp"
 
 namespace redlease::inline v0::detail {
@@ -25,16 +27,32 @@ struct NodeAddress {
   std::string host;  // empty: that of the node which said this
   std::uint16_t port{0};
   bool operator==(const NodeAddress&) const = default;
+  // False for the placeholders that servers list if they do not know a node's address or host name.
+  bool usable() const noexcept { return port != 0 && host != "?"; }
 };
+
+// For NodeAddress and Endpoint.
+bool same_address(const auto& one, const auto& other) noexcept {
+  return one.host == other.host && one.port == other.port;
+}
+
+// Why the slots of a primary without a usable address are unavailable.
+REDLEASE_EXPORT Error no_address(std::string_view node_id);
 
 // Slots that follow each other, and the primary that has them.
 struct SlotRange {
   std::uint16_t first{0}, last{0};
   NodeAddress primary;
+  std::string primary_id{};
+};
+
+struct SlotMap {
+  std::vector<SlotRange> ranges;
+  std::map<std::string, NodeAddress> nodes;  // primaries and replicas, by node ID
 };
 
 // Reads the reply to CLUSTER SLOTS. Nothing if it is none.
-REDLEASE_EXPORT std::optional<std::vector<SlotRange>> slot_ranges(const Reply&);
+REDLEASE_EXPORT std::optional<SlotMap> slot_map(const Reply&);
 
 // An error reply by which a node sends the client elsewhere, or asks it to wait.
 struct Redirection {

@@ -1,0 +1,143 @@
+// Addresses of cluster nodes that lead to another server, or nowhere.
+#include <fmt/format.h>
+
+#include <filesystem>
+
+#include "cluster/test_cluster.hpp"
+#include "lease/promise_support.hpp"
+
+namespace redlease::testing_support::cluster_address {
+namespace {
+
+const LeaseOptions patient = limited(20s, 300s);
+
+// The rules of docs/acl.md, without and with those for a cluster.
+const std::string rules =
+    "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank +zrem +zscore "
+    "+hget +hset +hdel +publish +subscribe +pubsub +ping +client|setname";
+const std::vector<std::string> users{"user minimal " + rules + " +hello",
+                                     "user documented " + rules + " +cluster|slots +asking"};
+
+std::string url_of(const std::vector<std::uint16_t>& ports, std::string_view user = "documented") {
+  std::string url = fmt::format("redis+cluster://{}:pw@", user);
+  for (const auto port : ports) url += fmt::format("127.0.0.1:{},", port);
+  url.pop_back();
+  return url;
+}
+
+void reuse_address(FaultProxy& address, const RedisServer& by) {
+  address.retarget(by.url());
+  address.cut_all();
+}
+
+void expect_no_scripts(const RedisServer& server) {
+  EXPECT_FALSE(contains(RawClient(server.unix_url()).command({"INFO", "commandstats"}).text, "cmdstat_eval"));
+}
+
+void expect_busy(Client& client, const std::string& key) {
+  const AcquireResult result = client.try_acquire(key, patient);
+  EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
+}
+
+TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
+  TestCluster cluster(3, true, nullptr, users, true), other(1, false, nullptr, users);
+  const RedisServer plain(users), without_cluster_rules({"user documented " + rules}),
+      other_password({"requirepass x"});
+  const std::vector<std::pair<const RedisServer*, std::string>> cases{{&plain, "documented"},
+                                                                      {&without_cluster_rules, "documented"},
+                                                                      {&other_password, "documented"},
+                                                                      {&other.node(0), "documented"},
+                                                                      {&plain, "minimal"}};
+  const std::string key = cluster.key_at(0);
+  std::deque<Client> idle;
+  for (const auto& [server, user] : cases) {
+    // A user who can read the map needs no seed but the reused address.
+    idle.emplace_back(user == "minimal" ? url_of({cluster.port(0), cluster.port(1)}, user) : url_of({cluster.port(0)}));
+    ASSERT_EQ(taken(idle.back(), key, patient).release(), ReleaseOutcome::released);
+  }
+  cluster.fail_over(3);
+  cluster.node(0).kill();
+  Client holder(cluster.url(1));
+  const Lease lease = taken(holder, key, patient);
+  for (std::size_t i = 0; i < cases.size(); ++i) {
+    SCOPED_TRACE(i);
+    reuse_address(cluster.proxy(0), *cases[i].first);
+    expect_busy(idle[i], key);
+    expect_no_scripts(*cases[i].first);
+  }
+}
+
+TEST(ClusterAddress, RedirectionToAnotherServerIsNotFollowed) {
+  TestCluster cluster(2, false, nullptr, users, true), other(1, false, nullptr, users);
+  RedisServer plain(users);
+  for (const RedisServer* stranger : {&plain, &other.node(0)}) {
+    const std::string key = cluster.key_at(0);
+    Client holder(url_of({cluster.port(0)})), rival(url_of({cluster.port(0)}));
+    Lease lease = taken(holder, key, limited(1s, 300s));
+    expect_busy(rival, key);
+    cluster.begin_move(key, 1);
+    cluster.move_keys(key, 1);
+    reuse_address(cluster.proxy(1), *stranger);
+    EXPECT_NE(lease.renew(), RenewOutcome::renewed);  // ASK
+    cluster.end_move(key, 1);
+    EXPECT_NE(rival.try_acquire(key, limited(500ms)).outcome(), AcquireOutcome::acquired);  // MOVED
+    expect_no_scripts(*stranger);
+    reuse_address(cluster.proxy(1), cluster.node(1));
+    EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::renewed; }, 20s));
+  }
+}
+
+TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
+  TestCluster cluster(1, false, nullptr, users), other(1, false, nullptr, users);
+  FaultProxy first(other.node(0).url()), second(cluster.node(0).url()), third(cluster.node(0).url());
+  Client holder(cluster.url()), client(url_of({first.port(), second.port(), third.port()}));
+  Lease lease = taken(holder, "job", patient);
+  expect_busy(client, "job");
+  EXPECT_TRUE(eventually([&] {
+    const auto tie = Client(url_of({first.port(), second.port()})).ping();
+    return !tie.has_value() && contains(tie.error().detail, "only nodes of one cluster");
+  }));
+  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+
+  cluster.node(0).kill();
+  EXPECT_NE(client.try_acquire("job", limited(1s)).outcome(), AcquireOutcome::acquired);
+  expect_no_scripts(other.node(0));
+
+  reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
+  EXPECT_EQ(client.try_acquire("job", patient).outcome(), AcquireOutcome::acquired);
+}
+
+TEST(ClusterAddress, FragmentedSlotMapIsRead) {
+  TestCluster cluster(1);
+  std::vector<std::string> gaps{"CLUSTER", "DELSLOTS"};
+  for (int slot = 0; slot < 4'000; slot += 2) gaps.push_back(std::to_string(slot));
+  ASSERT_EQ(RawClient(cluster.node(0).unix_url()).command(gaps).text, "OK");
+  const AcquireResult result = Client(cluster.url()).try_acquire("foo", patient);  // in slot 12182
+  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+}
+
+TEST(ClusterAddress, PrimaryWithoutAddressCostsOnlyItsOwnSlots) {
+  TestCluster cluster;
+  const std::string lost = cluster.key_at(0), kept = cluster.key_at(1);
+  const std::string id = RawClient(cluster.node(0).unix_url()).command({"CLUSTER", "MYID"}).text;
+  cluster.node(0).kill();
+  ASSERT_TRUE(std::filesystem::remove(cluster.node(0).dir() + "/nodes.conf"));
+  cluster.node(0).restart();
+  for (const std::size_t i : {1U, 2U}) {
+    RawClient node(cluster.node(i).unix_url());
+    ASSERT_TRUE(eventually([&] { return contains(node.command({"CLUSTER", "NODES"}).text, "noaddr"); }, 30s));
+  }
+  Client client(cluster.url());
+  const AcquireResult result = client.try_acquire(kept, patient);
+  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+  Error error;
+  const auto names_the_setting = [&] {
+    error = error_of(client.try_acquire(lost, limited(300ms)));
+    return contains(error.detail, "cluster-config-file");
+  };
+  EXPECT_TRUE(eventually(names_the_setting)) << error.detail;
+  expect_for_people(error, lost, id);
+}
+
+}  // namespace
+}  // namespace redlease::testing_support::cluster_address
