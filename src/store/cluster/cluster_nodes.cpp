@@ -48,7 +48,11 @@ ClusterNodes::ClusterNodes(ClusterTerms terms) : terms_(std::move(terms)), patie
   owners_.fill(nobody), listed_owners_ = owners_;
 }
 
-ClusterNodes::~ClusterNodes() = default;
+// A node's thread may still be connecting. It must not start asker_ again.
+ClusterNodes::~ClusterNodes() {
+  const MutexLock lock(mutex_);
+  closing_ = true;
+}
 
 std::optional<Error> ClusterNodes::await_slots(const Limits& limits) {
   timeout_.extend_to(limits);
@@ -171,7 +175,7 @@ std::optional<Error> ClusterNodes::membership_error(const Endpoint& server, cons
 }
 
 void ClusterNodes::start_asking() noexcept {
-  if (asking_) return;
+  if (asking_ || closing_) return;
   try {
     asker_ = start_thread("redlease-slots", [this](const std::stop_token& stop) { ask(stop); });
     asking_ = true;

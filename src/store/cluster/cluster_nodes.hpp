@@ -72,7 +72,6 @@ class REDLEASE_EXPORT ClusterNodes {
   Mutex mutex_;
   std::condition_variable_any told_;
   SlotMap map_ REDLEASE_GUARDED_BY(mutex_);  // the latest. Empty: slots are learned from redirections only
-  std::deque<ClusterNode> nodes_ REDLEASE_GUARDED_BY(mutex_);
   std::array<std::uint16_t, slot_count> owners_ REDLEASE_GUARDED_BY(mutex_);         // places in nodes_
   std::array<std::uint16_t, slot_count> listed_owners_ REDLEASE_GUARDED_BY(mutex_);  // by the last list of slots
   bool known_ REDLEASE_GUARDED_BY(mutex_){false};
@@ -81,7 +80,9 @@ class REDLEASE_EXPORT ClusterNodes {
   std::size_t rounds_ REDLEASE_GUARDED_BY(mutex_){0};  // of asking that have ended
   Error error_ REDLEASE_GUARDED_BY(mutex_);            // why the last round failed, if so, or this one so far
   Millis patience_;                                    // with a node at first; used only by the thread that asks
-  std::jthread asker_;                                 // the last member: it uses the others
+  bool closing_ REDLEASE_GUARDED_BY(mutex_){false};
+  std::deque<ClusterNode> nodes_ REDLEASE_GUARDED_BY(mutex_);  // their threads use the members above
+  std::jthread asker_;                                         // the last member: it uses the others
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,0 +1,47 @@
+// A failover during resharding can lose a lease whatever `acks` is. Only the fence protects then.
+#include "cluster/test_cluster.hpp"
+#include "lease/promise_support.hpp"
+
+namespace redlease::testing_support::cluster_resharding {
+namespace {
+
+class ClusterResharding : public ::testing::Test {
+ protected:
+  TestCluster cluster{3, true, nullptr, {}, true};
+  const std::string key{cluster.key_at(0)};
+  Client holder{cluster.url(), {.acks = 1}};
+  Lease lease{taken(holder, key, limited(5s, 300s))};
+};
+
+TEST_F(ClusterResharding, FenceGrowsIfTheSourceFailsOver) {
+  cluster.begin_move(key, 1);
+  cluster.move_keys(key, 1);
+  cluster.fail_over(3);
+  if (contains(RawClient(cluster.node(3).unix_url()).command({"CLUSTER", "NODES"}).text, "->-")) {
+    GTEST_SKIP() << "this server replicates the state of a migration";
+  }
+  Client rival(cluster.url(), {.acks = 1});
+  EXPECT_GT(fence_of(taken(rival, key, limited(5s))), fence_of(lease));
+  EXPECT_TRUE(lease.held());
+}
+
+TEST_F(ClusterResharding, FenceGrowsIfTheTargetDiesBeforeItsReplicaHasTheKeys) {
+  cluster.begin_move(key, 1);
+  cluster.proxy(1).withhold_replies();  // on the replica's connection
+  cluster.move_keys(key, 1);
+  try {
+    cluster.end_move(key, 1);
+  } catch (const std::runtime_error& error) {
+    if (!contains(error.what(), "NOREPLICAS")) throw;
+    GTEST_SKIP() << "this server ends a migration only when the replicas have it";
+  }
+  ASSERT_TRUE(eventually([&] { return cluster.owner(key, 4) == 1 && cluster.owner(key, 2) == 1; }, 30s));
+  cluster.node(1).kill();
+  ASSERT_TRUE(eventually([&] { return cluster.owner(key, 2) == 4; }, 60s));
+  Client rival(cluster.url(2));
+  EXPECT_GT(fence_of(taken(rival, key, limited(5s))), fence_of(lease));
+  EXPECT_TRUE(lease.held());
+}
+
+}  // namespace
+}  // namespace redlease::testing_support::cluster_resharding
