@@ -49,7 +49,7 @@ std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const s
   for (const BackgroundFault& first : background) {
     for (const Fault& second : faults) {
       const auto both = [first, second](Dice& dice) { first.around(dice, [&] { second.strike(dice); }); };
-      all.push_back({fmt::format("{} + {}", first.name, second.name), both, second.of_a_client});
+      all.push_back({fmt::format("{} + {}", first.name, second.name), both});
     }
   }
   return all;
@@ -280,8 +280,8 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
     Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, diary));
     std::vector<Fault> faults = lossy ? deployment.lossy_faults() : deployment.safe_faults();
     if (!lossy) {
-      for (Fault& fault : round.client_faults()) faults.push_back(std::move(fault));
       if (overlap) faults = pairs(deployment.background_faults(), faults);
+      for (Fault& fault : round.client_faults()) faults.push_back(std::move(fault));
     }
     // If the first fails, the second may fail too, as a server may still hang. Both reasons are told.
     const auto attempt = [&](auto step) {

@@ -11,7 +11,7 @@ namespace redlease::inline v0 {
 ///
 /// Prints each fault on stderr, and a table of them at the end. Returns the promises that were broken. `diary`: the
 /// file of the clients' Diary; "-lossy" is added to its name for the faults that may break exclusion. Empty: none.
-/// `overlap`: each fault of the first kind strikes during a background fault.
+/// `overlap`: faults of the first kind, except those of clients, strike during a background fault.
 std::vector<std::string> run_campaign(Deployment&, unsigned seed, Millis length, const std::string& diary,
                                       bool overlap);
 

@@ -201,6 +201,10 @@ class Cluster final : public Deployment {
   // From the start, because a replica that has taken over may know nothing of the move.
   void finish_moves() {
     for (const auto& [moving, shard] : std::exchange(open_moves_, {})) {
+      // A node that imports a slot ignores news about its owner.
+      RawClient target(cluster_.node(primary_of(shard)).unix_url());
+      const auto slot = target.command({"CLUSTER", "KEYSLOT", moving}).integer;
+      target.command({"CLUSTER", "SETSLOT", std::to_string(slot), "STABLE"});
       await_agreement(moving);
       cluster_.move(moving, primary_of(shard));
       await_agreement(moving);

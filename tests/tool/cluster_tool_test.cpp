@@ -117,6 +117,22 @@ TEST(DoctorCluster, WhatIsNotExaminedIsSaid) {
   EXPECT_EQ(refused.exit, 64) << refused.err;
 }
 
+TEST(DoctorCluster, DefaultTtlIsTooShortForTheDefaultNodeTimeout) {
+  const TestCluster slow(1, false, nullptr, {"cluster-node-timeout 15000"});
+  expect_found(examine(slow.url()), "cluster.failover", "warn", "can take 24");
+  expect_found(examine(slow.url(), {"--ttl", "40s"}), "cluster.failover", "ok", "can take 24");
+}
+
+TEST(DoctorCluster, PrimaryWithoutAddressIsNamed) {
+  TestCluster two(2);
+  const std::string id = RawClient(two.node(0).unix_url()).command({"CLUSTER", "MYID"}).text;
+  RawClient(two.node(0).unix_url()).command({"CLUSTER", "RESET", "HARD"});
+  RawClient other(two.node(1).unix_url());
+  const auto no_address = [&] { return other.command({"CLUSTER", "NODES"}).text.find("noaddr") != std::string::npos; };
+  ASSERT_TRUE(eventually(no_address, Millis(30'000)));
+  expect_found(examine(two.url()), "cluster.primaries", "fail", id);
+}
+
 TEST(DoctorCluster, SettingsThatMakeAFailoverCostlyAreFound) {
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient(cluster().node(i).unix_url()).config_set("cluster-require-full-coverage", "yes");

@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 constexpr Millis patience{5'000};
-constexpr Millis to_elect{2'000};  // a failover takes about so much longer than cluster-node-timeout
+constexpr Millis election_time{2'000};
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
   // By node ID: two clusters may list the same address, if it was reused.
@@ -274,11 +274,12 @@ Verdict failover(Cluster& cluster) {
     longest = std::max(longest, Millis(to_integer(value).value_or(0)));
   }
   if (longest == 0ms) return no_setting(cluster);
-  const Millis ttl = cluster.options.ttl, lasts = longest + to_elect;
-  // Guards renew after a third of the ttl, and up to a tenth of that later.
-  const Millis needed = lasts * 30 / 19 + 1ms;
+  // Nodes suspect a primary after the timeout, and need up to half of it again to tell each other.
+  const Millis ttl = cluster.options.ttl, lasts = longest * 3 / 2 + election_time;
+  // Guards renew after a third of the ttl, and up to a tenth of that later. The drift margin takes 1 %.
+  const Millis needed = lasts * 100 / 62 + 1ms;
   const std::string found =
-      fmt::format("takes about {} (cluster-node-timeout {}); the ttl is {}", show(lasts), show(longest), show(ttl));
+      fmt::format("can take {} (cluster-node-timeout {}); the ttl is {}", show(lasts), show(longest), show(ttl));
   if (ttl >= needed) return ok(found);
   return warn(found, "leases in the slots of a primary that fails can end before its replica can renew them",
               fmt::format("a ttl of {} or more; or a shorter cluster-node-timeout at every node",
