@@ -7,6 +7,7 @@
 #include "cluster/test_cluster.hpp"
 #include "redlease/redlease.hpp"
 #include "store/cluster/slots.hpp"
+#include "support/sleepless.hpp"
 #include "tool/doctor.hpp"
 #include "tool/tool.hpp"
 

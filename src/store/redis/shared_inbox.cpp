@@ -16,7 +16,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis idle_time{500};  // without a waiter, before the thread ends
-constexpr Millis after_refusal{5'000};
+constexpr Millis refusal_backoff{5'000};
 
 }  // namespace
 
@@ -189,7 +189,7 @@ bool SharedInbox::connect(const std::stop_token& stop) {
     changed_.notify_all();
     if (state_ == State::up) return true;
   }
-  nap({deadline_in(result == WaitSession::Subscribed::refused ? after_refusal : Millis(50)), stop});
+  nap({deadline_in(result == WaitSession::Subscribed::refused ? refusal_backoff : Millis(50)), stop});
   return false;
 }
 
