@@ -121,9 +121,10 @@ std::optional<Error> ClusterNode::verify(Connection& connection, const Limits& l
 // Another server at this address may have another password, certificate or protocol. Such an error is final only if
 // the rest of the cluster fails too, or if the node has slots and has never worked.
 Error ClusterNode::on_connect_error(Error error, const Limits& limits) {
-  if (error.code == Errc::not_ready) all_.saw_failure(*this);
-  if (is_passing(error.code) || error.code == Errc::resolve_failed) return error;
-  if (all_.refresh(*this, limits) && (verified_ || !all_.has_slots(*this))) error.code = Errc::connect_failed;
+  const bool not_ready = error.code == Errc::not_ready;  // also a login that is refused while credentials rotate
+  if ((is_passing(error.code) && !not_ready) || error.code == Errc::resolve_failed) return error;
+  if (!all_.refresh(*this, limits)) return error;
+  if (!all_.has_slots(*this) || (verified_ && !not_ready)) error.code = Errc::connect_failed;
   return error;
 }
 
