@@ -127,6 +127,7 @@ Result<Primary> Dialer::find_primary(const Limits& limits) {
 }
 
 Result<std::unique_ptr<Connection>> Dialer::dial_primary(const Limits& limits) {
+  std::optional<Error> refusal;  // of an earlier attempt
   for (Millis pause = first_pause;; pause = std::min(pause * 2, longest_primary_pause)) {
     auto found = find_primary(limits);
     if (!found.has_value()) return found.error();
@@ -146,9 +147,12 @@ Result<std::unique_ptr<Connection>> Dialer::dial_primary(const Limits& limits) {
     if (!is_passing(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;
+      // The last attempt may have had almost no time, and then its timeout explains nothing.
+      if (error->code == Errc::timed_out && refusal) error = std::move(refusal);
       error->detail += fmt::format(" (the primary of {})", endpoint_.display);
       return *std::move(error);
     }
+    refusal = error->code == Errc::not_ready ? std::move(error) : std::nullopt;
     nap({next, limits.stop});
   }
 }
