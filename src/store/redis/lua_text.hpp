@@ -165,8 +165,9 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -217,8 +218,9 @@ local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
@@ -228,7 +230,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
-inline constexpr std::string_view acquire_sha = "7fa50b37ca6f5b75cf748e284a7c4282ffc7be71";
+inline constexpr std::string_view acquire_sha = "24c3663134c084c2cee2aa295937eaefdfcfb264";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall
@@ -273,13 +275,14 @@ local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 return {1,fence_text}
 )lua";
-inline constexpr std::string_view adopt_sha = "f80dc375686bceb5c282cfae982fc0b14892284d";
+inline constexpr std::string_view adopt_sha = "010856560721192d01dc66367aad23a78d599eb0";
 
 inline constexpr std::string_view break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -339,8 +342,9 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -386,7 +390,7 @@ end
 end
 return unheard and 2 or 1
 )lua";
-inline constexpr std::string_view break_sha = "4019267af13ecef1f390734a1cd7782c0d72a4bb";
+inline constexpr std::string_view break_sha = "b6adde29de35919be3566f696b2a9fb520e87103";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -508,8 +512,9 @@ local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
@@ -519,7 +524,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return {GRANTED,fence_text,now_text,fence_time}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "49dd970fae08e664b3beb633edb01a8386367167";
+inline constexpr std::string_view quorum_acquire_sha = "6da15b6be9df090b4282f9944804dbaa867d090f";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -720,8 +725,9 @@ local fence=its_fence+0
 if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
 now_text=string.format('%.0f',now - ARGV[6]*1000)
 local clock,granted_ttl=seconds*1048576,ttl
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local stored=call('SET',meta_key,its_fence..' '..token..' '..now_text..' '..ARGV[5],'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 local set=call('SET',key,token,'NX','PX',ttl)
@@ -729,7 +735,7 @@ if not set then return -1 end
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "598c4c769da6c894ba557f4e96a9d3027e587b7d";
+inline constexpr std::string_view quorum_renew_sha = "56bb744d4623407bdf643bf11c12ae14f073d7da";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -828,8 +834,9 @@ if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local lead=fence>clock and (fence - clock)/1048.576 or 0
-local remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
+local life_low=life % 10000000
+local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -889,7 +896,7 @@ if holder==token then return answer end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view release_sha = "7b53534ae9bf30dfcc5e1fe69c3d0892499125c7";
+inline constexpr std::string_view release_sha = "ad399da4144e81417c13f6c2ac56de26b816a762";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]
