@@ -61,7 +61,7 @@ class REDLEASE_EXPORT Client {
   /// Keeps trying until LeaseOptions::wait has passed, as long as trying again may help: while the lease is busy, the
   /// server is not ready, connections fail or answers are missing. Returns at once if it cannot help (denied,
   /// not_a_lease, unsupported, server_error, tls_failed). The first attempt always gets a whole op_timeout. Waiters are
-  /// served in the order they came, except at a quorum and where the server refuses scripts.
+  /// served in the order they came, except at a quorum.
   ///
   /// At the end it returns unknown if the last request may have been executed, busy if the last answer was busy, and
   /// unavailable otherwise. A stop ends it within 50 ms, or 60 ms if the server does not answer: with unavailable

@@ -322,7 +322,7 @@ mutant 'the inbox of a waiter that is still in the queue is not used again' stor
 mutant 'an inbox that nobody uses is closed' store/redis/inboxes.cpp 's/if (left <= LeaseClock::duration::zero()) {/if (false) {/' \
   queue_test QueueLeave.AnInboxThatNobodyUsesIsClosed
 mutant 'a shared inbox is given up with a waiter that is still in the queue' store/redis/inboxes.cpp \
-  's/if (!clean \&\& ticket->inbox() == shared_) /if (false) /' \
+  's/if (!clean \&\& shared == shared_.get()) /if (false) /' \
   queue_test QueueLeave.ASharedInboxIsNotJoinedAnyMoreAfterAWaiterWentAwayInTheQueue
 
 # --- Many requests at once ---

@@ -214,8 +214,8 @@ waits 'a waiter that gets no inbox for a heartbeat goes on without one' 's/if (f
 waits 'a waiter that gets no inbox for a heartbeat tries again after six heartbeats' \
   's/for_long ? heartbeat_ \* once_more : grown()/grown()/' \
   AWaiterThatGetsNoInboxForAHeartbeatTriesAgainAfterSixHeartbeats
-waits 'time without an inbox counts only since the waiter last had one' 's/no_inbox_since_.reset();//' \
-  TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne
+waits 'time without an inbox counts only since the waiter last had one' \
+  '/had_inbox_ = true;/,+1s/no_inbox_since_.reset();//' TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne
 waits 'a waiter that goes on without an inbox asks the server to reserve its turn' \
   's/if (inbox_ == Inbox::refused) return Ask::reserve;//' AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn
 waits 'an inbox that the server cannot reach is replaced' 's/inbox_ == Inbox::up \&\& !place.heard/false/' \

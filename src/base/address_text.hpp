@@ -11,28 +11,27 @@ namespace redlease::inline v0::detail {
 
 // "redis://10.0.0.5:6379", "rediss://[fe80::1%25eth0]:6379". Not for unix sockets.
 inline std::string address_text(const Endpoint& endpoint) {
-  const bool bracketed = endpoint.host.find(':') != endpoint.host.npos;
-  std::string text = endpoint.kind == Endpoint::Kind::tls ? "rediss://" : "redis://";
-  text.append(bracketed ? "[" : "").append(endpoint.host).append(bracketed ? "]:" : ":");
-  if (const auto zone = text.find('%'); zone != text.npos) text.insert(zone + 1, "25");  // as URLs write it
-  return text += std::to_string(endpoint.port);
+  std::string host = endpoint.host;
+  if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");  // as URLs write it
+  if (host.find(':') != host.npos) host = fmt::format("[{}]", host);
+  return fmt::format("{}://{}:{}", endpoint.kind == Endpoint::Kind::tls ? "rediss" : "redis", host, endpoint.port);
 }
 
 // The `display` of an Endpoint: "redis://10.0.0.5:6379/0", "redis+sentinel://10.0.0.5:26379,10.0.0.6:26379/main/0".
 inline std::string display_of(const Endpoint& endpoint) {
-  const std::string db = std::to_string(endpoint.db);
-  if (endpoint.kind == Endpoint::Kind::unix_socket) return fmt::format("unix://{}?db={}", endpoint.path, db);
+  if (endpoint.kind == Endpoint::Kind::unix_socket) return fmt::format("unix://{}?db={}", endpoint.path, endpoint.db);
   const bool is_cluster = !endpoint.cluster.empty();
   const std::vector<Endpoint>& servers = is_cluster ? endpoint.cluster : endpoint.sentinels;
-  if (servers.empty()) return fmt::format("{}/{}", address_text(endpoint), db);
+  if (servers.empty()) return fmt::format("{}/{}", address_text(endpoint), endpoint.db);
   std::string hosts;
   for (const Endpoint& server : servers) {
     const std::string address = address_text(server);
-    hosts += fmt::format("{}{}", hosts.empty() ? "" : ",", std::string_view(address).substr(address.find("//") + 2));
+    if (!hosts.empty()) hosts += ',';
+    hosts += address.substr(address.find("//") + 2);
   }
   const std::string_view scheme = endpoint.kind == Endpoint::Kind::tls ? "rediss" : "redis";
   return is_cluster ? fmt::format("{}+cluster://{}", scheme, hosts)
-                    : fmt::format("{}+sentinel://{}/{}/{}", scheme, hosts, endpoint.primary, db);
+                    : fmt::format("{}+sentinel://{}/{}/{}", scheme, hosts, endpoint.primary, endpoint.db);
 }
 
 // Fills in each `display` that is missing, as in an Endpoint that a program has filled in itself.

@@ -1,5 +1,6 @@
 #include "redlease/error.hpp"
 
+#include <fmt/format.h>
 #include "immortal.hpp"
 
 namespace redlease::inline v0 {
@@ -31,7 +32,7 @@ class Category final : public std::error_category {
       case Errc::bad_reply: return "the reply does not belong to what was asked";
       case Errc::too_many_connections: return "all connections stayed in use until the deadline";
     }
-    return "unknown redlease error " + std::to_string(code);
+    return fmt::format("unknown redlease error {}", code);
   }
   std::error_condition default_error_condition(int code) const noexcept override {
     switch (static_cast<Errc>(code)) {

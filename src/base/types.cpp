@@ -11,6 +11,7 @@
 #include <system_error>
 #include <utility>
 
+#include <fmt/format.h>
 #include "fork.hpp"
 #include "helper_names.hpp"
 
@@ -65,22 +66,22 @@ char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
 LeaseKey::LeaseKey(std::string name, int) : name_(std::move(name)) {
   if (name_.empty()) throw std::invalid_argument("the name of a lease must not be empty");
   if (name_.size() > max_size) {
-    throw std::invalid_argument("the name of a lease must have at most 512 bytes; this one has " +
-                                std::to_string(name_.size()));
+    throw std::invalid_argument(
+        fmt::format("the name of a lease must have at most 512 bytes; this one has {}", name_.size()));
   }
   if (is_helper_name(name_)) {
-    throw std::invalid_argument(
+    throw std::invalid_argument(fmt::format(
         "the name of a lease must not end in lease:meta, lease:queue or lease:seen, which are helper keys of other "
-        "leases: " +
-        in_quotes(name_));
+        "leases: {}",
+        in_quotes(name_)));
   }
 }
 
 OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
   if (value_.empty()) throw std::invalid_argument("an owner token must not be empty");
   if (value_.size() > max_size) {
-    throw std::invalid_argument("an owner token must have at most 256 bytes; this one has " +
-                                std::to_string(value_.size()));
+    throw std::invalid_argument(
+        fmt::format("an owner token must have at most 256 bytes; this one has {}", value_.size()));
   }
 }
 

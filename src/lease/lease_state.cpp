@@ -100,11 +100,10 @@ void Lease::State::pass_to(std::shared_ptr<Core> client, const LeaseOptions& opt
     renewal = extend(*client->store, new_ttl, {deadline_in(limit), {}});
     const std::string_view there = client->store->server();
     if (renewal.outcome == RenewOutcome::lost) {
-      std::string why = fmt::format("lease {}, acquired at {}, is not at {}", in_quotes(context.key.str()),
-                                    core().store->server(), there);
-      why += ", where this guard's Client looks for it: it was lost, or these are two servers or databases. ";
-      why += "Use a Client of the same one";
-      throw LeaseLost({Errc::lost, std::move(why)});
+      throw LeaseLost(
+          {Errc::lost, fmt::format("lease {}, acquired at {}, is not at {}, where this guard's Client looks for it: it "
+                                   "was lost, or these are two servers or databases. Use a Client of the same one",
+                                   in_quotes(context.key.str()), core().store->server(), there)});
     }
     if (renewal.outcome != RenewOutcome::renewed) {
       throw LeaseLost(
@@ -211,8 +210,10 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   try {
     LeaseStore& store = *core().store;
     if (at_the_end && LeaseClock::now() < core().silent_until.load() && core().keeper.get().open()) {
-      constexpr std::string_view why = " has just not answered another release. This one is sent in the background";
-      released.error = {Errc::timed_out, fmt::format("release {}: {}{}", in_quotes(name()), store.server(), why)};
+      released.error = {
+          Errc::timed_out,
+          fmt::format("release {}: {} has just not answered another release. This one is sent in the background",
+                      in_quotes(name()), store.server())};
     } else {
       released = least       ? store.release_after(context.full_key(), token.str(), *least, limits)
                  : contended ? store.hand_over(context.full_key(), token.str(), limits)

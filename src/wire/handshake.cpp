@@ -72,26 +72,26 @@ bool Handshake::saw_reply(const Reply& reply) {
 std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) const {
   const Errc code = classify(text).code;
   const auto error = [&](Errc as, std::string_view what, std::string_view what_to_do) {
-    return Error{as, fmt::format("{}{} ({}); nothing was executed. {}", to_.display, what, text, what_to_do)};
+    return Error{as, fmt::format("{} {} ({}); nothing was executed. {}", to_.display, what, text, what_to_do)};
   };
   // With these codes the server is not ready or does not know the command, whatever its arguments.
   const bool any = code == Errc::not_ready || code == Errc::unsupported;
   if (step == Step::auth) {
-    if (any) return error(code, " refused AUTH", advice(code, text));
+    if (any) return error(code, "refused AUTH", advice(code, text));
     return error(Errc::denied,
-                 to_.credential_cache ? " refused the login from ClientOptions::credentials"
-                                      : " refused the user or password of the URL",
+                 to_.credential_cache ? "refused the login from ClientOptions::credentials"
+                                      : "refused the user or password of the URL",
                  "Check user, password and the user's ACL");
   }
   if (step == Step::select) {
-    const std::string select = " refused SELECT " + std::to_string(to_.db);
+    const std::string select = fmt::format("refused SELECT {}", to_.db);
     if (any) return error(code, select, advice(code, text));
     return error(code == Errc::denied ? code : Errc::unsupported, select,
                  "Does the server have that database, and may the user select it?");
   }
   const bool no_login = text.starts_with("NOAUTH") && !has_login(to_);
   if (!no_login && !text.starts_with("DENIED") && code != Errc::not_ready) return std::nullopt;
-  return error(code, " lets nobody in", advice(code, text));
+  return error(code, "lets nobody in", advice(code, text));
 }
 
 Error Handshake::saw_end(Error error) {
@@ -113,7 +113,7 @@ Error Handshake::saw_end(Error error) {
   }
   error.detail += "; nothing was executed";
   if (!said_.empty()) {
-    error.detail.append(". It had said: ").append(said_);
+    error.detail += fmt::format(". It had said: {}", said_);
   } else if (closed && !answers_) {
     error.detail += hint(to_);
   }

@@ -136,7 +136,8 @@ Error Sentinels::why_unknown() const {
   std::string reasons;
   std::error_code code = watchers_.front().error.code;
   for (const Watcher& each : watchers_) {
-    reasons += fmt::format("{}{}", reasons.empty() ? "" : "; ", each.error.detail);
+    if (!reasons.empty()) reasons += "; ";
+    reasons += each.error.detail;
     // One sentinel that may come back is reason enough to go on waiting.
     if (is_passing(each.error.code)) code = each.error.code;
   }

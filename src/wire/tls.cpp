@@ -21,7 +21,8 @@ Error failure(Errc code, const Endpoint& endpoint, const std::string& why) {
 }
 
 Error setup_failed(const Endpoint& endpoint) {
-  return failure(Errc::tls_failed, endpoint, "OpenSSL could not be set up: " + take_openssl_error().message());
+  return failure(Errc::tls_failed, endpoint,
+                 fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message()));
 }
 
 std::string expected_name(const Endpoint& endpoint) {
@@ -56,47 +57,45 @@ Result<TlsSession> make_session(SSL_CTX* context, const Endpoint& endpoint) {
 }
 
 Error explained(const Io& end, const TlsTransport& transport, const Endpoint& endpoint) {
-  const std::string nothing = "; no command was sent";
-  const std::string otherwise = " If it does not, the URL must begin with redis://";
-  if (end.status == IoStatus::cancelled)
-    return failure(Errc::cancelled, endpoint, "stopped in the handshake" + nothing);
+  const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
+    return failure(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
+  };
+  constexpr std::string_view without_tls = ". If it does not, the URL must begin with redis://";
+  if (end.status == IoStatus::cancelled) return error(Errc::cancelled, "stopped in the handshake");
   if (end.status == IoStatus::timed_out) {
-    return failure(Errc::timed_out, endpoint,
-                   transport.heard() ? "the handshake did not end within the limit" + nothing
-                                     : "no answer to the handshake within the limit" + nothing +
-                                           ". Does the server speak TLS on this port?" + otherwise);
+    if (transport.heard()) return error(Errc::timed_out, "the handshake did not end within the limit");
+    return error(Errc::timed_out, "no answer to the handshake within the limit",
+                 ". Does the server speak TLS on this port? If it does not, the URL must begin with redis://");
   }
   if (const long verdict = transport.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
-    std::string why = std::string("the server's certificate was refused: ") + ::X509_verify_cert_error_string(verdict);
+    std::string why = fmt::format("the server's certificate was refused: {}", ::X509_verify_cert_error_string(verdict));
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-      why += ", it does not name '" + expected_name(endpoint) + "' (TlsOptions::server_name says what to expect)";
+      why +=
+          fmt::format(", it does not name '{}' (TlsOptions::server_name says what to expect)", expected_name(endpoint));
     } else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
       why += " (the server needs another, unless the clock of this machine is wrong)";
     } else {
-      why += " (trusted is " +
-             (endpoint.tls.ca_file.empty() ? "the system's store" : "'" + endpoint.tls.ca_file + "'") +
-             "; TlsOptions::ca_file says what to trust)";
+      why +=
+          fmt::format(" (trusted is {}; TlsOptions::ca_file says what to trust)",
+                      endpoint.tls.ca_file.empty() ? "the system's store" : fmt::format("'{}'", endpoint.tls.ca_file));
     }
-    return failure(Errc::tls_failed, endpoint, why + nothing);
+    return error(Errc::tls_failed, why);
   }
   const int reason = is_tls_error(end.error)
                          ? ERR_GET_REASON(static_cast<unsigned long>(static_cast<unsigned>(end.error.value())))
                          : 0;
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST || reason == SSL_R_UNEXPECTED_MESSAGE) {
-    return failure(Errc::tls_failed, endpoint,
-                   "the server does not seem to speak TLS on this port" + nothing + "." + otherwise);
+    return error(Errc::tls_failed, "the server does not seem to speak TLS on this port", without_tls);
   }
   if (end.status == IoStatus::closed || end.error == std::errc::connection_reset ||
       end.error == std::errc::broken_pipe) {
-    return failure(Errc::connection_closed, endpoint,
-                   transport.heard() ? "the server closed it in the handshake" + nothing
-                                     : "the server closed it without a word, and does not seem to speak TLS on this "
-                                       "port" +
-                                           nothing + "." + otherwise);
+    if (transport.heard()) return error(Errc::connection_closed, "the server closed it in the handshake");
+    return error(Errc::connection_closed,
+                 "the server closed it without a word, and does not seem to speak TLS on this port", without_tls);
   }
   const bool by_tls = is_tls_error(end.error);  // otherwise the network failed, and a retry may help
-  return failure(by_tls ? Errc::tls_failed : Errc::connection_closed, endpoint,
-                 "the handshake failed: " + end.error.message() + nothing);
+  return error(by_tls ? Errc::tls_failed : Errc::connection_closed,
+               fmt::format("the handshake failed: {}", end.error.message()));
 }
 
 }  // namespace

@@ -68,11 +68,10 @@ bool Route::pause() {
   return !limits_.stop.stop_requested();
 }
 
-Error Route::told(Error error, std::uint16_t slot_number) {
+Error Route::told(Error error, std::uint16_t slot) {
   const auto redirection = RedirectionCode::of(error.code);
   if (!redirection) return error;
   error.code = Errc::not_ready;
-  const std::string slot = std::to_string(slot_number);
   switch (redirection->kind) {
     case Redirection::Kind::moved:
       error.detail += fmt::format(". The cluster's nodes do not agree yet who has slot {}: try again", slot);

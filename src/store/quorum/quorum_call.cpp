@@ -6,6 +6,8 @@
 #include <stop_token>
 #include <utility>
 
+#include <fmt/format.h>
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -85,10 +87,11 @@ void QuorumRun::run(const Limits& limits) {
   const bool in_time = call_.decided(LeaseClock::now());
   for (std::size_t i = 0; i < lanes_.size(); ++i) {
     if (stages_[i] != Stage::unsent) continue;
-    const std::string server(lanes_[i].server());
-    const Error late = limits.stop.stop_requested()
-                           ? Error{Errc::cancelled, "a stop was requested before " + server + " was asked"}
-                           : Error{Errc::timed_out, in_time ? "" : server + " could not be asked in time"};
+    const std::string_view server = lanes_[i].server();
+    const Error late =
+        limits.stop.stop_requested()
+            ? Error{Errc::cancelled, fmt::format("a stop was requested before {} was asked", server)}
+            : Error{Errc::timed_out, in_time ? "" : fmt::format("{} could not be asked in time", server)};
     fail(i, lanes_[i].trouble() ? *lanes_[i].trouble() : late);
   }
 }

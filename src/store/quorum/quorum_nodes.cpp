@@ -25,10 +25,6 @@ std::string_view field(std::string_view info, std::string_view name) noexcept {
   return {};
 }
 
-std::string whole_seconds(LeaseClock::duration d) {
-  return std::to_string(std::chrono::ceil<std::chrono::seconds>(d).count()) + " s";
-}
-
 // Whether each change is on the disk before it is answered, so that a restart loses nothing.
 bool always_syncs(Connection& connection, const Limits& limits) {
   std::string& frame = connection.frame();
@@ -192,8 +188,8 @@ std::optional<Error> QuorumNodes::quarantined(std::size_t node) const {
   return Error{
       Errc::not_ready,
       fmt::format(
-          "{} grants nothing for another {}: it started a short time ago and may have forgotten leases that are held",
-          server(node), whole_seconds(until - now))};
+          "{} grants nothing for another {} s: it started a short time ago and may have forgotten leases that are held",
+          server(node), std::chrono::ceil<std::chrono::seconds>(until - now).count())};
 }
 
 void QuorumNodes::owe(std::size_t node, Owed owed) noexcept {

@@ -35,19 +35,18 @@ std::vector<Endpoint> checked(std::vector<Endpoint> servers) {
   const auto refuse = [](std::string_view what) {
     throw std::invalid_argument(fmt::format("redlease: a quorum {}", what));
   };
-  const std::string named = std::to_string(servers.size());
   if (servers.size() < 3) {
     refuse(
         fmt::format("needs at least 3 servers, and this names {}: with fewer it does not outlast the failure of one (a "
                     "comma ends a URL only before redis://, rediss:// or unix://)",
-                    named));
+                    servers.size()));
   }
   if (servers.size() > most_nodes) refuse("has at most 15 servers");
   if (servers.size() % 2 == 0) {
     refuse(
         fmt::format("needs an odd number of servers, and this names {}: the last one makes it slower and outlasts no "
                     "further failure",
-                    named));
+                    servers.size()));
   }
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i] = with_display(std::move(servers[i]));
@@ -229,7 +228,7 @@ Result<std::vector<Result<LeaseInfo>>> QuorumStore::State::inspect_each(std::str
   QuorumState& state = get();
   std::vector<Result<LeaseInfo>> each;
   for (std::size_t i = 0; i < state.nodes.size(); ++i) {
-    each.emplace_back(Error{Errc::timed_out, state.nodes.server(i) + " did not answer in time"});
+    each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not answer in time", state.nodes.server(i))});
   }
   const InspectCommand command(key);
   CountedCall call(

@@ -28,9 +28,7 @@ Error touch_error(Connection& connection, const Reply& reply) {
     // The next request goes to the node that it names.
     return {Errc::not_ready, fmt::format("{} answered {}", connection.server(), text)};
   }
-  if (is_from_replica(text) && connection.saw_replica()) {
-    return {Errc::connection_closed, fmt::format("{} is a replica now; nothing was executed", connection.server())};
-  }
+  if (is_from_replica(text) && connection.saw_replica()) return no_longer_primary(connection.server());
   return advised({classify(text).code, fmt::format("{} answered {}", connection.server(), text)}, text);
 }
 
@@ -55,8 +53,8 @@ ScriptAnswer Resend::conclude(ScriptAnswer answer) const {
   if (answer.reply != nullptr || !doubted_) return answer;
   if (answer.delivery == Delivery::not_executed) {
     answer.error.detail =
-        "a first sending left and its connection broke, so it may have been executed; a second was not: " +
-        answer.error.detail;
+        fmt::format("a first sending left and its connection broke, so it may have been executed; a second was not: {}",
+                    answer.error.detail);
   }
   answer.delivery = Delivery::in_doubt;
   return answer;

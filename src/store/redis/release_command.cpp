@@ -9,6 +9,9 @@
 
 namespace redlease::inline v0::detail {
 
+namespace {
+
+// The release was sent twice, since the first got no reply, and then found no lease.
 Released gone_after_doubt(std::string_view server) {
   return {ReleaseOutcome::unknown,
           {},
@@ -23,6 +26,8 @@ Error no_owner_token(std::string_view server, std::size_t size) {
           fmt::format("the key at {} holds a value of {} bytes, and an owner token has 1 to 256; it was left alone",
                       server, size)};
 }
+
+}  // namespace
 
 ReleaseCommand::ReleaseCommand(Millis retention, std::string_view key, std::string_view token, Leaving leaving,
                                std::string_view queue_entry, std::optional<Millis> min_hold)

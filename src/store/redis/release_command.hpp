@@ -1,6 +1,5 @@
 #pragma once
 #include <array>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -18,11 +17,6 @@ enum class Leaving : std::uint8_t {
   hand_over,  // a release that somebody probably waits for: see ScriptCall::ping
   withdraw,   // takes back a lease or a place that nobody wants any more
 };
-
-// Of a release that was sent twice, since the first got no answer, and then found no lease.
-Released gone_after_doubt(std::string_view server);
-// Why a key with a value of this size is not removed.
-Error no_owner_token(std::string_view server, std::size_t size);
 
 // lua/release.lua: releases a lease, takes a waiter out of the queue, or both.
 class ReleaseCommand {

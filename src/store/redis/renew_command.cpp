@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
 #include "scripts.hpp"
 
 namespace redlease::inline v0::detail {
@@ -71,7 +72,7 @@ Renewal AdoptCommand::decode(ScriptAnswer&& answer) {
   const auto& items = answer.reply->items;
   if (items[0].integer == no_fence_left) {
     Renewal renewal;
-    renewal.error = {Errc::server_error, std::string(answer.server).append(" has no fencing token left (2^53 - 2)")};
+    renewal.error = {Errc::server_error, fmt::format("{} has no fencing token left (2^53 - 2)", answer.server)};
     return renewal;
   }
   Renewal renewal = renewal_of(items[0].integer, answer.sent);

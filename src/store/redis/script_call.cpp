@@ -24,16 +24,16 @@ Error refused_within(const Reply& reply, std::string_view server) {
   const std::string& text = reply.items[2].text;
   const Errc code = classify_refusal(text);
   std::string detail = fmt::format(
-      "{} refused {} {} inside the script ({}{}", server, command, in_quotes(reply.items[3].text), text,
-      command == "ZREM" ? "); a place in the queue may be left" : "); nothing was granted, changed or given back");
+      "{} refused {} {} inside the script ({}); {}", server, command, in_quotes(reply.items[3].text), text,
+      command == "ZREM" ? "a place in the queue may be left" : "nothing was granted, changed or given back");
   return advised({code, std::move(detail)}, text);
 }
+
+}  // namespace
 
 Error no_longer_primary(std::string_view server) {
   return {Errc::connection_closed, fmt::format("{} is a replica now; nothing was executed", server)};
 }
-
-}  // namespace
 
 void append_eval(std::string& frame, const ScriptCall& call) {
   append_script(frame, "EVAL", call.script.source(), call);

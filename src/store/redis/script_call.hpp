@@ -80,6 +80,9 @@ struct ScriptAnswer {
 // checked before it is read, since it may come from a proxy.
 bool has_shape(const Reply&, std::string_view shape) noexcept;
 
+// The error of a request that reached a server which has become a replica.
+Error no_longer_primary(std::string_view server);
+
 // Interprets the connection's reply to a script. The table in server_errors says what an error reply means. If the
 // server has become a replica since the sentinels named it, the connection counts as closed before anything was
 // executed.
