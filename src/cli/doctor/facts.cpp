@@ -46,6 +46,8 @@ std::optional<std::string> Exam::info(const std::string& field) {
 }
 
 std::optional<std::string> Exam::fact(const std::string& field, const std::string& setting) {
+  // INFO reports no append-only file while the server loads one.
+  if (field == "aof_enabled" && info("loading") == "1") return config(setting);
   if (auto told = info(field)) return told;
   if (auto set = config(setting)) return set;
   info(field);  // whose trouble is the one to tell: INFO tells more
