@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <set>
 #include <string_view>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -33,21 +35,37 @@ bool PrimaryTracker::is_majority(std::size_t sentinels, Reports reports) const {
   return sentinels > 1 && 2 * sentinels > all;
 }
 
-bool PrimaryTracker::has_majority(Reports reports) const { return is_majority(count_sentinels(reports), reports); }
+bool PrimaryTracker::has_majority(Reports reports) const {
+  std::vector<SentinelReport> counted(reports.begin(), reports.end());
+  std::erase_if(counted, [&](const SentinelReport& report) {
+    return current_ && report.epoch == current_->epoch && !same_primary(report, *current_);
+  });
+  return is_majority(count_sentinels(counted), reports);
+}
+
+bool PrimaryTracker::majority_agrees(const SentinelReport& with, Reports reports) const {
+  return is_majority(count_sentinels(reports, &with), reports);
+}
 
 // A lower epoch usually comes from a sentinel that is cut off. But epochs restart at 0 when a group is set up again,
 // and behind a balancer only one sentinel can say so.
 bool PrimaryTracker::may_lower_epoch(const SentinelReport& to, Reports reports, Deadline now) const {
-  const std::size_t agreeing = count_sentinels(reports, &to);
-  if (is_majority(agreeing, reports)) return true;
-  return 2 * agreeing > configured_ && server_.first_failure &&
+  if (majority_agrees(to, reports)) return true;
+  return 2 * count_sentinels(reports, &to) > configured_ && server_.first_failure &&
          server_.last_failure - *server_.first_failure >= primary_gone_after &&
          now - server_.last_failure < primary_gone_after;
 }
 
 void PrimaryTracker::on_reports(Reports reports, Deadline now) {
   if (reports.empty()) return;
-  SentinelReport best = *std::ranges::max_element(reports, {}, &SentinelReport::epoch);
+  // A newcomer may belong to another group. A majority without it learns of every failover of ours.
+  std::vector<SentinelReport> known(reports.begin(), reports.end());
+  std::erase_if(known, [](const SentinelReport& report) { return report.newcomer; });
+  if (is_majority(count_sentinels(known), known)) reports = known;
+  const auto rank = [&](const SentinelReport& report) {
+    return std::tuple(report.epoch, count_sentinels(reports, &report), current_ && same_primary(report, *current_));
+  };
+  SentinelReport best = *std::ranges::max_element(reports, {}, rank);
   if (current_ && best.epoch < current_->epoch && !may_lower_epoch(best, reports, now)) return;
   if (current_ && !same_primary(best, *current_)) server_ = {};
   current_ = std::move(best);

@@ -20,6 +20,7 @@ struct SentinelReport {
   std::string sentinel_id{};  // several addresses may lead to one sentinel
   std::size_t group_size{0};  // how many sentinels it knows, itself included
   Deadline requested_at{};
+  bool newcomer{false};  // it has taken the place of another sentinel, and no majority has agreed with it yet
 };
 
 // Decides which address is the primary's, and whether the server there is the primary. No I/O. Not thread-safe.
@@ -32,8 +33,11 @@ class PrimaryTracker {
 
   // The report that names the primary; empty before the first.
   const std::optional<SentinelReport>& current() const noexcept { return current_; }
-  // Whether the reports come from most sentinels of the group, and from more than one.
+  // Whether the reports come from most sentinels of the group, and from more than one. Those that name another
+  // primary for the current epoch do not count: only more reports can decide that.
   bool has_majority(Reports) const;
+  // Whether such a majority names the same primary as this report.
+  bool majority_agrees(const SentinelReport&, Reports) const;
 
   // A report has arrived.
   void on_reports(Reports, Deadline now);

@@ -241,7 +241,11 @@ void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
   // Without ids, all addresses of a name may be one sentinel's.
   if (report.sentinel_id.empty()) report.sentinel_id = watcher.name->display;
   const MutexLock lock(mutex_);
-  watcher.report = std::move(report);
+  SentinelReport& latest = watcher.report.emplace(std::move(report));
+  if (watcher.sentinel_id.empty() || tracker_.majority_agrees(latest, reports())) {
+    watcher.sentinel_id = latest.sentinel_id;
+  }
+  latest.newcomer = latest.sentinel_id != watcher.sentinel_id;
   tracker_.on_reports(reports(), LeaseClock::now());
   if (tracker_.current() && !(primary_ && is_current(*primary_))) {
     Primary next{group_};

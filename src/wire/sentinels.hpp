@@ -5,6 +5,7 @@
 #include <list>
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <thread>
 #include <vector>
 
@@ -54,7 +55,8 @@ class Sentinels {
     std::optional<Endpoint> address{};  // one address of that name
     EventFd woken{};
     std::optional<SentinelReport> report{};
-    Error error{};  // of the last query, if there is no report
+    Error error{};              // of the last query, if there is no report
+    std::string sentinel_id{};  // of the first sentinel here, or the latest that a majority agreed with
     bool tried{false};
     std::jthread thread{};
   };

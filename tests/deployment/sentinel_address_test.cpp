@@ -59,6 +59,42 @@ TEST_F(SentinelBehindBalancer, RecreatedGroupIsUsedOnceThePrimaryIsGone) {
   EXPECT_TRUE(acquires_at(client, former, 30s));
 }
 
+// Most groups call their primary mymaster.
+class SentinelOfAnotherGroup : public ::testing::Test {
+ protected:
+  RedisServer primary, foreign;
+  LoneSentinel one{primary}, two{primary}, three{primary};
+  FaultProxy reused{one.url()}, distant{three.url()};
+  Client client{fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{},127.0.0.1:{}/mymaster", reused.port(),
+                            two.port(), distant.port())};
+
+  // Returns when the client has read a report through that proxy.
+  static void query_again(FaultProxy& proxy) {
+    for (int query = 0; query < 3; ++query) {
+      const std::size_t before = proxy.connections();
+      proxy.cut_all();
+      ASSERT_TRUE(eventually([&] { return proxy.connections() > before && proxy.newest().down > 500; }));
+    }
+  }
+};
+
+TEST_F(SentinelOfAnotherGroup, IsOutvotedInTheSameEpoch) {
+  const LoneSentinel stranger(foreign);
+  reused.retarget(stranger.url());
+  distant.delay(50ms);
+  EXPECT_TRUE(acquires_at(client, primary, 60s));
+}
+
+TEST_F(SentinelOfAnotherGroup, IsOutvotedAtAKnownAddressDespiteAHigherEpoch) {
+  ASSERT_TRUE(acquires_at(client, primary));
+  query_again(distant);
+  query_again(reused);
+  const LoneSentinel stranger(foreign, 7);
+  reused.retarget(stranger.url());
+  query_again(reused);
+  EXPECT_TRUE(acquires_at(client, primary));
+}
+
 TEST(SentinelMajority, LowersTheEpochAfterReconfiguration) {
   const RedisServer former, primary;
   const LoneSentinel one(former, 5), other(former, 5);
