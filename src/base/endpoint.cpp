@@ -157,6 +157,9 @@ void read_login(const Url& url, Endpoint& endpoint) {
 }
 
 void read_tcp(const Url& url, Endpoint& endpoint) {
+  if (url.hosts.find(',') != std::string::npos) {
+    refuse("a ',' in the host (several hosts need redis+cluster://, redis+sentinel:// or quorum:)");
+  }
   read_host_and_port(url.hosts, endpoint);
   read_db_and_query(url, url.path, endpoint);
 }
@@ -182,7 +185,7 @@ void read_sentinels(const Url& url, Endpoint& endpoint) {
   const auto slash = std::min(path.find('/'), path.size());
   const std::string_view name = path.substr(0, slash);
   if (name.empty()) {
-    refuse("behind the sentinels stands the name of the primary that they watch, as in redis+sentinel://host/mymaster");
+    refuse("the name of the primary is missing after the sentinels, as in redis+sentinel://host/mymaster");
   }
   read_db_and_query(url, path.substr(slash), endpoint);
   endpoint.primary = name;

@@ -166,6 +166,7 @@ TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
            {"redis://h:1x", "port is not a number"},
            {"redis://h:-1", "port is not a number"},
            {"redis://::1", "IPv6 address needs brackets"},
+           {"redis://a:1,b:2", "several hosts need redis+cluster://"},
            {"redis://fe80::1:6379", "IPv6 address needs brackets"},
            {"redis://[::1", "has no ']'"},
            {"redis://[::1]x", "after ']' only a port"},

@@ -38,7 +38,7 @@ std::vector<Endpoint> checked(std::vector<Endpoint> servers) {
   if (servers.size() < 3) {
     refuse(
         fmt::format("needs at least 3 servers, and this names {}: with fewer it does not outlast the failure of one (a "
-                    "comma ends a URL only before redis://, rediss:// or unix://)",
+                    "comma ends a URL only before a scheme such as redis://)",
                     servers.size()));
   }
   if (servers.size() > most_nodes) refuse("has at most 15 servers");
