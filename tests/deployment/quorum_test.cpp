@@ -67,6 +67,27 @@ TEST(QuorumRestart, LoadingServerIsJudgedAfterItHasLoaded) {
   EXPECT_EQ(failure_of(client.acquire("job", {.wait = 30s, .op_timeout = 3s})), "");
 }
 
+TEST(QuorumRelease, ReachesEveryServerAfterIdleConnectionsWereClosed) {
+  QuorumServers servers(3);
+  FaultProxy farther(servers[2].url());
+  farther.on_new({.down = {.delay = 15ms}});
+  int clean_in_a_row = 0;  // a stalled machine may take longer to connect than a call waits
+  for (int run = 0; run < 30 && clean_in_a_row < 3; ++run) {
+    Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + farther.url(), without_quarantine());
+    const std::string key = "job" + std::to_string(run);
+    Lease lease = client.try_acquire(key, patient).lease().value();
+    const auto held_by = [&](std::size_t count) {
+      return eventually([&] { return servers.holding(key, lease.token().str()) == count; }, 500ms);
+    };
+    if (!held_by(3)) continue;
+    send_to_all(servers, {"CLIENT", "KILL", "TYPE", "normal"});
+    std::this_thread::sleep_for(50ms);  // the proxy delays the close too
+    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+    clean_in_a_row = held_by(0) ? clean_in_a_row + 1 : 0;
+  }
+  EXPECT_EQ(clean_in_a_row, 3);
+}
+
 class QuorumRepair : public ::testing::Test {
  protected:
   bool reaches_all(const OwnerToken& token) {

@@ -11,6 +11,7 @@
 #include "short_memory.hpp"
 #include "store/redis/pipeline.hpp"
 #include "support/sockets.hpp"
+#include "support/stub_cluster_member.hpp"
 #include "wire/cluster_member.hpp"
 #include "wire/dialer.hpp"
 
@@ -53,11 +54,6 @@ TEST(ShortMemory, ForAThreadThatAsksAClusterEndsNothing) {
 }
 
 // A node that is asked for keys whose slot is still moving to it.
-struct NextNode final : ClusterMember {
-  std::error_code redirection(std::string_view) override { return {}; }
-  std::stop_source primary() override { return {}; }
-};
-
 struct Echoes final : Pipeline::Listener {
   void answered(const Pipeline::Request& of, Connection& by) override { all.emplace_back(of.ticket, by.reply().text); }
   void again(const Pipeline::Request&) override {}
@@ -68,7 +64,7 @@ struct Echoes final : Pipeline::Listener {
 
 TEST(ShortMemory, ForOneRequestShiftsNoAnswerToAnother) {
   const RedisServer server;
-  NextNode node;
+  StubClusterMember node;
   Dialer dialer(parse_endpoint(server.url()));
   dialer.join(node, Asking::yes);
   const EventFd woken;

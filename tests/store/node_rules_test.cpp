@@ -18,6 +18,7 @@
 #include "store/redis/redis_wait_session.hpp"
 #include "support/scripted_server.hpp"
 #include "support/sleepless.hpp"
+#include "support/stub_cluster_member.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -148,12 +149,7 @@ TEST(ALeaseThatReplicasMustHave, IsNotAskedForAgainWithATokenThatWasGivenBack) {
 
 // A wait goes on then.
 TEST(ALeaseThatReplicasMustHave, IsAskedForAgainIfItsNodeIsReplaced) {
-  struct Member final : ClusterMember {
-    std::error_code redirection(std::string_view text) override {
-      return text.starts_with("MOVED") ? make_error_code(Errc::busy) : std::error_code();
-    }
-    std::stop_source primary() override { return {}; }
-  } member;
+  StubClusterMember member;
   std::atomic<bool> moved{true};
   const ScriptedServer server([&](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) == "TIME") return "*2\r\n" + bulk("1700000000") + bulk("0");

@@ -16,7 +16,7 @@ struct DirectionFaults {
   Millis delay{0};        ///< bytes, and the end of the connection, are passed on this much later; at most a day
   std::size_t dribble{};  ///< this many bytes at a time (0: all) …
   Millis every{1};        ///< … with this pause in between
-  std::optional<std::uint64_t> cut_after;  ///< of all bytes since the connection began, this many are delivered
+  std::optional<std::uint64_t> cut_after{};  ///< of all bytes since the connection began, this many are delivered
 };
 
 /// What happens on one connection through a FaultProxy.

@@ -40,6 +40,14 @@ bool over(const Limits& limits, Deadline now) noexcept {
   return now >= limits.deadline || limits.stop.stop_requested();
 }
 
+// Whether a server that was well has closed its connection, as servers do with idle ones.
+bool needs_reconnect(Lanes& lanes) noexcept {
+  for (std::size_t i = 0; i < lanes.size(); ++i) {
+    if (lanes[i].connection() == nullptr && !lanes[i].connecting() && !lanes[i].trouble()) return true;
+  }
+  return false;
+}
+
 void tell_attempts(Lanes& lanes, Observer* observer) {
   while (const auto ended = lanes.attempt()) {
     const auto& [node, attempt] = *ended;
@@ -73,6 +81,9 @@ void QuorumRun::run(const Limits& limits) {
   const std::stop_callback woken(limits.stop, [this] { lanes_.wake(); });
   // Answers to earlier calls may have arrived, and a server may have closed a connection meanwhile.
   if (LeaseClock::now() > deadline_after(lanes_.polled_at(), just_now)) lanes_.poll(Deadline::min(), *this);
+  // Otherwise the call misses the server that reconnects last, and a release leaves the lease there.
+  if (needs_reconnect(lanes_))
+    introduce(lanes_, {deadline_in(left_of(limits, LeaseClock::now()) / 4), limits.stop}, observer_);
   for (;;) {
     const auto left = left_of(limits, LeaseClock::now());
     tell_attempts(lanes_, observer_);
