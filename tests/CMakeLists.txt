@@ -75,7 +75,7 @@ function(redlease_test name)
   set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer" ${test_properties})
   if(test_in_one_process)  # for tests that share something which takes long to start
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES ${properties} LABELS "$<$<BOOL:${timing}>:timing>")
+    set_tests_properties(${name} PROPERTIES ${properties} COST 100 LABELS "$<$<BOOL:${timing}>:timing>")
     return()
   endif()
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES PROPERTIES ${properties})

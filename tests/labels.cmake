@@ -3,7 +3,11 @@
 # Optional tests, by their names. They run only with REDLEASE_TEST_ALL.
 set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.OfZsh")  # tmux and zsh
-set(label_long "(^|/)Long[A-Z][A-Za-z]*\\.")
+string(JOIN "|" label_long
+  "(^|/)Long[A-Z][A-Za-z]*\\."
+  "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contest\\."
+  "^ManyLeases\\." "WhileAllCoresAreBusy$" "^Lifetime\\.Thousands" "^MetricsOfARun\\.OverAServer"
+  "^ToolRunLost\\.WhatIsFoundGoneAfter")
 
 # `timing_suites`: a regular expression for the suites that use EXPECT_IN_TIME.
 function(label_tests tests timing_suites all)

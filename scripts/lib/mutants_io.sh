@@ -40,7 +40,7 @@ programs=$(printf '%s\n' "${rules[@]}" | cut -f 4 | sort -u)
 
 # The tests are linked once, with a shared library. A mutant is another library for them.
 build=$PWD/build/mutants_io
-cmake --preset default -B "$build" --log-level=WARNING -G Ninja -DBUILD_SHARED_LIBS=ON -DREDLEASE_BUILD_TOOL=OFF \
+cmake --preset default -B "$build" --log-level=WARNING -DREDLEASE_TEST_ALL=ON -G Ninja -DBUILD_SHARED_LIBS=ON -DREDLEASE_BUILD_TOOL=OFF \
   -DREDLEASE_BUILD_EXAMPLES=OFF -DREDLEASE_BUILD_BENCH=OFF -DREDLEASE_INSTALL=OFF -DCMAKE_CXX_FLAGS= \
   -DCMAKE_CXX_FLAGS_DEBUG=-g0 -DCMAKE_SHARED_LINKER_FLAGS=-Wl,-Bsymbolic-functions >/dev/null
 # shellcheck disable=SC2086 # several words

@@ -1,17 +1,23 @@
 redlease_test(plan_test
-  orphans_test.cpp queue_server.cpp queue_world.cpp queue_world_checks.cpp queue_world_client.cpp
-  queue_world_holder.cpp queue_world_network.cpp queue_worlds_test.cpp quorum_round_test.cpp quorum_world.cpp
-  quorum_world_checks.cpp quorum_server.cpp quorum_world_client.cpp quorum_worlds_test.cpp renewal_plan_answers_test.cpp
-  renewal_plan_test.cpp wait_plan_grant_test.cpp wait_plan_inbox_test.cpp wait_plan_test.cpp world.cpp world_checks.cpp
-  world_client.cpp worlds_test.cpp)
+  orphans_test.cpp quorum_round_test.cpp renewal_plan_answers_test.cpp renewal_plan_test.cpp wait_plan_grant_test.cpp
+  wait_plan_inbox_test.cpp wait_plan_test.cpp)
+set_target_properties(plan_test PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
+if(NOT REDLEASE_TEST_ALL)
+  return()
+endif()
+
+set(test_properties LABELS long)
+redlease_test(simulation_test
+  queue_server.cpp queue_world.cpp queue_world_checks.cpp queue_world_client.cpp queue_world_holder.cpp
+  queue_world_network.cpp queue_worlds_test.cpp quorum_server.cpp quorum_world.cpp quorum_world_checks.cpp
+  quorum_world_client.cpp quorum_worlds_test.cpp world.cpp world_checks.cpp world_client.cpp worlds_test.cpp)
 # A hundred thousand worlds are much to do without the optimiser, so it gets the plans as well.
-target_sources(plan_test PRIVATE
+target_sources(simulation_test PRIVATE
   ${PROJECT_SOURCE_DIR}/src/plan/orphans.cpp ${PROJECT_SOURCE_DIR}/src/plan/quorum_round.cpp
-  ${PROJECT_SOURCE_DIR}/src/plan/renewal_plan.cpp
-  ${PROJECT_SOURCE_DIR}/src/plan/wait_plan.cpp)
-target_compile_options(plan_test PRIVATE -O2)
-# Its sources repeat each other's names, and the precompiled header is for those without the optimiser.
-set_target_properties(plan_test PROPERTIES UNITY_BUILD OFF DISABLE_PRECOMPILE_HEADERS ON)
+  ${PROJECT_SOURCE_DIR}/src/plan/renewal_plan.cpp ${PROJECT_SOURCE_DIR}/src/plan/wait_plan.cpp)
+target_compile_options(simulation_test PRIVATE -O2)
+# The precompiled header is for programs without the optimiser.
+set_target_properties(simulation_test PROPERTIES UNITY_BUILD OFF DISABLE_PRECOMPILE_HEADERS ON)
 
 redlease_test(against_server_test queue_against_server_test.cpp queue_server.cpp quorum_against_server_test.cpp quorum_server.cpp
   memory_against_server_test.cpp)

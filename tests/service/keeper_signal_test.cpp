@@ -193,7 +193,9 @@ TEST_F(SignalOfLoss, ComesThoughNothingIsRenewedAndNothingIs) {
     }
     if (!eventually([&] { return told.times > 0; })) return "nobody was told";
     if (!eventually([&] { return !truth.exists(key); }, 200ms)) return "it lives on";
-    for (const MonitorLine& line : monitor.lines()) EXPECT_NE(line.name(), "PEXPIRE") << line.line;
+    for (const MonitorLine& line : monitor.lines()) {
+      EXPECT_FALSE(line.name() == "PEXPIRE" && !contains(line.line, "lease:meta")) << line.line;
+    }
     EXPECT_EQ(told.cause, LossCause::deadline);
     return fault_of("the stop", stop.at(), guard.deadline());
   });

@@ -18,8 +18,6 @@ ScriptedServer::Script answering(std::string answer) {
   return [answer = std::move(answer)](const Command& command) -> std::string {
     if (command[0] == "TIME") return time_reply;
     if (command[0] == "CLIENT") return "+OK\r\n";
-    if (command[0] == "EVAL" && command[1] == "return 1") return ":1\r\n";
-    if (command[0] == "EVALSHA" && command[1] == std::string(40, '0')) return "-NOSCRIPT none\r\n";
     return answer;
   };
 }
@@ -109,6 +107,7 @@ TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
   lease_of(client.try_acquire("some-key", limited(5s))).abandon();
 }
 
+// Each Client spends one op_timeout in its destructor, on a withdrawal that is never confirmed.
 TEST(ServerReplies, WhatIsNoAnswerToTheScriptIsNeverASuccess) {
   const std::vector<std::string> nonsense{"+OK\r\n",
                                           "$2\r\nhi\r\n",
@@ -132,7 +131,7 @@ TEST(ServerReplies, WhatIsNoAnswerToTheScriptIsNeverASuccess) {
   for (const std::string& reply : nonsense) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
-    const AcquireResult result = client.try_acquire("some-key", limited(5s));
+    const AcquireResult result = client.try_acquire("some-key", limited(1s));
     EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << reply << describe(result);
   }
 }
@@ -147,7 +146,7 @@ TEST(ServerReplies, RenewalsAndReleasesDoNotTakeNonsenseForAnAnswer) {
       return ++scripts == 1 ? granted_reply : reply;
     });
     Client client(server.url());
-    Lease lease = lease_of(client.try_acquire("some-key", limited(5s)));
+    Lease lease = lease_of(client.try_acquire("some-key", limited(1s)));
     EXPECT_EQ(lease.renew(), RenewOutcome::unknown) << reply;
     EXPECT_TRUE(lease.held()) << reply;
     EXPECT_EQ(lease.release(), ReleaseOutcome::unknown) << reply;

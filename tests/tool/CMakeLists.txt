@@ -6,24 +6,21 @@ target_compile_definitions(redlease_tool_support PUBLIC
   REDLEASE_TOOL="$<TARGET_FILE:redlease_tool>" REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 add_dependencies(redlease_tool_support redlease_tool)
 link_libraries(redlease_tool_support)
-set(cli ${PROJECT_SOURCE_DIR}/src/cli)
 
 redlease_test(tool_test
   acquire_test.cpp completion_test.cpp duration_test.cpp flags_test.cpp quantity_test.cpp quorum_test.cpp
-  show_test.cpp usage_test.cpp
-  ${cli}/input/duration.cpp ${cli}/input/flags.cpp ${cli}/input/quantity.cpp)
+  show_test.cpp usage_test.cpp)
 redlease_test(tool_run_test run_crowd_test.cpp run_killed_test.cpp run_lost_test.cpp run_min_hold_test.cpp
   run_others_test.cpp run_signals_test.cpp run_terminal_test.cpp run_test.cpp)
 redlease_test(tool_look_test
   bench_test.cpp changes_test.cpp exit_code_test.cpp glob_test.cpp input_test.cpp ls_test.cpp progress_test.cpp shown_test.cpp table_test.cpp
-  text_test.cpp timeline_test.cpp trace_test.cpp watch_test.cpp
-  ${cli}/leases/changes.cpp ${cli}/input/exit_code.cpp ${cli}/input/flags.cpp ${cli}/input/glob.cpp ${cli}/process/inherited.cpp ${cli}/input/input_file.cpp ${cli}/leases/latencies.cpp
-  ${cli}/terminal/output.cpp ${cli}/terminal/participant.cpp ${cli}/input/quantity.cpp ${cli}/process/stop_on_signal.cpp ${cli}/terminal/table.cpp ${cli}/terminal/text.cpp
-  ${cli}/terminal/timeline.cpp ${cli}/terminal/timeline_svg.cpp)
+  text_test.cpp timeline_test.cpp trace_test.cpp watch_test.cpp)
 redlease_test(tool_doctor_test
   doctor.cpp doctor_acl_test.cpp doctor_deployment_test.cpp doctor_group_test.cpp doctor_quorum_test.cpp doctor_test.cpp doctor_topology_test.cpp doctor_unknown_test.cpp
-  suggestion_test.cpp
-  ${cli}/doctor/host.cpp ${cli}/input/quantity.cpp ${cli}/terminal/shell_word.cpp ${cli}/terminal/text.cpp)
+  suggestion_test.cpp)
+foreach(program tool_test tool_look_test tool_doctor_test)
+  target_link_libraries(${program} PRIVATE redlease_tool_parts)
+endforeach()
 set(test_properties PROCESSORS 2)
 redlease_test(tool_sentinel_test doctor.cpp sentinel_test.cpp ../sentinel/sentinel_group.cpp)
 unset(test_properties)
@@ -34,4 +31,5 @@ unset(test_in_one_process)
 set(recorded ${CMAKE_CURRENT_BINARY_DIR}/recorded)
 add_test(NAME tool.record COMMAND sh -c "rm -rf $0 && mkdir $0 && ${PROJECT_SOURCE_DIR}/scripts/record $0 &&
   grep -q 'handed over from' $0/tool-session.txt && grep -q 'when it expired' $0/trace.svg" ${recorded})
-set_tests_properties(tool.record PROPERTIES TIMEOUT 300 ENVIRONMENT REDLEASE_TOOL=$<TARGET_FILE:redlease_tool>)
+set_tests_properties(tool.record PROPERTIES TIMEOUT 300 LABELS long DISABLED $<NOT:$<BOOL:${REDLEASE_TEST_ALL}>>
+  ENVIRONMENT REDLEASE_TOOL=$<TARGET_FILE:redlease_tool>)

@@ -135,7 +135,7 @@ Verdict primaries(Cluster& cluster) {
   for (const SlotRange& range : cluster.map->slots) {
     if (range.primary.usable()) continue;
     return fail(
-        no_address(range.primary_id).detail, "no lease in its slots is granted, renewed or given back",
+        user_message(no_address(range.primary_id)), "no lease in its slots is granted, renewed or given back",
         "when its replica has taken over, CLUSTER FORGET it at every node, and add the server again as a replica");
   }
   Names reasons, examined;
