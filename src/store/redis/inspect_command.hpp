@@ -9,7 +9,7 @@
 namespace redlease::inline v0::detail {
 
 // lua/inspect.lua
-class InspectCommand {
+class REDLEASE_EXPORT InspectCommand {
  public:
   static constexpr std::string_view verb = "inspect";
 

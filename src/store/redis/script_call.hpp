@@ -34,8 +34,8 @@ struct ScriptCall {
   Text text{Text::when_needed};
 };
 
-void append_evalsha(std::string& frame, const ScriptCall&);
-void append_eval(std::string& frame, const ScriptCall&);
+REDLEASE_EXPORT void append_evalsha(std::string& frame, const ScriptCall&);
+REDLEASE_EXPORT void append_eval(std::string& frame, const ScriptCall&);
 
 // Whether the server answered that it does not know the digest. This proves that nothing was executed.
 bool needs_eval(const Reply&) noexcept;
@@ -86,7 +86,7 @@ Error no_longer_primary(std::string_view server);
 // Interprets the connection's reply to a script. The table in server_errors says what an error reply means. If the
 // server has become a replica since the sentinels named it, the connection counts as closed before anything was
 // executed.
-ScriptAnswer answer_of(Connection&, Deadline sent);
+REDLEASE_EXPORT ScriptAnswer answer_of(Connection&, Deadline sent);
 
 // Whether there is a reply and `fits` accepts it as one that the script gives. Any other reply proves nothing.
 template <class Fits>
