@@ -81,7 +81,7 @@ void Inboxes::give_back(std::unique_ptr<Inbox> inbox, bool clean) noexcept {
   std::shared_ptr<SharedInbox> retired;  // destroyed, as is `inbox`, after the mutex is released
   const MutexLock lock(mutex_);
   if (const SharedInbox* shared = inbox->shared()) {
-    if (!clean && shared == shared_.get()) retired = std::move(shared_);
+    if (!clean && shared == shared_.get()) retired.swap(shared_);
     return;
   }
   if (clean && !sweeping_) {
