@@ -130,9 +130,9 @@ TEST(LeasesOverTls, ThatNobodyDestroysDoNotDisturbTheProcessesEnd) {
       static auto* client = new Client(server.url(), server.options());
       static auto* guards = new std::vector<LeaseGuard>;
       require(reachable(*client), "no server");  // the handshake may take longer than such leases last
-      for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, "lease " + std::to_string(n), kept(60ms)));
+      for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, "lease " + std::to_string(n), kept(600ms)));
       // Registered before OpenSSL's own at-exit function, so it runs behind that.
-      pause_for(Millis(200 + i));
+      pause_for(Millis(400 + i));  // renewals are in flight
       std::exit(0);
     });
   }
