@@ -103,7 +103,8 @@ Error explained(const Io& end, const TlsTransport& transport, const Endpoint& en
 bool is_tls_error(const std::error_code& error) noexcept { return error.category() == tls_category(); }
 
 Result<std::unique_ptr<Transport>> connect_tls(OwnedFd fd, const Endpoint& endpoint, const Limits& limits) {
-  if (!openssl_lives()) return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
+  const OpensslUse use;
+  if (!use) return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
   auto context = tls_context(endpoint.tls);
   if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
   auto session = make_session(context.value().get(), endpoint);

@@ -5,8 +5,11 @@
 #include <openssl/err.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
+#include <cstdlib>
 #include <string>
+#include <thread>
 
 #include "../base/immortal.hpp"
 
@@ -19,11 +22,22 @@ using Chunk = char[record_size + 512];
 
 constexpr int openssl_is_gone = -1;
 
+constinit std::atomic<int> openssl_users{0};
+constinit std::atomic<bool> openssl_closing{false}, exit_handler_set{false};
+
+// Bounded, since a forked child also counts the users in its parent's threads.
+void drain_openssl_users() {
+  openssl_closing = true;
+  const Deadline until = deadline_in(Millis(2'000));
+  while (openssl_users > 0 && LeaseClock::now() < until) std::this_thread::sleep_for(Millis(1));
+}
+
 class TlsCategory final : public std::error_category {
  public:
   const char* name() const noexcept override { return "tls"; }
   std::string message(int packed) const override {
-    if (packed == openssl_is_gone || !openssl_lives()) return "OpenSSL is gone, since the process is exiting";
+    const OpensslUse use;
+    if (packed == openssl_is_gone || !use) return "OpenSSL is gone, since the process is exiting";
     const auto whole = static_cast<unsigned long>(static_cast<unsigned>(packed));
     const char* reason = ::ERR_reason_error_string(whole);
     return reason != nullptr ? std::string(reason).append(advice(ERR_GET_REASON(whole))) : "TLS protocol error";
@@ -54,6 +68,16 @@ Io at_exit() noexcept { return {0, IoStatus::failed, {openssl_is_gone, tls_categ
 
 }  // namespace
 
+OpensslUse::OpensslUse() noexcept {
+  ++openssl_users;
+  if (openssl_closing || ::OPENSSL_init_ssl(0, nullptr) != 1) return;
+  usable_ = true;
+  // Registered after OpenSSL's own handler, so it runs before that.
+  if (!exit_handler_set.exchange(true)) (void)std::atexit(drain_openssl_users);
+}
+
+OpensslUse::~OpensslUse() { --openssl_users; }
+
 const std::error_category& tls_category() { return immortal<TlsCategory>(); }
 
 std::error_code take_openssl_error() {
@@ -64,7 +88,7 @@ std::error_code take_openssl_error() {
 }
 
 void OpensslFree::operator()(SSL* p) const {
-  if (openssl_lives()) ::SSL_free(p);
+  if (const OpensslUse use; use) ::SSL_free(p);
 }
 void OpensslFree::operator()(SSL_CTX* p) const { ::SSL_CTX_free(p); }
 void OpensslFree::operator()(BIO* p) const { ::BIO_free(p); }
@@ -83,7 +107,10 @@ Io TlsTransport::flush(const Limits& limits) noexcept {
 
 Io TlsTransport::fill(const Limits& limits) noexcept {
   Chunk chunk;
+  --openssl_users;  // exit() must not wait for the server
   const Io got = socket_.read(chunk, limits);
+  ++openssl_users;
+  if (openssl_closing) return at_exit();
   if (got.status != IoStatus::ok) return got;
   heard_ = true;
   if (::BIO_write(in_, chunk, static_cast<int>(got.bytes)) != static_cast<int>(got.bytes)) {
@@ -116,7 +143,8 @@ Io TlsTransport::handshake(const Limits& limits) noexcept {
 }
 
 Io TlsTransport::write(std::string_view bytes, const Limits& limits) noexcept {
-  if (!openssl_lives()) return at_exit();
+  const OpensslUse use;
+  if (!use) return at_exit();
   std::size_t done = 0;
   while (done < bytes.size()) {
     // Checked before a record is made: a record that is not sent would block all later ones.
@@ -135,7 +163,8 @@ Io TlsTransport::write(std::string_view bytes, const Limits& limits) noexcept {
 }
 
 Io TlsTransport::read(std::span<char> into, const Limits& limits) noexcept {
-  if (!openssl_lives()) return at_exit();
+  const OpensslUse use;
+  if (!use) return at_exit();
   for (bool filled = false;; filled = true) {
     ::ERR_clear_error();
     const int size = static_cast<int>(std::min<std::size_t>(into.size(), INT32_MAX));
@@ -153,7 +182,8 @@ Io TlsTransport::read(std::span<char> into, const Limits& limits) noexcept {
 }
 
 bool TlsTransport::quiet() noexcept {
-  if (!openssl_lives()) return false;
+  const OpensslUse use;
+  if (!use) return false;
   for (;;) {
     // This also processes session tickets and key updates; the answers to them are sent with the next write.
     char byte{};

@@ -7,9 +7,19 @@
 
 namespace redlease::inline v0::detail {
 
-// Returns false once OpenSSL has cleaned up at exit. Static objects of the program may outlive it, and any call into
-// OpenSSL would then crash.
-inline bool openssl_lives() noexcept { return ::OPENSSL_init_ssl(0, nullptr) == 1; }
+// OpenSSL frees its state at exit, while our threads and the program's static objects may still run. Hold one of these
+// around calls into OpenSSL: exit() waits for it. If it is false, the process is exiting and a call would crash.
+class OpensslUse {
+ public:
+  OpensslUse() noexcept;
+  OpensslUse(const OpensslUse&) = delete;
+  OpensslUse& operator=(const OpensslUse&) = delete;
+  ~OpensslUse();
+  explicit operator bool() const noexcept { return usable_; }
+
+ private:
+  bool usable_{false};
+};
 
 // The category of OpenSSL's errors. Their values are packed as ERR_get_error returns them.
 const std::error_category& tls_category();
@@ -33,6 +43,7 @@ class TlsTransport final : public Transport {
         in_(::SSL_get_rbio(ssl_.get())),
         out_(::SSL_get_wbio(ssl_.get())) {}
 
+  // The caller holds an OpensslUse.
   Io handshake(const Limits&) noexcept;
   // Whether the server has sent anything at all.
   bool heard() const noexcept { return heard_; }

@@ -131,7 +131,10 @@ TEST(LeasesOverTls, ThatNobodyDestroysDoNotDisturbTheProcessesEnd) {
       static auto* guards = new std::vector<LeaseGuard>;
       require(reachable(*client), "no server");  // the handshake may take longer than such leases last
       for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, "lease " + std::to_string(n), kept(600ms)));
-      // Registered before OpenSSL's own at-exit function, so it runs behind that.
+      std::thread([&] {  // so that the exit meets a handshake
+        for (int n = 0; n < 10'000; ++n) (void)Client(server.url(), server.options()).ping();
+      })
+          .detach();
       pause_for(Millis(400 + i));  // renewals are in flight
       std::exit(0);
     });
