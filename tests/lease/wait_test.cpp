@@ -217,10 +217,10 @@ TEST_P(AcquireWithAWait, ADoubtIsHealedByARetryWithTheSameToken) {
   std::jthread healer([&] {
     RawClient raw(server.url());
     eventually([&] { return (first_token = raw.get(key)).has_value(); });
-    std::this_thread::sleep_for(200ms);
+    std::this_thread::sleep_for(1'500ms);  // after one timeout; a second one would replace the connection
     proxy.heal();
   });
-  const Lease lease = lease_of(doubtful.acquire(key, patient(20s, 100ms)));
+  const Lease lease = lease_of(doubtful.acquire(key, patient(20s, 1s)));
   healer.join();
   EXPECT_EQ(lease.token().str(), first_token) << "another token while the first one's fate was open";
   EXPECT_EQ(proxy.connections(), 1U);
