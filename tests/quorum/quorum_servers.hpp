@@ -8,9 +8,11 @@
 #include <vector>
 
 #include "redlease/endpoint.hpp"
+#include "redlease/lease.hpp"
 #include "redlease/options.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/raw_client.hpp"
+#include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
 
@@ -47,6 +49,11 @@ class QuorumServers {
   std::size_t holding(const std::string& key, const std::string& token) {
     const auto all = values(key);
     return static_cast<std::size_t>(std::count(all.begin(), all.end(), token));
+  }
+  // An acquire returns at the majority. The other servers execute it later, or get the lease only from a renewal.
+  bool renew_until_all_hold(Lease& lease, const std::string& prefix = "") {
+    const auto all_hold = [&] { return holding(prefix + lease.key().str(), lease.token().str()) == size(); };
+    return eventually([&] { return all_hold() || (lease.renew() == RenewOutcome::renewed && all_hold()); });
   }
 
  private:

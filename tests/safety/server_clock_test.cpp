@@ -2,12 +2,11 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <memory>
+#include <stdexcept>
 #include <string>
-#include <vector>
 
+#include "quorum/quorum_servers.hpp"
 #include "redlease/redlease.hpp"
-#include "redlease/testing/redis_server.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease {
@@ -18,19 +17,9 @@ using namespace std::chrono_literals;
 // Servers whose clocks can be set one by one, and two clients.
 class ServerClock : public ::testing::Test {
  protected:
-  explicit ServerClock(std::size_t count = 1) {
-    std::string url = count == 1 ? "" : "quorum:";
-    for (std::size_t i = 0; i < count; ++i) {
-      servers_.push_back(std::make_unique<RedisServer>());
-      url += (i == 0 ? "" : ",") + servers_.back()->url();
-    }
-    ClientOptions options;
-    options.quarantine = 0ms;  // the servers are new, and nothing was forgotten
-    holder_ = std::make_unique<Client>(url, options);
-    other_ = std::make_unique<Client>(url, options);
-  }
-  void set(std::size_t server, std::chrono::microseconds ahead) { WallClock(servers_[server]->dir()).set_ahead(ahead); }
-  void restart_empty() { servers_.front()->restart(); }
+  explicit ServerClock(std::size_t count = 1) : servers_(count) {}
+  void set(std::size_t server, std::chrono::microseconds ahead) { WallClock(servers_[server].dir()).set_ahead(ahead); }
+  void restart_empty() { servers_[0].restart(); }
   // The limits are long, because the machine may be busy.
   static Lease acquire(Client& client, const LeaseOptions& more = {}) {
     LeaseOptions options = more;
@@ -41,13 +30,20 @@ class ServerClock : public ::testing::Test {
     if (!lease) throw std::runtime_error("not acquired");
     return *std::move(lease);
   }
-  Client& holder() { return *holder_; }
-  Client& other() { return *other_; }
+  // A server whose clock is set in the middle of the script counts the ttl from the new time.
+  Lease acquire_everywhere() {
+    Lease lease = acquire(holder_);
+    EXPECT_TRUE(servers_.renew_until_all_hold(lease));
+    return lease;
+  }
+  Client& holder() { return holder_; }
+  Client& other() { return other_; }
 
  private:
   const ServersWithOwnClocks clocks_;
-  std::vector<std::unique_ptr<RedisServer>> servers_;
-  std::unique_ptr<Client> holder_, other_;
+  QuorumServers servers_;
+  const std::string url_{servers_.size() == 1 ? servers_[0].url() : servers_.url()};
+  Client holder_{url_, without_quarantine()}, other_{url_, without_quarantine()};
 };
 
 TEST_F(ServerClock, SetForwardAnotherGetsTheLeaseTooWithAHigherFence) {
@@ -86,15 +82,14 @@ class QuorumServerClocks : public ServerClock {
 };
 
 TEST_F(QuorumServerClocks, SetForwardAtOneServerTheLeaseIsStillHeldByOne) {
-  Lease lease = acquire(holder());
-  ASSERT_EQ(lease.renew(), RenewOutcome::renewed);  // now all three have it
+  Lease lease = acquire_everywhere();
   set(0, 2min);
   EXPECT_EQ(other().try_acquire("job", {.op_timeout = 5s}).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
 TEST_F(QuorumServerClocks, SetForwardAtAMajorityAnotherGetsTheLeaseTooWithAHigherFence) {
-  Lease lease = acquire(holder());
+  Lease lease = acquire_everywhere();
   set(0, 2min);
   set(1, 2min);
   const Lease next = acquire(other());
@@ -105,7 +100,7 @@ TEST_F(QuorumServerClocks, SetForwardAtAMajorityAnotherGetsTheLeaseTooWithAHighe
 
 TEST_F(QuorumServerClocks, SetBackTheLeaseLastsLonger) {
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 2min);
-  Lease lease = acquire(holder());
+  Lease lease = acquire_everywhere();
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 0min);
   EXPECT_EQ(other().try_acquire("job", {.op_timeout = 5s}).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
