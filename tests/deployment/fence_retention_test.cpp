@@ -66,11 +66,9 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
   bool nothing_left() const {
     return std::ranges::all_of(all, [](RedisServer* each) { return RawClient(each->unix_url()).keys().empty(); });
   }
-  // A quorum's call returns before the slowest server has executed it.
   Lease acquire_everywhere() {
     Lease lease = taken(client, "order", patient);
-    const auto everywhere = [&] { return servers.holding("order", lease.token().str()) == servers.size(); };
-    EXPECT_TRUE(eventually([&] { return everywhere() || (lease.renew() == RenewOutcome::renewed && everywhere()); }));
+    EXPECT_TRUE(servers.renew_until_all_hold(lease));
     return lease;
   }
   void release_everywhere(Lease& lease) {

@@ -35,7 +35,7 @@ TEST_F(QuorumClient, MinHoldOutlastsTheRelease) {
 
 TEST_F(QuorumClient, AnotherProcessAdoptsTheLease) {
   auto lease = client.try_acquire("job").lease();
-  ASSERT_TRUE(lease);
+  ASSERT_TRUE(lease && servers.renew_until_all_hold(*lease));
   const OwnerToken token = lease->token();
   const FencingToken fence = *lease->fencing_token();
   lease->abandon();
@@ -49,7 +49,7 @@ TEST_F(QuorumClient, AnotherProcessAdoptsTheLease) {
                            require(adopted.release() == ReleaseOutcome::released, text_of(adopted.last_error()));
                          }),
             std::vector<int>{0});
-  EXPECT_EQ(failure_of(client.try_acquire("job")), "");
+  EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(5'000)})), "");
 }
 
 TEST_F(QuorumClient, TheFenceIsAboveTheFloorAndGrowsFromThere) {
@@ -82,10 +82,7 @@ TEST_F(QuorumClient, ThePrefixIsPartOfTheKeys) {
   Client prefixed(servers.url(), options);
   auto lease = prefixed.try_acquire("job").lease();
   ASSERT_TRUE(lease);
-  EXPECT_TRUE(eventually([&] {
-    (void)lease->renew();  // which gives it to servers that were not connected in time
-    return servers.holding("app:job", lease->token().str()) == servers.size();
-  }));
+  EXPECT_TRUE(servers.renew_until_all_hold(*lease, "app:"));
   EXPECT_EQ(failure_of(client.try_acquire("job")), "");
   EXPECT_EQ(failure_of(client.try_acquire("app:job")), "busy");
 }

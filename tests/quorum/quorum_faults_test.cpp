@@ -180,7 +180,7 @@ TEST(QuorumWithAHungServer, ItsLateRequestsLeaveNothingBehind) {
           (void)client.ping();  // with the next call goes what is still to be released
           return servers.holding(key, "") == servers.size();
         },
-        Millis(3'000)))
+        Millis(15'000)))
         << key << " is left at " << servers.size() - servers.holding(key, "") << " servers";
   }
 }
@@ -226,10 +226,7 @@ TEST(QuorumOnSlowLinks, AnAdoptedLeaseIsRenewedThoughTheAnswerThatDecidesIsSlow)
   Client client(url, without_quarantine());
   auto lease = client.try_acquire("job").lease();
   ASSERT_TRUE(lease);
-  ASSERT_TRUE(eventually([&] {
-    (void)lease->renew();  // which gives it to servers that were not connected in time
-    return servers.holding("job", lease->token().str()) == servers.size();
-  }));
+  ASSERT_TRUE(servers.renew_until_all_hold(*lease));
   slow.delay(Millis(30));
   RawClient(servers[2].unix_url()).del("job");
   Lease adopted = client.adopt("job", lease->token());

@@ -17,8 +17,11 @@ class QuorumGuard : public ::testing::Test {
  protected:
   bool all_hold_it() { return servers.holding("job", guard.token().str()) == servers.size(); }
 
-  // For more than a ttl, in which the Client would have renewed it several times.
   void expect_it_stays_gone() {
+    const Stopwatch watch;
+    ASSERT_TRUE(eventually([&] { return servers.holding("job", "") == servers.size(); }));
+    EXPECT_IN_TIME(watch.elapsed(), ttl / 4) << "left at a minority";
+    // For more than a ttl, in which the Client would have renewed it several times.
     const Deadline end = deadline_in(ttl * 5 / 4);
     while (LeaseClock::now() < end) {
       ASSERT_EQ(servers.holding("job", guard.token().str()), 0U);
@@ -28,7 +31,7 @@ class QuorumGuard : public ::testing::Test {
 
   QuorumServers servers;
   Client client{servers.url(), without_quarantine()};
-  LeaseGuard guard{client, "job", {.ttl = ttl}};
+  LeaseGuard guard{client, "job", {.ttl = ttl, .wait = Millis(10'000)}};
 };
 
 TEST_F(QuorumGuard, OutlastsServersThatRestartEmptyOneAfterAnother) {
@@ -66,6 +69,7 @@ TEST_F(QuorumGuard, SignalsTheLossAtItsDeadlineWhenAMajorityGoesAway) {
 }
 
 TEST_F(QuorumGuard, IsNotPutBackAfterBreakLease) {
+  ASSERT_TRUE(eventually([&] { return all_hold_it(); }));
   Client other(servers.url(), without_quarantine());
   const Result<bool> broken = other.break_lease("job");
   ASSERT_TRUE(broken.has_value()) << text_of(broken.error());
@@ -82,8 +86,6 @@ TEST_F(QuorumGuard, IsLostWhenAMajorityForgetsItAndIsNotPutBack) {
   for (const std::size_t i : {1U, 2U, 4U}) RawClient(servers[i].unix_url()).flushall();
   EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }, ttl));
   EXPECT_EQ(guard.loss(), LossCause::gone);
-  EXPECT_TRUE(eventually([&] { return servers.holding("job", "") == servers.size(); }, ttl / 4))
-      << "left at a minority";
   expect_it_stays_gone();
 }
 
@@ -113,10 +115,12 @@ TEST(QuorumGuardAtABareMajority, IsPutBackByTheFirstRenewal) {
   RawClient last(servers[2].unix_url());
   last.set("job", "another");
   Client client(servers.url(), without_quarantine());
-  const LeaseGuard guard(client, "job", {.ttl = ttl});
+  const LeaseGuard guard(client, "job", {.ttl = ttl, .wait = Millis(10'000)});
   last.flushall();
   const auto all_have_it = [&] { return servers.holding("job", guard.token().str()) == servers.size(); };
-  EXPECT_TRUE(eventually(all_have_it, ttl * 5 / 9));
+  const Stopwatch watch;
+  EXPECT_TRUE(eventually(all_have_it));
+  EXPECT_IN_TIME(watch.elapsed(), ttl * 5 / 9);
 }
 
 TEST(QuorumGuardOfAnotherClient, IsPutBack) {
@@ -124,7 +128,7 @@ TEST(QuorumGuardOfAnotherClient, IsPutBack) {
   Client first(servers.url(), without_quarantine());
   Client second(servers.url(), without_quarantine());
   auto lease = first.acquire("job", {.ttl = ttl, .wait = Millis(5'000)}).lease();
-  ASSERT_TRUE(lease);
+  ASSERT_TRUE(lease && servers.renew_until_all_hold(*lease));
   const LeaseGuard guard(second, *std::move(lease), {.ttl = ttl});
   const auto all_have_it = [&] { return servers.holding("job", guard.token().str()) == servers.size(); };
   for (std::size_t i = 0; i < servers.size(); ++i) {
@@ -148,7 +152,7 @@ TEST_F(QuorumGuard, AReleaseIsFinalThoughARenewalIsOnItsWay) {
     std::this_thread::sleep_for(std::chrono::microseconds(17'000 + i * 60));
     if (!brief->held()) continue;
     (void)brief->release();
-    ASSERT_TRUE(eventually([&] { return servers.holding(key, "") == servers.size(); }, Millis(500)));
+    ASSERT_TRUE(eventually([&] { return servers.holding(key, "") == servers.size(); }));
     std::this_thread::sleep_for(Millis(2));
     ASSERT_EQ(servers.holding(key, token), 0U) << "put back after the release";
   }

@@ -61,19 +61,16 @@ TEST(QuorumQuarantine, ALongerTtlIsRefusedAtOnce) {
 
 TEST(QuorumQuarantine, AServerThatSyncsEachChangeForgetsNothing) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
-  Client client(servers.url(), quarantine_of_2s);
-  EXPECT_EQ(failure_of(client.try_acquire("job", {.ttl = longest_ttl})), "");
+  Client client(servers.url());  // its quarantine is far longer than these waits
+  EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(10'000)})), "");
   servers[0].restart_with_data();
   servers[1].restart_with_data();
-  (void)client.ping();
-  EXPECT_TRUE(
-      eventually([&] { return client.try_acquire("job", {.ttl = longest_ttl}).lease().has_value(); }, Millis(900)));
+  EXPECT_EQ(failure_of(client.acquire("next", {.wait = Millis(10'000)})), "");
 }
 
 TEST(QuorumQuarantine, AServerThatDoesNotSyncWhileItSavesMayForget) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite yes"});
-  const std::string failure =
-      failure_of(Client(servers.url(), quarantine_of_2s).try_acquire("job", {.ttl = longest_ttl}));
+  const std::string failure = failure_of(Client(servers.url()).try_acquire("job"));
   EXPECT_TRUE(mentions(failure, "grants nothing for another")) << failure;
 }
 

@@ -1,9 +1,11 @@
 // Clients that reach different servers of a quorum.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "quorum_servers.hpp"
 #include "redlease/lease_guard.hpp"
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -61,12 +64,16 @@ TEST_F(QuorumSplit, ClientsThatReachDifferentMajoritiesExcludeEachOther) {
 }
 
 TEST_F(QuorumSplit, AHolderThatReachesOnlyAMinorityIsToldBeforeAnotherGetsTheLease) {
-  LeaseGuard guard(here.client(), "job", {.ttl = 1'500ms});
+  LeaseGuard guard(here.client(), "job", {.ttl = 1'500ms, .wait = 10s});
+  std::atomic<Deadline> stopped_at{Deadline::max()};
+  const std::stop_callback on_stop(guard.stop_token(), [&] { stopped_at = LeaseClock::now(); });
   here.reach_only({0});
   there.reach_only({1, 2});
   const Lease next = lease_of(there.client().acquire("job", {.ttl = 30s, .wait = 20s}));
+  const Deadline acquired_at = LeaseClock::now();
   EXPECT_FALSE(guard.held());
-  EXPECT_TRUE(guard.stop_token().stop_requested());
+  ASSERT_TRUE(eventually([&] { return stopped_at.load() != Deadline::max(); }));
+  EXPECT_IN_TIME(stopped_at.load() - acquired_at, 0ms);
   EXPECT_GT(next.fencing_token(), guard.fencing_token());
   EXPECT_NE(here.client().try_acquire("job", {.op_timeout = 300ms}).outcome(), AcquireOutcome::acquired);
 }

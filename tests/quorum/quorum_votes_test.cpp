@@ -24,7 +24,7 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
   Client five(
       quorum_of({servers[0].unix_url(), twice, servers[1].unix_url(), servers[2].unix_url(), servers[3].unix_url()}),
       without_quarantine());
-  EXPECT_EQ(failure_of(five.try_acquire("job")), "");
+  EXPECT_EQ(failure_of(five.try_acquire("other")), "");
 }
 
 // The first call may count one of the two URLs, since the other is not connected yet. It must not count both.

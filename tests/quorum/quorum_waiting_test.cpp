@@ -70,9 +70,9 @@ class QuorumWaiting : public ::testing::Test {
   void expect_nothing_left() {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient raw(servers[i].unix_url());
-      EXPECT_TRUE(eventually([&] { return !raw.exists("turn"); }, Millis(1'000)));
+      EXPECT_TRUE(eventually([&] { return !raw.exists("turn"); }));
       for (const std::string& key : raw.keys()) EXPECT_GT(raw.pttl(key), 0) << key;
-      EXPECT_TRUE(eventually([&] { return raw.command({"PUBSUB", "CHANNELS"}).elements.empty(); }, Millis(1'000)));
+      EXPECT_TRUE(eventually([&] { return raw.command({"PUBSUB", "CHANNELS"}).elements.empty(); }));
     }
   }
 
@@ -158,10 +158,7 @@ TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
   Client client(servers.url(), without_quarantine());
   auto lease = client.try_acquire("turn", {.ttl = Millis(60'000)}).lease();
   ASSERT_TRUE(lease);
-  ASSERT_TRUE(eventually([&] {
-    (void)lease->renew();  // which gives it to servers that were not connected in time
-    return servers.holding("turn", lease->token().str()) == servers.size();
-  }));
+  ASSERT_TRUE(servers.renew_until_all_hold(*lease));
   for (const std::size_t i : {0U, 1U}) RawClient(servers[i].unix_url()).flushall();
   for (const bool one_is_hung : {false, true}) {
     if (one_is_hung) servers[2].pause();

@@ -27,15 +27,21 @@ class ToolQuorum : public ::testing::Test {
     EXPECT_EQ(result.exit, 0) << result.err;
     return Json::parse(result.out);
   }
+  Lease acquire_everywhere(const std::string& key) {
+    Lease lease =
+        client_.acquire(key, {.ttl = Millis(60'000), .wait = Millis(10'000), .label = "report"}).lease().value();
+    EXPECT_TRUE(servers_.renew_until_all_hold(lease));
+    return lease;
+  }
 
   QuorumServers servers_;
   Client client_{servers_.url(), without_quarantine()};
-  const LeaseOptions long_{.ttl = Millis(60'000), .label = "report"};
 };
 
 TEST_F(ToolQuorum, RunOutlastsTwoOfFiveServers) {
   Tool tool({"run", "nightly", "--ttl", "2s", "--", "sh", "-c", "echo $REDLEASE_FENCE; sleep 4"}, setup());
   ASSERT_TRUE(becomes([&] { return tool.out().ends_with('\n'); })) << tool.err();
+  ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", "") == 0; }));
   servers_[0].kill();
   servers_[3].pause();
   const auto result = tool.wait();
@@ -99,10 +105,7 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
 }
 
 TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
-  LeaseOptions unrepaired = long_;
-  unrepaired.renew = false;
-  const LeaseGuard lease(client_, "nightly", unrepaired);
-  ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", lease.token().str()) == 5; }));
+  const Lease lease = acquire_everywhere("nightly");
   RawClient(servers_[1].unix_url()).command({"DEL", "nightly"});
   servers_[2].pause();
   servers_[4].kill();
@@ -113,11 +116,14 @@ TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
     const auto at = text.out.find(parse_endpoint(servers_[static_cast<std::size_t>(server)].unix_url()).display);
     return at == text.out.npos ? "" : text.out.substr(at, text.out.find('\n', at) - at);
   };
-  const std::string fence = "fence " + std::to_string(static_cast<std::uint64_t>(lease.fencing_token()));
+  // A server outside the majority may have a lower fence than the lease.
+  const auto fence_at = [&](std::size_t server) {
+    return "fence " + std::to_string(to_integer(Client(servers_[server].unix_url()).inspect("nightly").value().fence));
+  };
   EXPECT_TRUE(contains(line_of(0), ": held by ")) << text.out;
   EXPECT_TRUE(contains(line_of(0), "(report), for another ")) << text.out;
-  EXPECT_TRUE(contains(line_of(0), fence)) << text.out;
-  EXPECT_TRUE(contains(line_of(1), ": free, " + fence)) << text.out;
+  EXPECT_TRUE(contains(line_of(0), fence_at(0))) << text.out;
+  EXPECT_TRUE(contains(line_of(1), ": free, " + fence_at(1))) << text.out;
   EXPECT_TRUE(contains(line_of(2), ": no answer: ")) << text.out;
   EXPECT_TRUE(contains(line_of(4), ": no answer: ")) << text.out;
 
@@ -136,7 +142,7 @@ TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
 }
 
 TEST_F(ToolQuorum, WithoutAMajorityShowTellsWhatTheOthersSayAndFails) {
-  const LeaseGuard lease(client_, "nightly", long_);
+  const Lease lease = acquire_everywhere("nightly");
   for (const std::size_t down : {0U, 1U, 2U}) servers_[down].kill();
   const auto text = run({"show", "nightly"});
   EXPECT_EQ(text.exit, 69);
@@ -146,7 +152,7 @@ TEST_F(ToolQuorum, WithoutAMajorityShowTellsWhatTheOthersSayAndFails) {
 }
 
 TEST_F(ToolQuorum, ListsLeasesWithoutTheServersThatDoNotAnswer) {
-  const LeaseGuard lease(client_, "billing:one", long_), other(client_, "other", long_);
+  const Lease lease = acquire_everywhere("billing:one"), other = acquire_everywhere("other");
   servers_[0].pause();
   servers_[1].kill();
   const Json leases = json_of({"ls", "billing:*", "--json"});
