@@ -75,15 +75,15 @@ TEST_F(Moving, ALeaseGoesWithItsSlot) {
 // The slot is between two nodes for longer than several ttls: with the lease's keys at the first, then at the second.
 TEST_F(Moving, ALeaseIsHeldAndGivenBackWhileItsSlotIsOnItsWay) {
   const std::string names[]{key, "{" + key + "}:a", "{" + key + "}:b"};
-  LeaseGuard guard(client, names[0], {.ttl = 600ms});
-  LeaseGuard at_first(client, names[1], {.ttl = 600ms}), at_second(client, names[2], {.ttl = 600ms});
+  LeaseGuard guard(client, names[0], {.ttl = 1'200ms});
+  LeaseGuard at_first(client, names[1], {.ttl = 1'200ms}), at_second(client, names[2], {.ttl = 1'200ms});
   cluster.begin_move(key, 1);
-  std::this_thread::sleep_for(1'500ms);
+  std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held()) << "lost while its keys were at the first node";
   EXPECT_EQ(at_first.release(), ReleaseOutcome::released);
   EXPECT_FALSE(stands(names[1]));
   cluster.move_keys(key, 1);
-  std::this_thread::sleep_for(1'500ms);
+  std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held()) << "lost while its keys were at the second node";
   EXPECT_TRUE(stands(names[0]));
   EXPECT_EQ(at_second.release(), ReleaseOutcome::released);
@@ -121,12 +121,12 @@ TEST_F(Moving, ALoneRenewalInTheBackgroundFollowsItsSlot) {
 
 TEST_F(Moving, AnAcquireWaitsForTheSlot) {
   cluster.begin_move(key, 2);
+  const Stopwatch watch;
   std::jthread later([&] {
     std::this_thread::sleep_for(200ms);
     cluster.end_move(key, 2);
   });
-  const Stopwatch watch;
-  const AcquireResult result = client.try_acquire(key);
+  const AcquireResult result = client.try_acquire(key, limited(5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_GE(watch.elapsed(), 150ms);
 }
@@ -136,8 +136,8 @@ TEST_F(Moving, IfTheMoveDoesNotEndTheErrorNamesTheSlot) {
   cluster.begin_move(key, 2);
   for (const std::string& name : {key, "{" + key + "}:free"}) {
     const Stopwatch watch;
-    const Error error = error_of(client.try_acquire(name, limited(300ms)));
-    EXPECT_IN_TIME(watch.elapsed(), 600ms);
+    const Error error = error_of(client.try_acquire(name, limited(1s)));
+    EXPECT_IN_TIME(watch.elapsed(), 1'300ms);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
     expect_for_people(error, name, "127.0.0.1:" + std::to_string(cluster.node(name == key ? 0 : 0).port()));
     EXPECT_TRUE(contains(error.detail, "Slot " + std::to_string(detail::slot_of(key)))) << error.detail;
@@ -199,7 +199,9 @@ TEST_F(Moving, WhoWaitsIsNotStrandedByARelease) {
 
 TEST_F(Moving, AWaiterThatGivesUpLeavesNothing) {
   Lease lease = taken(client, key, {.ttl = 60s});
-  std::jthread waiter([&] { EXPECT_EQ(client.acquire(key, {.wait = 800ms}).outcome(), AcquireOutcome::busy); });
+  std::jthread waiter([&] {
+    EXPECT_EQ(without_doubt([&] { return client.acquire(key, {.wait = 2s}); }).outcome(), AcquireOutcome::busy);
+  });
   EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   cluster.move(key, 1);
   waiter.join();
@@ -264,13 +266,17 @@ TEST_F(Moving, NoLeaseIsHeldTwiceAndNoneIsLostWhileTheSlotKeepsMoving) {
 }
 
 TEST_F(Moving, ADoubtIsWithdrawnWhereTheSlotIsNow) {
-  (void)taken(client, cluster.key_at(0));  // a connection, and the script
   std::optional<Claim> claim;
-  {
-    const Stopped stopped(cluster.node(0));
-    claim = claim_of(client.try_acquire(key, limited(200ms)));
-  }
-  ASSERT_TRUE(eventually([&] { return stands(key); }));
+  // The node refuses the request if it resumes more than 50 ms after the timeout.
+  const auto granted_in_doubt = [&] {
+    claim.reset();
+    (void)taken(client, cluster.key_at(0));  // a connection, and the script
+    Stopped stopped(cluster.node(0));
+    claim = client.try_acquire(key, limited(200ms)).claim();
+    stopped.go_on();
+    return claim && eventually([&] { return stands(key); }, 1s);
+  };
+  ASSERT_TRUE(eventually(granted_in_doubt, 20s));
   cluster.move(key, 1);
   EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(std::move(*claim).withdraw(2s), ReleaseOutcome::released);

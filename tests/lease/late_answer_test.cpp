@@ -150,7 +150,7 @@ class StoreWithLateComers final : public SpyStore {
   std::unique_ptr<WaitSession> wait_session(const AcquireRequest& request) override {
     return std::make_unique<Session>(*this, request);
   }
-  const Deadline refused_after{deadline_in(300ms)};
+  const Deadline refused_after{deadline_in(1'500ms)};
 
  private:
   class Session final : public WaitSession {

@@ -74,7 +74,7 @@ TEST_P(Promise10APlainStringKey, OursExcludesAPlainLockAndItsUnlock) {
 TEST_P(Promise10APlainStringKey, ANeverExpiringKeyIsBusyWithoutATimeAndIsNeverStolen) {
   truth.set(key, "for ever");
   EXPECT_EQ(busy_of(client.try_acquire(key)).remaining, std::nullopt);
-  const AcquireResult result = without_doubt([&] { return client.acquire(key, {.ttl = 300ms, .wait = 400ms}); });
+  const AcquireResult result = without_doubt([&] { return client.acquire(key, {.ttl = 1'200ms, .wait = 1'400ms}); });
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
   EXPECT_EQ(truth.get(key), "for ever");
   EXPECT_EQ(truth.pttl(key), -1);

@@ -96,7 +96,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, TheLossIsAnEventOfTheClockAndNeedsNoSer
 }
 
 TEST_P(Promise1NobodyIsToldYoursInError, WithNothingLeftItIsNotHeld) {
-  Lease lease = taken(spied, key, limited(300ms, 10s));
+  Lease lease = taken(spied, key, limited(1s, 10s));
   clock.advance(lease.deadline() - clock.now() - 1ns);
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(lease.loss(), std::nullopt);
@@ -108,7 +108,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, WithNothingLeftItIsNotHeld) {
 }
 
 TEST_P(Promise1NobodyIsToldYoursInError, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
-  Lease lease = taken(spied, key, limited(300ms, 10s));
+  Lease lease = taken(spied, key, limited(1s, 10s));
   Millis last = lease.remaining();
   EXPECT_EQ(last, 10s - 100ms - 2ms);
   for (int i = 0; i < 120; ++i) {
@@ -120,7 +120,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, RemainingOnlyFallsAndIsZeroAfterTheLoss
 }
 
 TEST_P(Promise1NobodyIsToldYoursInError, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
-  Lease lease = taken(spied, key, limited(300ms));
+  Lease lease = taken(spied, key, limited(1s));
   int releases = 0;
   spy->before = [&](std::string_view verb) {
     if (verb != "release") return;
@@ -146,7 +146,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, AGrantWhoseTimeIsOverWhenItIsReadIsGive
   spy->behind = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
-  const Error error = error_of(spied.try_acquire(key, limited(300ms)));
+  const Error error = error_of(spied.try_acquire(key, limited(1s)));
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, spy->server());
   EXPECT_FALSE(truth.exists(key));
@@ -172,7 +172,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, AGrantThatCameTooLateAndCannotBeGivenBa
 }
 
 TEST_P(Promise1NobodyIsToldYoursInError, ARenewalWhoseAnswerIsReadBehindTheDeadlineIsLost) {
-  Lease lease = taken(spied, key, limited(300ms, 10s));
+  Lease lease = taken(spied, key, limited(1s, 10s));
   spy->behind = [&](std::string_view verb) {
     if (verb == "renew") clock.advance(10s);
   };
@@ -184,7 +184,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, ARenewalWhoseAnswerIsReadBehindTheDeadl
 
 TEST_P(Promise1NobodyIsToldYoursInError, ARenewalBehindTheDeadlineSendsNothing) {
   int renewals = 0;
-  Lease lease = taken(spied, key, limited(300ms, 10s));
+  Lease lease = taken(spied, key, limited(1s, 10s));
   spy->before = [&](std::string_view verb) { renewals += verb == "renew"; };
   clock.advance(10s);
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);

@@ -91,7 +91,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryKeepsItsDoubtWhileNoAnswerComes) {
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_replies();
-  Claim claim = claim_of(doubtful.try_acquire(key, limited(150ms)));
+  Claim claim = claim_of(doubtful.try_acquire(key, limited(1s)));
   const OwnerToken token = claim.token();
   for (int i = 0; i < 3; ++i) {
     claim = claim_of(std::move(claim).retry(100ms));

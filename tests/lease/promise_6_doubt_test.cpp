@@ -44,7 +44,7 @@ TEST_P(Promise6EveryDoubtEnds, TheWithdrawalGoesBehindTheDoubtfulRequestOnItsCon
   ASSERT_TRUE(reachable(doubtful));
   Monitor monitor(server.url());
   proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(300ms)));
+  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(1s)));
   const std::string token = claim->token().str();
   ASSERT_EQ(truth.get(key), token) << "no orphan to withdraw";
   claim.reset();
@@ -78,7 +78,7 @@ TEST_P(Promise6EveryDoubtEnds, AClaimWhoseConnectionBrokeIsWithdrawnOnAnother) {
   ASSERT_TRUE(reachable(doubtful));
   proxy.cut_after(1'000'000, 1'000'000);
   proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(300ms)));
+  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(1s)));
   ASSERT_EQ(truth.get(key), claim->token().str());
   proxy.cut_all();
   proxy.heal();
@@ -159,7 +159,7 @@ TEST_P(Promise6EveryDoubtEnds, AWithdrawalWithTooLittleTimeSaysThatItDoesNotKnow
 TEST_P(Promise6EveryDoubtEnds, AnUnknownRenewalLeavesTheDeadlineWhereItWasAndMayBeTriedAgain) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
-  Lease lease = taken(doubtful, key, limited(200ms));
+  Lease lease = taken(doubtful, key, limited(1s));
   const Deadline before = lease.deadline();
   proxy.withhold_replies();
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);

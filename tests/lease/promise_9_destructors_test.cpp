@@ -12,7 +12,7 @@ using namespace testing_support;
 
 class Promise9DestructorsAreQuietAndBounded : public OverBothWays {
  protected:
-  static constexpr Millis op_timeout = 300ms;
+  static constexpr Millis op_timeout = 600ms;
   template <class Destroy>
   static void expect_within_one_op_timeout(const char* what, Destroy destroy) {
     const Stopwatch watch;

@@ -92,7 +92,7 @@ inline bool reachable(Client& client) {
 inline Claim unanswered(Client& client, FaultProxy& proxy, const std::string& key) {
   EXPECT_TRUE(reachable(client));
   proxy.withhold_replies();
-  return claim_of(client.try_acquire(key, limited(300ms)));
+  return claim_of(client.try_acquire(key, limited(1s)));
 }
 
 // What the best of three runs took, or the first that is good enough: the machine may have other things to do.

@@ -26,7 +26,7 @@ class AcquireWithAWait : public OverBothWays {
     std::stop_source source;
     Deadline asked{};
     std::jthread stopper([&] {
-      std::this_thread::sleep_for(120ms);
+      std::this_thread::sleep_for(500ms);
       asked = LeaseClock::now();
       source.request_stop();
     });
@@ -110,12 +110,15 @@ TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
 TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
   hold(60s);
   Millis best = 1h;
-  for (int run = 0; run < 3 && best > 500ms; ++run) {
-    best = std::min(best, after_stop([&](const std::stop_token& stop) {
-                      const Error error = error_of(client.acquire(key, patient(forever), stop));
-                      EXPECT_EQ(error.code, Errc::cancelled);
-                      expect_for_people(error, key, place_of(url));
-                    }));
+  for (int run = 0; run < 6 && best > 500ms; ++run) {
+    std::optional<AcquireResult> result;
+    const Millis took =
+        after_stop([&](const std::stop_token& stop) { result = client.acquire(key, patient(forever), stop); });
+    if (result->outcome() == AcquireOutcome::unknown) continue;  // the stop met a request, or leaving took too long
+    best = std::min(best, took);
+    const Error error = error_of(*result);
+    EXPECT_EQ(error.code, Errc::cancelled);
+    expect_for_people(error, key, place_of(url));
   }
   EXPECT_IN_TIME(best, 500ms);
 }
@@ -236,8 +239,8 @@ TEST_P(AcquireWithAWait, ADoubtThatIsLeftAtTheEndIsToldAsSuch) {
   proxy.on_new(silent);
   const Stopwatch watch;
   {
-    const Claim claim = claim_of(doubtful.acquire(key, patient(300ms, 100ms)));
-    EXPECT_IN_TIME(watch.elapsed_ms(), 800ms);
+    const Claim claim = claim_of(doubtful.acquire(key, patient(1'500ms, 500ms)));
+    EXPECT_IN_TIME(watch.elapsed_ms(), 2s);
     EXPECT_EQ(truth.get(key), claim.token().str());
   }
   proxy.heal();

@@ -113,7 +113,7 @@ TEST_F(ForkedLease, OfUnknownOutcomeStaysTheParentsToSettle) {
   Client doubtful(proxy.url());
   (void)acquire(doubtful, "so that the server knows the script");
   proxy.withhold_replies();
-  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(100)};
+  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(1'000)};
   auto claim = doubtful.try_acquire("doubtful", brisk).claim();
   ASSERT_TRUE(claim);
   ASSERT_TRUE(eventually([&] { return raw.exists("doubtful"); }));

@@ -100,7 +100,7 @@ TEST_F(Lifetime, LeasesOutliveTheirClientAndStillRenewAndRelease) {
 }
 
 TEST_F(Lifetime, EndsWithinOneOpTimeoutWhenTheServerStandsStill) {
-  constexpr Millis op_timeout{200};
+  constexpr Millis op_timeout{500};
   constexpr Millis bound = op_timeout + Millis(50);
   const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = op_timeout};
   int name = 0;

@@ -129,7 +129,7 @@ TEST_F(MinHoldQueue, TheMarkLeavesTheFenceItsTime) {
 
 // Through a Client: the key's whole ttl is 30 s, and a waiter asks every 5 s unless it is told.
 TEST_F(MinHoldQueue, AWaiterIsServedWhenItIsOver) {
-  constexpr Millis min_hold = 1s;
+  constexpr Millis min_hold = 2s;
   Client client(server.url());
   for (const bool first_leaves : {false, true}) {
     const Millis late = best_of_three(1s, [&] {
@@ -137,7 +137,7 @@ TEST_F(MinHoldQueue, AWaiterIsServedWhenItIsOver) {
       Lease lease = taken(client, key, {.min_hold = min_hold});
       std::jthread leaver;
       if (first_leaves) {
-        leaver = std::jthread([&] { (void)client.acquire(key, {.wait = 500ms}); });
+        leaver = std::jthread([&] { (void)client.acquire(key, {.wait = 1'500ms}); });
         EXPECT_TRUE(eventually([&] { return members().size() == 1; }));
       }
       std::jthread waiter([&] {

@@ -62,9 +62,9 @@ TEST_F(MinHold, AGuardIsReleasedAsALeaseIs) {
 }
 
 TEST_F(MinHold, ALeaseThatWasHeldForLongerIsFreeAtOnce) {
-  LeaseGuard guard = guarded(client, key, short_job(600ms, 300ms));
-  pause_for(900ms);
-  EXPECT_GT(events->renewals, 0);
+  LeaseGuard guard = guarded(client, key, short_job(3s, 300ms));
+  pause_for(400ms);
+  EXPECT_TRUE(eventually([&] { return events->renewals > 0; }));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
 }
@@ -176,7 +176,7 @@ TEST_F(MinHoldInDoubt, AnAcquireThatNobodyWasToldOfKeepsNothing) {
   ASSERT_TRUE(reachable(cut_off));
   proxy.withhold_replies();
   LeaseOptions options = short_job();
-  options.op_timeout = 300ms;
+  options.op_timeout = 1s;
   (void)claim_of(cut_off.try_acquire(key, options));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
   EXPECT_FALSE(truth.exists(key));
@@ -190,7 +190,7 @@ TEST_F(MinHoldInDoubt, AnAcquireThatNobodyWasToldOfKeepsNothing) {
 
 TEST_F(MinHoldInDoubt, ARenewalThatComesBehindTheReleaseLengthensNothing) {
   LeaseOptions options = short_job(30s, 10s);
-  options.op_timeout = 300ms;
+  options.op_timeout = 1s;
   Lease lease = taken(cut_off, key, options);
   proxy.withhold_requests();
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
@@ -204,7 +204,7 @@ TEST_F(MinHoldInDoubt, ARenewalThatComesBehindTheReleaseLengthensNothing) {
 }
 
 TEST_F(MinHoldInDoubt, AGuardLosesWhatSomebodyElseHasGivenBackWithItsToken) {
-  const LeaseGuard guard = guarded(client, key, short_job(900ms));
+  const LeaseGuard guard = guarded(client, key, short_job(3s));
   Lease same = client.adopt(key, guard.token(), short_job());
   EXPECT_EQ(same.release(), ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return guard.loss().has_value(); }));

@@ -147,7 +147,7 @@ TEST_F(QueueAndDeath, AWaiterThatStandsWithinItsLifetimeCostsItsTtlAndNeverTakes
 }
 
 TEST_F(QueueAndDeath, AGrantThatWasReadWhenItsTimeWasOverIsNoLease) {
-  Children crew = waiters(2, 400ms);
+  Children crew = waiters(2, 1'500ms);
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "60000"});
   queue_up(0);
   ::kill(crew.pid(0), SIGSTOP);

@@ -31,7 +31,7 @@ TEST_F(QueueLeftOvers, ACrowdThatLeavesAtOnceLeavesNoEntryAndNoChannel) {
   }
   EXPECT_EQ(acquired, 0);
   // The background has its share of them: not all can leave within 25 ms.
-  expect_no_queue();
+  expect_no_queue(8s);
   raw.del(key);
   expect_nothing_left(100ms);
 }
@@ -44,7 +44,7 @@ TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeas
     std::optional<AcquireResult> result;
     {
       const std::jthread waiter([&] {
-        result = client.acquire(key, patient_for(20s, stopped ? Millis(60s) : Millis(600)), source.get_token());
+        result = client.acquire(key, patient_for(20s, stopped ? Millis(60s) : Millis(1'500)), source.get_token());
       });
       ASSERT_TRUE(await_queued(1));
       raw.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
@@ -85,7 +85,7 @@ TEST_F(QueueLeftOvers, ACrowdWhoseTimeIsOverLeavesNoEntryAndNoChannel) {
     }
   }
   EXPECT_EQ(acquired, 0);
-  expect_no_queue();
+  expect_no_queue(8s);
   raw.del(key);
   expect_nothing_left(100ms);
 }

@@ -1,6 +1,8 @@
 // Waiters in one another's way, in callbacks, at the end of their client, and in processes that fork.
 #include <unistd.h>
 
+#include <algorithm>
+
 #include "process/in_child.hpp"
 #include "queue_support.hpp"
 #include "support/in_time.hpp"
@@ -113,7 +115,7 @@ TEST_F(QueueAndThreads, WaitInsideAStopCallback) {
 
 TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
   Client holder(server.unix_url());
-  int slow = 0;
+  std::vector<Millis> took;
   for (int round = 0; round < 40; ++round) {
     std::optional<Client> client;
     client.emplace(server.unix_url(), ClientOptions{.max_inboxes = static_cast<std::size_t>(round % 3)});
@@ -133,12 +135,13 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
     const Deadline at = LeaseClock::now();
     client.reset();
     EXPECT_IN_TIME(since(at), 700ms) << "its op_timeout";
-    slow += since(at) > 100ms;
+    took.push_back(since(at));
     lease.release();
     ASSERT_TRUE(eventually([&] { return channels() == 0; }, 1s)) << channels() << " channels, round " << round;
     ASSERT_TRUE(eventually([&] { return queued() == 0; }, 1s)) << "round " << round;
   }
-  EXPECT_LE(slow, 4);
+  std::ranges::sort(took);
+  EXPECT_IN_TIME(took[took.size() - 5], 100ms) << "more than four were slow";
   expect_exclusion();
 }
 

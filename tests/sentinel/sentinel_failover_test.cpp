@@ -60,6 +60,9 @@ TEST_F(Failover, InGoodOrderIsFollowedAtOnceAndALeaseGoesWithIt) {
 TEST_F(Failover, AfterADeathServiceIsBackWithinASecond) {
   Client client(group.url());
   LeaseGuard guard(client, key, {.ttl = 15s});
+  for (const std::size_t i : {0U, 1U, 2U}) {  // the primary may reply before it writes to its replicas
+    ASSERT_TRUE(eventually([&] { return RawClient(group.server(i).unix_url()).exists(key); }));
+  }
   const std::size_t former = group.primary();
   group.server(former).kill();
   const Millis named = until_named(former);

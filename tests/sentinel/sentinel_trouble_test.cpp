@@ -124,7 +124,7 @@ TEST(SentinelTrouble, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(primary.port())});
   PretendedSentinel sentinel(replica.port());
   Client client(url_of({sentinel.server.port()}));
-  const Error error = error_of(client.try_acquire("job", limited(300ms)));
+  const Error error = error_of(client.try_acquire("job", limited(1s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   expect_for_people(error, "job", std::to_string(replica.port()));
   EXPECT_TRUE(contains(error.detail, "replica")) << error.detail;
@@ -134,7 +134,7 @@ TEST(SentinelTrouble, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
     sentinel.epoch = 2;
     sentinel.port = primary.port();
   });
-  EXPECT_EQ(client.try_acquire("job", limited(2s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(client.try_acquire("job", limited(5s)).outcome(), AcquireOutcome::acquired);
 }
 
 // What `REPLICAOF` does by hand: the connections stay open.

@@ -20,7 +20,7 @@ class ToldOfALoss : public ::testing::TestWithParam<By> {
       acting();
       over = true;
     };
-    LeaseOptions options = watched(100ms);
+    LeaseOptions options = watched(1'500ms);
     if (GetParam() == By::on_lost) options.on_lost = [act](LossCause) { act(); };
     const std::scoped_lock lock(mutex);
     guard.emplace(guarded(client, key, options));
@@ -207,9 +207,11 @@ TEST(OnLost, ThatThrowsHarmsNobody) {
   };
   const LeaseGuard one = guarded(client, "one", options);
   const LeaseGuard two = guarded(client, "two", options);
-  const LeaseGuard kept_on = guarded(client, "kept", kept(300ms));
+  const LeaseGuard kept_on = guarded(client, "kept", kept(1'500ms));
   EXPECT_TRUE(eventually([&] { return thrown == 2; }));
   EXPECT_TRUE(one.stop_token().stop_requested());
+  const Deadline before = kept_on.deadline();
+  EXPECT_TRUE(eventually([&] { return kept_on.deadline() > before; }));
   EXPECT_TRUE(kept_on.held());
 }
 

@@ -56,11 +56,11 @@ TEST_F(LifeOfAKeeper, BeginsWithTheFirstLeaseAndEndsASecondAfterTheLast) {
   one.reset();
   pause_for(1'300ms);
   EXPECT_EQ(keepers(), 1);
-  two.reset();
   const Stopwatch watch;
+  two.reset();
   EXPECT_TRUE(eventually([] { return keepers() == 0; }, 10s));
   EXPECT_GT(watch.elapsed_ms(), 700ms) << "the next lease would have to start another";
-  EXPECT_EQ(threads(), before);
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
   const LeaseGuard again = guarded(client, key + "1", kept(2s));
   const int renewals = events->renewals;
   EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
@@ -148,7 +148,7 @@ TEST_F(LifeOfAKeeper, LeavesNeitherThreadsNorDescriptorsHoweverOftenItIsLived) {
 TEST(LeasesWithoutTheirClient, AreLostInTheEyesOfWhoeverAsksFirst) {
   std::optional<Client> client(std::in_place, "memory:");
   Told told;
-  LeaseOptions options{.ttl = 400ms, .stop_before = 100ms};
+  LeaseOptions options{.ttl = 1'500ms, .stop_before = 100ms};
   options.on_lost = told.recorder();
   const LeaseGuard guard = guarded(*client, "lease", options);
   const StopTime stop(guard.stop_token());

@@ -111,7 +111,7 @@ TEST_F(LostLease, ByAHolderThatWasSuspendedIsNeverCalledHeldAgain) {
     const std::string mine = key + std::to_string(round);
     Children holder(1, [&](int) {
       Client client(server.url());
-      const LeaseGuard guard = guarded(client, mine, kept(300ms));
+      const LeaseGuard guard = guarded(client, mine, kept(1'200ms));
       const StopTime stop(guard.stop_token());
       for (const Stopwatch watch; watch.elapsed_ms() < 20s;) {
         const bool another_has_it = page.counter(taken_by_another) == 1;
@@ -135,7 +135,7 @@ TEST_F(LostLease, ByAHolderThatWasSuspendedIsNeverCalledHeldAgain) {
       }
     });
     ASSERT_TRUE(eventually([&] { return page.counter(holds) == 1; }, 10s));
-    pause_for(Millis(350 + 13 * round));
+    pause_for(Millis(450 + 52 * round));
     ASSERT_EQ(page.counter(saw_the_loss), 0) << "lost before the test began";
     ASSERT_EQ(::kill(holder.pid(0), SIGSTOP), 0);
     Client client(server.unix_url());

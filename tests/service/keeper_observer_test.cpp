@@ -275,7 +275,7 @@ TEST(AnObserver, MayOwnTheLastReferenceToAnotherClient) {
 TEST(AnObserver, HearsOfALossThoughTheClientHasEnded) {
   const auto metrics = std::make_shared<Metrics>();
   std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = metrics});
-  std::optional<LeaseGuard> guard(guarded(*client, "lease", watched(100ms)));
+  std::optional<LeaseGuard> guard(guarded(*client, "lease", watched(1s)));
   EXPECT_EQ(metrics->snapshot().held, 1U);
   client.reset();
   std::this_thread::sleep_for(guard->deadline() - LeaseClock::now() + 1ms);

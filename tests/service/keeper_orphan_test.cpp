@@ -165,7 +165,7 @@ class OrphanedAtTheEnd : public OrphanedLease {
 TEST_F(OrphanedAtTheEnd, OfItsClientIsWithdrawnWhereTheServerAnswers) {
   FaultProxy proxy(server.url());
   const Millis took = end_of_client(proxy.url(), [&](Client& client) {
-    std::optional<Lease> lease = taken(client, key, limited(op_timeout));
+    std::optional<Lease> lease = taken(client, key, limited(1s));
     proxy.refuse();
     proxy.cut_all();
     lease.reset();

@@ -32,8 +32,8 @@ class KeptInAProcess : public OnItsOwnServer {
 TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItIsInAStatic) {
   const Millis took = exit_of([&] {
     static Client client(server.url());
-    static LeaseGuard guard = guarded(client, key, kept(600ms));
-    pause_for(300ms);
+    static LeaseGuard guard = guarded(client, key, kept(1'500ms));
+    pause_for(750ms);
   });
   EXPECT_IN_TIME(took, 1'200ms);
   EXPECT_FALSE(truth.exists(key));
@@ -43,8 +43,8 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItsClientGoesFirst) {
   const Millis took = exit_of([&] {
     static std::optional<LeaseGuard> guard;
     static Client client(server.url());
-    guard.emplace(guarded(client, key, kept(600ms)));
-    pause_for(300ms);
+    guard.emplace(guarded(client, key, kept(1'500ms)));
+    pause_for(750ms);
   });
   EXPECT_IN_TIME(took, 1'200ms);
   EXPECT_FALSE(truth.exists(key));

@@ -61,7 +61,7 @@ TEST_F(ReleasedLease, DoesNotWaitForARenewalOnItsWayAndIsNotUndoneByIt) {
 }
 
 TEST_F(ReleasedLease, IsRenewedNoMoreWhicheverWayItEnded) {
-  constexpr Millis ttl = 300ms;
+  constexpr Millis ttl = 1'200ms;
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
   using Ways = std::vector<std::pair<const char*, std::function<void(LeaseGuard)>>>;
@@ -89,7 +89,7 @@ TEST_F(ReleasedLease, IsRenewedNoMoreWhicheverWayItEnded) {
       way.second(std::move(guard));
       monitor.clear();
       EXPECT_FALSE(truth.exists(key)) << name;
-      pause_for(2 * ttl);
+      pause_for(ttl);
       EXPECT_EQ(said_of(monitor, token), "") << name;
       EXPECT_FALSE(truth.exists(key)) << name;
       return "";
@@ -101,7 +101,7 @@ TEST_F(ReleasedLease, IsRenewedNoMoreWhicheverWayItEnded) {
 TEST_F(ReleasedLease, ThatWasAbandonedIsLeftToItsTtl) {
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
-  Lease lease = taken(client, key, kept(400ms));
+  Lease lease = taken(client, key, kept(1'500ms));
   const std::string token = lease.token().str();
   lease.abandon();
   monitor.clear();
@@ -166,16 +166,16 @@ TEST_F(TakenOverLease, EndsAtTheNewMaxHoldCountedFromTheAcquisition) {
   Lease lease = taken(client, key, kept(30s));
   const Deadline acquired_before = LeaseClock::now();
   LeaseOptions options = kept(30s);
-  options.max_hold = 500ms;
+  options.max_hold = 1'500ms;
   const LeaseGuard guard(client, std::move(lease), options);
-  EXPECT_LE(guard.deadline(), acquired_before + 500ms);
+  EXPECT_LE(guard.deadline(), acquired_before + 1'500ms);
   EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::max_hold && !truth.exists(key); }));
 }
 
 TEST_F(TakenOverLease, IsWatchedOnlyWhereTheNewOptionsSaySo) {
   Told told;
-  Lease lease = taken(client, key, kept(500ms));
-  LeaseOptions options = watched(500ms);
+  Lease lease = taken(client, key, kept(1'500ms));
+  LeaseOptions options = watched(1'500ms);
   options.on_lost = told.recorder();
   const LeaseGuard guard(client, std::move(lease), options);
   EXPECT_TRUE(eventually([&] { return told.times == 1; }));

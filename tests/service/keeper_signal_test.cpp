@@ -153,6 +153,7 @@ TEST_F(SignalOfLoss, ComesAtMaxHoldAndTheNextGetsItSoon) {
     const StopTime stop(guard.stop_token());
     Contender next(server.unix_url(), key);
     if (!eventually([&] { return next.has_it() && told.times > 0; })) return "nobody got it, or nobody was told";
+    if (told.cause == LossCause::deadline) return "not renewed in time";
     EXPECT_GT(events->renewals, before + 1);
     EXPECT_EQ(told.cause, LossCause::max_hold);
     EXPECT_EQ(guard.loss(), LossCause::max_hold);

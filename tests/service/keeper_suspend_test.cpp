@@ -77,7 +77,9 @@ TEST_F(Suspended, AWaitIsOverWhenItsTimeIs) {
   Client client(server.url());
   std::atomic<bool> over{false};
   std::jthread waiter([&] {
-    const AcquireResult result = client.acquire(key, {.ttl = 30s, .wait = 60s});
+    AcquireResult result = client.acquire(key, {.ttl = 30s, .wait = 60s});
+    // Leaving the queue has 25 ms. On a busy machine the reply may take longer.
+    if (result.outcome() == AcquireOutcome::unknown) result = claim_of(std::move(result)).retry(5s);
     EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
     over = true;
   });

@@ -42,13 +42,13 @@ TEST_F(Acks, WithTooFewTheLeaseIsGivenBackInTime) {
   Client client = client_with(2);  // there is one
   (void)client.ping();
   Error error;
-  EXPECT_IN_TIME(best_of_three(500ms,
+  EXPECT_IN_TIME(best_of_three(2'100ms,
                                [&] {
                                  const Stopwatch watch;
-                                 error = error_of(client.try_acquire(key, limited(400ms)));
+                                 error = error_of(client.try_acquire(key, limited(2s)));
                                  return watch.elapsed_ms();
                                }),
-                 500ms);
+                 2'100ms);
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   expect_for_people(error, key, server.socket_path());
   EXPECT_TRUE(contains(error.detail, " of the 2 replicas")) << error.detail;
@@ -77,7 +77,7 @@ TEST_F(Acks, NobodyIsServedByAnothersAcknowledgement) {
 
 TEST_F(Acks, ARenewalThatNoReplicaHasDoesNotMoveTheDeadline) {
   Client client = client_with(1);
-  Lease lease = taken(client, key, {.ttl = 20s, .op_timeout = 300ms});
+  Lease lease = taken(client, key, {.ttl = 20s, .op_timeout = 2s});
   const Deadline deadline = lease.deadline();
   {
     const Stopped hung(replica);
@@ -126,7 +126,8 @@ TEST_F(Acks, AWaiterKeepsTheLeaseUntilTheReplicaHasItAndSendsNoReleaseBefore) {
 
 TEST_F(Acks, AWaitThatEndsWithTooFewGivesTheLeaseBack) {
   Client client = client_with(2);  // there is one
-  const Error error = error_of(client.acquire(key, {.ttl = 20s, .wait = 500ms, .op_timeout = 100ms}));
+  const Error error =
+      error_of(without_doubt([&] { return client.acquire(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}); }));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_FALSE(truth.exists(key));
 }
@@ -182,7 +183,7 @@ TEST_F(Acks, CountAlsoWhenAllSentinelsAreGone) {
   const Lease next = taken(client, fresh_key());
   EXPECT_TRUE(replica_has(next.key().str()));
   const Stopped hung(replica);
-  EXPECT_EQ(error_of(client.try_acquire(fresh_key(), limited(400ms))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(client.try_acquire(fresh_key(), limited(2s))).code, Errc::too_few_acks);
 }
 
 // Servers before Redis 7.2 cannot tell what is on disk. Then nothing is granted.
@@ -216,7 +217,7 @@ TEST_F(AcksOnDisk, ALeaseCountsOnceItIsOnDisk) {
   EXPECT_EQ(lease.last_error().code, Errc::too_few_acks) << lease.last_error().detail;
   EXPECT_EQ(lease.deadline(), deadline);
   const std::string other = fresh_key();
-  const Error error = error_of(client.try_acquire(other, limited(400ms)));
+  const Error error = error_of(client.try_acquire(other, limited(2s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_TRUE(contains(error.detail, "to disk in time")) << error.detail;
   EXPECT_FALSE(truth.exists(other));

@@ -78,7 +78,7 @@ TEST_F(ToolAcquire, AHeldKeyIsBusyAndSaysWhoHasIt) {
 TEST_F(ToolAcquire, WaitsUntilTheKeyIsFree) {
   raw_.command({"SET", "nightly", "someone", "PX", "400"});
   EXPECT_EQ(run({"acquire", "nightly", "--wait", "20s"}).exit, 0);
-  EXPECT_EQ(run({"acquire", "nightly", "--wait", "300ms"}).exit, 75);
+  EXPECT_EQ(exit_without_doubt([&] { return run({"acquire", "nightly", "--wait", "300ms"}); }), 75);
 }
 
 TEST_F(ToolAcquire, AnInterruptedWaitEndsAtOnceAndLeavesNothing) {

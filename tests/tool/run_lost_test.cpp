@@ -46,7 +46,7 @@ class ToolRunLost : public ToolRun {
 };
 
 TEST_F(ToolRunLost, IsToldToStopAheadAndKilledBeforeTheServerCanGrantToAnother) {
-  constexpr Millis ttl(3'000), grace(1'000), margin(32);
+  constexpr Millis grace(1'000), margin(32);
   unless_stalled(10ms, [&]() -> std::string {
     proxy_.refuse(false);
     raw_.flushall();

@@ -227,7 +227,7 @@ TEST_F(ToolRun, WhatIsHeldIsBusyAndTheCommandDoesNotRun) {
   EXPECT_EQ(busy.exit, 75);
   EXPECT_EQ(busy.out, "");
   EXPECT_NE(busy.err.find("nightly is held by another"), std::string::npos);
-  EXPECT_EQ(script("touch $D/ran", {"--wait", "200ms"}).exit, 75);
+  EXPECT_EQ(exit_without_doubt([&] { return script("touch $D/ran", {"--wait", "200ms"}); }), 75);
   const auto cron = script("touch $D/ran", {"--busy-exit", "0", "--quiet"});
   EXPECT_EQ(cron.exit, 0);
   EXPECT_EQ(cron.out + cron.err, "");

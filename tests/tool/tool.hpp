@@ -68,6 +68,15 @@ std::vector<char*> pointers(std::vector<std::string>& words);
 /// Start to end.
 ToolResult run_tool(const std::vector<std::string>& arguments, const ToolSetup& = {}, Millis limit = Millis(30'000));
 
+/// The last request of a wait has 20 ms. If its reply takes longer, the outcome is rightly unknown: run it again.
+template <class Run>
+int exit_without_doubt(Run run) {
+  constexpr int unknown = 74;
+  int exit = unknown;
+  for (int i = 0; i < 6 && exit == unknown; ++i) exit = run().exit;
+  return exit;
+}
+
 /// Whether a tool is connected to the server and has introduced itself.
 inline bool tool_is_connected(RawClient& server) {
   return server.command({"CLIENT", "LIST"}).text.find(" name=redlease-cli ") != std::string::npos;

@@ -49,10 +49,10 @@ TEST_F(ToolTrace, DrawsWhoHeldAndWhoWaited) {
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
   Tool second({"acquire", "nightly", "--wait", "forever", "--label", "second"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return client_.inspect("nightly").value().waiters == 1; }));
-  ::usleep(300'000);  // so long it waits
+  ::usleep(900'000);  // so long it waits
   mine.release();
   ASSERT_EQ(second.wait().exit, 0);
-  ::usleep(300'000);  // so long it holds
+  ::usleep(900'000);  // so long it holds
   trace.signal(SIGINT);
   const auto result = trace.wait(Millis(10'000));
   EXPECT_EQ(result.exit, 130) << result.err;  // and yet what was seen is drawn
@@ -104,7 +104,7 @@ TEST_F(ToolTrace, NamesAreTakenAsTheyAreGiven) {
 TEST_F(ToolTrace, AServerThatIsSilentForAWhileIsAGap) {
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "20ms", "--json"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
-  ::usleep(300'000);  // for the first look
+  ::usleep(900'000);  // for the first look
   server_.kill();
   ASSERT_TRUE(becomes([&] { return trace.err().find("trying again") != std::string::npos; })) << trace.err();
   server_.restart();

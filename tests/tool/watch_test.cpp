@@ -57,7 +57,7 @@ TEST_F(ToolWatch, TellsALineForEachChange) {
 }
 
 TEST_F(ToolWatch, RenewalsAreNotShown) {
-  LeaseGuard guard(client_, "nightly", {.ttl = Millis(900)});
+  LeaseGuard guard(client_, "nightly", {.ttl = Millis(1'500)});
   const auto tool = watch({"--for", "2s"});
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 0);
