@@ -21,7 +21,7 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
     const auto time = [&](const char* what, auto call) {
       const Millis best = best_of_three(most, [&] {
         proxy.heal();
-        Lease lease = taken(proxied, key, options);
+        Lease lease = taken(proxied, fresh_key(), options);
         harm();
         const Stopwatch watch;
         call(lease);

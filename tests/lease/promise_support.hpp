@@ -10,6 +10,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 #include "redlease/redlease.hpp"
@@ -79,8 +80,10 @@ AcquireResult without_doubt(Acquire acquire) {
 // A lease to begin with, and a connection, however many tries the machine needs.
 inline Lease taken(Client& client, const LeaseKey& key, const LeaseOptions& options = {}) {
   AcquireResult result = client.try_acquire(key, options);
-  for (int i = 0; i < 20 && result.outcome() != AcquireOutcome::acquired; ++i)
+  for (int i = 0; i < 20 && result.outcome() != AcquireOutcome::acquired; ++i) {
+    std::this_thread::sleep_for(50ms);  // an earlier request may still have to be withdrawn
     result = client.try_acquire(key, options);
+  }
   return lease_of(std::move(result));
 }
 inline bool reachable(Client& client) {
