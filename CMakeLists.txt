@@ -14,6 +14,7 @@ option(REDLEASE_TEST_ALL "Add the tests that take long or need further packages"
 option(REDLEASE_BUILD_BENCH "Build redlease's benchmarks" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_BUILD_EXAMPLES "Build redlease's examples" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_INSTALL "Install redlease" ${PROJECT_IS_TOP_LEVEL})
+option(REDLEASE_PORTABLE "Use the POSIX fallback of other systems on Linux too" OFF)
 # AUTO goes without what is missing; ON makes that an error.
 if(PROJECT_IS_TOP_LEVEL)
   set(tool_default AUTO)
@@ -52,6 +53,10 @@ if(REDLEASE_TLS)
   endif()
 endif()
 
+if(REDLEASE_PORTABLE)
+  add_compile_definitions(REDLEASE_PORTABLE)
+endif()
+
 include(cmake/check_stop_token.cmake)
 include(cmake/embed_lua.cmake)
 
@@ -62,7 +67,6 @@ target_sources(redlease PRIVATE
   src/base/endpoint.cpp
   src/base/error.cpp
   src/base/event_queue.cpp
-  src/base/fork.cpp
   src/base/metrics.cpp
   src/base/metrics_text.cpp
   src/base/options.cpp
@@ -76,6 +80,10 @@ target_sources(redlease PRIVATE
   src/lease/lease_guard.cpp
   src/lease/lease_state.cpp
   src/lease/wait.cpp
+  src/os/fork.cpp
+  src/os/poll.cpp
+  src/os/socket.cpp
+  src/os/waker.cpp
   src/plan/orphans.cpp
   src/plan/quorum_round.cpp
   src/plan/renewal_plan.cpp
@@ -237,7 +245,7 @@ add_library(redlease_header_only INTERFACE)
 add_library(redlease::header_only ALIAS redlease_header_only)
 target_include_directories(redlease_header_only INTERFACE include)
 target_compile_features(redlease_header_only INTERFACE cxx_std_20)
-target_compile_definitions(redlease_header_only INTERFACE ${tls_definitions})
+target_compile_definitions(redlease_header_only INTERFACE ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
 target_link_libraries(redlease_header_only INTERFACE fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
 
 add_subdirectory(src/testing)

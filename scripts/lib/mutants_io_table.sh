@@ -386,13 +386,13 @@ mutant 'a request that may be executed after the release is withdrawn' lease/lea
   late_answer_test LateRequest.ThatIsExecutedAfterTheReleaseIsWithdrawn
 
 # --- Fork ---
-mutant 'a forked child knows that it was forked' base/fork.cpp 's/^  forks.fetch_add(1);//' \
+mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \
   fork_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
-mutant 'a child closes the sockets of its parent' base/fork.cpp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
+mutant 'a child closes the sockets of its parent' os/fork.cpp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
   fork_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
-mutant 'the slot of a socket that a fork closed is not given to another socket' base/fork.cpp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
+mutant 'the slot of a socket that a fork closed is not given to another socket' os/fork.cpp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
   fork_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
-mutant 'a socket is shut down before it is closed' base/fork.cpp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
+mutant 'a socket is shut down before it is closed' os/fork.cpp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
   fork_test OwnedFd.IsShutDownSoThatACopyElsewhereKeepsNothingAlive
 mutant 'a child does not renew the lease of its parent' lease/lease_state.cpp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \

@@ -1,7 +1,6 @@
 #include "redlease/clock.hpp"
 
-#include <ctime>
-
+#include "../os/clock.hpp"
 #include "immortal.hpp"
 
 namespace redlease::inline v0 {
@@ -16,11 +15,7 @@ class RealClock final : public Clock {
 
 }  // namespace
 
-LeaseClock::time_point LeaseClock::now() noexcept {
-  timespec t{};
-  ::clock_gettime(CLOCK_BOOTTIME, &t);
-  return time_point(std::chrono::seconds(t.tv_sec) + std::chrono::nanoseconds(t.tv_nsec));
-}
+LeaseClock::time_point LeaseClock::now() noexcept { return time_point(time_since_boot()); }
 
 const Clock& Clock::real() noexcept { return immortal<RealClock>(); }
 

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <new>
 
-#include "fork.hpp"
+#include "../os/fork.hpp"
 #include "server_counts.hpp"
 
 namespace redlease::inline v0 {

@@ -2,7 +2,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "fork.hpp"
+#include "../os/fork.hpp"
 
 namespace redlease::inline v0::detail {
 

@@ -1,10 +1,7 @@
 #include "redlease/types.hpp"
 
-#include <sys/random.h>
-
 #include <array>
 #include <atomic>
-#include <cerrno>
 #include <memory>
 #include <span>
 #include <stdexcept>
@@ -12,7 +9,8 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include "fork.hpp"
+#include "../os/entropy.hpp"
+#include "../os/fork.hpp"
 #include "helper_names.hpp"
 
 namespace redlease::inline v0 {
@@ -21,14 +19,8 @@ using namespace detail;
 namespace {
 
 void randomize(std::span<unsigned char> bytes) {
-  while (!bytes.empty()) {
-    const ssize_t n = ::getrandom(bytes.data(), bytes.size(), 0);
-    if (n >= 0) {
-      bytes = bytes.subspan(static_cast<std::size_t>(n));
-    } else if (errno != EINTR) {
-      throw std::system_error(errno, std::system_category(), "no owner token could be made: getrandom");
-    }
-  }
+  if (const std::error_code error = read_entropy(bytes))
+    throw std::system_error(error, "no owner token could be made: getentropy");
 }
 
 using ClientId = std::array<unsigned char, 8>;

@@ -14,8 +14,8 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include "../base/fork.hpp"
 #include "../base/helper_names.hpp"
+#include "../os/fork.hpp"
 #include "../service/keeper.hpp"
 #include "../store/answers.hpp"
 #include "redlease/client.hpp"

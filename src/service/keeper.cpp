@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/out_of_memory.hpp"
-#include "../base/thread.hpp"
+#include "../os/thread.hpp"
 
 namespace redlease::inline v0::detail {
 

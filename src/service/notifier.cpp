@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "../base/thread.hpp"
+#include "../os/thread.hpp"
 
 namespace redlease::inline v0::detail {
 

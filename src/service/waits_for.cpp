@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <mutex>
 
-#include "../base/fork.hpp"
+#include "../os/fork.hpp"
 
 namespace redlease::inline v0::detail {
 

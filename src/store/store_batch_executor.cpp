@@ -14,7 +14,7 @@
 #include "../base/mutex.hpp"
 #include "../base/nap.hpp"
 #include "../base/out_of_memory.hpp"
-#include "../base/thread.hpp"
+#include "../os/thread.hpp"
 #include "answers.hpp"
 #include "redlease/store/batch_executor.hpp"
 #include "redlease/store/lease_store.hpp"

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include "../base/fork.hpp"
 #include "../base/out_of_memory.hpp"
+#include "../os/fork.hpp"
 #include "decimal.hpp"
 #include "handshake.hpp"
 #include "server_errors.hpp"

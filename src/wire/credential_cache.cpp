@@ -16,7 +16,7 @@
 #include "../base/mutex.hpp"
 #include "../base/nap.hpp"
 #include "../base/out_of_memory.hpp"
-#include "../base/thread.hpp"
+#include "../os/thread.hpp"
 #include "credential_schedule.hpp"
 
 namespace redlease::inline v0::detail {

@@ -2,7 +2,7 @@
 #include <functional>
 #include <memory>
 
-#include "../base/fork.hpp"
+#include "../os/fork.hpp"
 #include "login_ticket.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"

@@ -3,7 +3,7 @@
 #include <memory>
 #include <string>
 
-#include "../base/fork.hpp"
+#include "../os/fork.hpp"
 #include "connection.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"

@@ -16,7 +16,7 @@
 #include "../base/mutex.hpp"
 #include "../base/nap.hpp"
 #include "../base/process_wide.hpp"
-#include "../base/thread.hpp"
+#include "../os/thread.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {

@@ -9,8 +9,8 @@
 #include <thread>
 #include <vector>
 
-#include "../base/event_fd.hpp"
 #include "../base/mutex.hpp"
+#include "../os/waker.hpp"
 #include "background_timeout.hpp"
 #include "connection.hpp"
 #include "primary_tracker.hpp"
@@ -53,7 +53,7 @@ class Sentinels {
   struct Watcher {
     const Endpoint* name{nullptr};      // as in the URL
     std::optional<Endpoint> address{};  // one address of that name
-    EventFd woken{};
+    Waker woken{};
     std::optional<SentinelReport> report{};
     Error error{};              // of the last query, if there is no report
     std::string sentinel_id{};  // of the first sentinel here, or the latest that a majority agreed with

@@ -11,7 +11,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "../base/poll.hpp"
+#include "../os/poll.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -88,22 +88,6 @@ Dialled not_dialled(int number) noexcept { return {OwnedFd{}, IoStatus::failed, 
 IoStatus over(const Limits& limits) noexcept {
   if (limits.stop.stop_requested()) return IoStatus::cancelled;
   return LeaseClock::now() >= limits.deadline ? IoStatus::timed_out : IoStatus::ok;
-}
-
-SocketAddress unix_address(const std::string& path) {
-  sockaddr_un address{};
-  address.sun_family = AF_UNIX;
-  path.copy(address.sun_path, sizeof address.sun_path - 1);
-  SocketAddress result;
-  std::memcpy(&result.storage, &address, sizeof address);
-  result.size = sizeof address;
-  return result;
-}
-
-std::string numeric_host(const SocketAddress& address) {
-  char host[NI_MAXHOST];
-  const auto* any = reinterpret_cast<const sockaddr*>(&address.storage);
-  return ::getnameinfo(any, address.size, host, sizeof host, nullptr, 0, NI_NUMERICHOST) == 0 ? host : "?";
 }
 
 Dialled dial(const SocketAddress& to, const Limits& limits) noexcept {

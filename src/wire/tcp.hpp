@@ -7,25 +7,14 @@
 #include <system_error>
 #include <utility>
 
-#include "../base/fork.hpp"
-#include "redlease/export.hpp"
+#include "../os/fork.hpp"
+#include "../os/socket.hpp"
 #include "transport.hpp"
 
 namespace redlease::inline v0::detail {
 
 // Returns ok while the limits are not reached, else timed_out or cancelled.
 IoStatus over(const Limits&) noexcept;
-
-struct SocketAddress {
-  sockaddr_storage storage{};
-  socklen_t size{0};
-};
-
-// The address of a unix socket. Requires a path that parse_endpoint has accepted.
-SocketAddress unix_address(const std::string& path);
-
-// "127.0.0.1", "::1".
-REDLEASE_EXPORT std::string numeric_host(const SocketAddress&);
 
 struct Dialled {
   OwnedFd fd;  // in blocking mode

@@ -2,7 +2,7 @@
 #include <memory>
 #include <system_error>
 
-#include "../base/fork.hpp"
+#include "../os/fork.hpp"
 #include "transport.hpp"
 
 namespace redlease::inline v0::detail {

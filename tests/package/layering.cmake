@@ -1,8 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
 # Each folder of src is a layer. A file includes only files of its own layer and of those below it:
-#   base < plan, wire < store < service < lease < cli, testing
+#   os < base < plan, wire < store < service < lease < cli, testing
 # plan and wire do not know each other. Headers of include/redlease have no folder for their layer, so those that base does
 # not know are named here. No public header includes a C header or one of src.
+set(rank_os -1)
 set(rank_base 0)
 set(rank_plan 1)
 set(rank_wire 1)
@@ -21,6 +22,8 @@ function(layer_of path out) # a path below the top of the project
     set(layer base)
     if(name IN_LIST public_lease)
       set(layer lease)
+    elseif(name STREQUAL "export")
+      set(layer os)
     endif()
   endif()
   set(${out} ${layer} PARENT_SCOPE)
@@ -68,6 +71,7 @@ file(WRITE ${WORK}/include/redlease/clock.hpp "#include <chrono>\n# include \"re
 file(WRITE ${WORK}/include/redlease/lease.hpp "#include \"redlease/types.hpp\"\n#include <hiredis/hiredis.h>\n")
 file(WRITE ${WORK}/include/redlease/types.hpp "#include <redlease/redlease.hpp>\n#include \"../../src/base/fork.hpp\"\n")
 file(WRITE ${WORK}/src/base/fork.hpp "#include <pthread.h>\n")
+file(WRITE ${WORK}/src/os/poll.hpp "#include \"redlease/clock.hpp\"\n#include \"redlease/export.hpp\"\n")
 file(WRITE ${WORK}/src/plan/wait_plan.cpp "#include \"wait_plan.hpp\"\n#include \"../wire/tcp.hpp\"\n")
 file(WRITE ${WORK}/src/wire/pool.cpp "#include \"../base/fork.hpp\"\n#include \"../store/redis/names.hpp\"\n#include \"tcp.hpp\"\n")
 file(WRITE ${WORK}/src/wire/tcp.hpp "#include <sys/socket.h>\n#include \"redlease/clock.hpp\"\n")
@@ -80,6 +84,7 @@ set(expected
   "include/redlease/lease.hpp a C header in a public one"
   "include/redlease/types.hpp base to lease"
   "include/redlease/types.hpp public to private"
+  "src/os/poll.hpp os to base"
   "src/plan/wait_plan.cpp plan to wire"
   "src/service/keeper.hpp service to lease"
   "src/store/redis/names.hpp store to service"

@@ -1,4 +1,4 @@
-#include "base/fork.hpp"
+#include "os/fork.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

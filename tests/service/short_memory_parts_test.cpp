@@ -67,7 +67,7 @@ TEST(ShortMemory, ForOneRequestShiftsNoAnswerToAnother) {
   StubClusterMember node;
   Dialer dialer(parse_endpoint(server.url()));
   dialer.join(node, Asking::yes);
-  const EventFd woken;
+  const Waker woken;
   Pipeline pipeline(
       dialer.server(), [&](const Limits& limits) { return dialer.open(limits); }, woken);
   Echoes heard;

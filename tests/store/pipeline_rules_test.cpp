@@ -73,7 +73,7 @@ class RequestsOfAPipeline : public ::testing::Test {
   }};
   FaultProxy proxy{server.url()};
   Dialer dialer{parse_endpoint(proxy.url())};
-  EventFd woken;
+  Waker woken;
   Recorder heard;
   Pipeline pipeline{dialer.server(), [this](const Limits& limits) { return dialer.open(limits); }, woken};
 };
@@ -192,7 +192,7 @@ TEST_F(RequestsOfAPipeline, AreToldToBeLostWithTheirConnection) {
 
 TEST(AttemptsToConnect, HaveGrowingPausesInBetween) {
   std::atomic<int> attempts{0};
-  const EventFd woken;
+  const Waker woken;
   Recorder heard;
   Pipeline pipeline(
       "server",

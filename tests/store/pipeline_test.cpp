@@ -43,7 +43,7 @@ class ShortListener : public Pipeline::Listener {
   const std::uint64_t short_at_;
 };
 
-void wait(Pipeline& pipeline, const EventFd& woken) {
+void wait(Pipeline& pipeline, const Waker& woken) {
   const auto [line, slow] = pipeline.descriptors();
   std::array polled{pollfd{woken.descriptor(), POLLIN, 0}, line, slow};
   poll_until(polled, deadline_in(Millis(5'000)));
@@ -52,7 +52,7 @@ void wait(Pipeline& pipeline, const EventFd& woken) {
 TEST(APipeline, ReadsTheOtherAnswersAfterMemoryRanOutForOne) {
   const RedisServer server;
   Dialer dialer(parse_endpoint(server.url()));
-  const EventFd woken;
+  const Waker woken;
   Pipeline pipeline(
       dialer.server(), [&](const Limits& limits) { return dialer.open(limits); }, woken, Pipeline::First::text);
   ShortListener listener(1);
@@ -94,7 +94,7 @@ class LosingListener : public Pipeline::Listener {
 TEST(APipeline, ForgetsWhatWasAddedToAConnectionThatIsLostBeforeTheFlush) {
   RedisServer server;
   Dialer dialer(parse_endpoint(server.url()));
-  const EventFd woken;
+  const Waker woken;
   Pipeline pipeline(
       dialer.server(), [&](const Limits& limits) { return dialer.open(limits); }, woken);
   LosingListener listener;

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "../../base/event_fd.hpp"
+#include "../../os/waker.hpp"
 #include "../places.hpp"
 #include "../redis/redis_batch_executor.hpp"
 #include "cluster_nodes.hpp"
@@ -58,7 +58,7 @@ class ClusterBatchExecutor final : public BatchExecutor {
   void redirect(std::uint32_t place, const Error&);
 
   ClusterNodes& nodes_;
-  EventFd woken_;
+  Waker woken_;
   Answers answers_;
   std::deque<Line> lines_;
   Places<Pending> pending_;

@@ -10,7 +10,7 @@
 #include "../../base/address_text.hpp"
 #include "../../base/nap.hpp"
 #include "../../base/out_of_memory.hpp"
-#include "../../base/thread.hpp"
+#include "../../os/thread.hpp"
 #include "../../wire/dialer.hpp"
 #include "../../wire/server_errors.hpp"
 

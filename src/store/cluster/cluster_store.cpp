@@ -8,7 +8,7 @@
 
 #include "../../base/address_text.hpp"
 #include "../../base/fence_retention.hpp"
-#include "../../base/fork.hpp"
+#include "../../os/fork.hpp"
 #include "../../wire/credential_cache.hpp"
 #include "../../wire/resp.hpp"
 #include "../redis/redis_node.hpp"

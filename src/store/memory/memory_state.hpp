@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 #include "../../base/fence_retention.hpp"
-#include "../../base/fork.hpp"
 #include "../../base/helper_names.hpp"
+#include "../../os/fork.hpp"
 #include "memory_table.hpp"
 #include "redlease/store/memory_store.hpp"
 

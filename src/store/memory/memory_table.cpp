@@ -6,7 +6,7 @@
 #include <span>
 #include <utility>
 
-#include "../../base/fork.hpp"
+#include "../../os/fork.hpp"
 
 namespace redlease::inline v0::detail {
 

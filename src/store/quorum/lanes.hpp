@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "../../base/event_fd.hpp"
+#include "../../os/waker.hpp"
 #include "../../plan/quorum_round.hpp"
 #include "../redis/pipeline.hpp"
 #include "quorum_nodes.hpp"
@@ -56,7 +56,7 @@ class Lanes {
 
  private:
   QuorumNodes& nodes_;
-  EventFd woken_;
+  Waker woken_;
   std::vector<std::unique_ptr<Pipeline>> pipelines_;  // by node
   LeaseClock::duration timeout_{};
   Deadline polled_at_{Deadline::min()};

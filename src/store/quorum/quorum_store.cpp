@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 #include "../../base/address_text.hpp"
 #include "../../base/fence_retention.hpp"
-#include "../../base/fork.hpp"
+#include "../../os/fork.hpp"
 #include "../redis/fenced_set_command.hpp"
 #include "../redis/inspect_command.hpp"
 #include "../redis/redis_node.hpp"

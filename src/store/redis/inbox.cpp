@@ -8,7 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include "../../base/poll.hpp"
+#include "../../os/poll.hpp"
 #include "../../wire/dialer.hpp"
 #include "../../wire/server_errors.hpp"
 #include "redlease/types.hpp"
@@ -27,7 +27,7 @@ std::string fresh_name() {
 }
 
 // Waits until there is something to read, `signal` is set, or the time has come.
-void await(int readable, const EventFd& signal, Deadline until) noexcept {
+void await(int readable, const Waker& signal, Deadline until) noexcept {
   const auto left = std::clamp<LeaseClock::duration>(until - LeaseClock::now(), {}, std::chrono::seconds(1));
   pollfd polled[]{{readable, POLLIN, 0}, {signal.descriptor(), POLLIN, 0}};
   (void)poll_for(polled, left);
@@ -72,15 +72,15 @@ const std::string* Subscription::next(const Limits& limits, WaitSession::Silence
   const bool stoppable = limits.stop.stop_possible();
   if (stoppable && connection_) {
     try {
-      if (!event_fd_) event_fd_.emplace();
+      if (!waker_) waker_.emplace();
     } catch (const std::system_error& error) {  // out of descriptors: the inbox counts as lost
       error_ = {Errc::connection_closed, fmt::format("no descriptor to wait with: {}", error.what())};
       connection_.reset();
       silence = WaitSession::Silence::inbox_lost;
       return nullptr;
     }
-    event_fd_->clear();
-    wake.emplace(limits.stop, [&signal = *event_fd_] { signal.set(); });
+    waker_->clear();
+    wake.emplace(limits.stop, [&signal = *waker_] { signal.set(); });
   }
   while (connection_) {
     // Without a stop token, hear() itself can wait until the deadline, which takes one system call.
@@ -94,7 +94,7 @@ const std::string* Subscription::next(const Limits& limits, WaitSession::Silence
     if (connection_->dead()) break;
     silence = limits.stop.stop_requested() ? WaitSession::Silence::stopped : WaitSession::Silence::time_is_up;
     if (silence == WaitSession::Silence::stopped || LeaseClock::now() >= limits.deadline) return nullptr;
-    if (stoppable) await(connection_->descriptor(), *event_fd_, limits.deadline);
+    if (stoppable) await(connection_->descriptor(), *waker_, limits.deadline);
   }
   if (connection_) error_ = connection_->error();
   connection_.reset();

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "../../base/event_fd.hpp"
+#include "../../os/waker.hpp"
 #include "../../wire/connection.hpp"
 #include "../../wire/dialer.hpp"
 #include "redlease/clock.hpp"
@@ -60,7 +60,7 @@ class Subscription {
   const std::shared_ptr<Observer> observer_;
   const std::string name_;
   std::unique_ptr<Connection> connection_;
-  std::optional<EventFd> event_fd_;  // made for the first wait with a stop token
+  std::optional<Waker> waker_;       // made for the first wait with a stop token
   bool closed_on_subscribe_{false};  // the last attempt ended so, after the handshake
   Error error_;
 };

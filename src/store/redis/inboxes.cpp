@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "../../base/thread.hpp"
+#include "../../os/thread.hpp"
 #include "queue_entry.hpp"
 #include "redlease/observer.hpp"
 #include "shared_inbox.hpp"

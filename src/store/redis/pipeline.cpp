@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 #include "../../base/out_of_memory.hpp"
-#include "../../base/poll.hpp"
-#include "../../base/thread.hpp"
+#include "../../os/poll.hpp"
+#include "../../os/thread.hpp"
 #include "lua_text.hpp"
 
 namespace redlease::inline v0::detail {
@@ -31,7 +31,7 @@ void poll_until(std::span<pollfd> polled, Deadline until) noexcept {
   (void)poll_for(polled, std::min<LeaseClock::duration>(std::max(until, now) - now, Millis(1'000)));
 }
 
-Pipeline::Pipeline(std::string_view server, Open open, const EventFd& woken, First first)
+Pipeline::Pipeline(std::string_view server, Open open, const Waker& woken, First first)
     : server_(server), open_(std::move(open)), woken_(woken), first_(first) {}
 
 std::uint8_t Pipeline::place_of(const Script& script) noexcept {

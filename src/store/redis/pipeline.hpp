@@ -13,9 +13,9 @@
 #include <string_view>
 #include <thread>
 
-#include "../../base/event_fd.hpp"
 #include "../../base/fifo.hpp"
 #include "../../base/mutex.hpp"
+#include "../../os/waker.hpp"
 #include "../../wire/connection.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/error.hpp"
@@ -75,7 +75,7 @@ class Pipeline {
   };
 
   // `woken` is set when an attempt to connect has ended. It and `server`, the server's name, must outlive this object.
-  Pipeline(std::string_view server, Open open, const EventFd& woken, First first = First::digest);
+  Pipeline(std::string_view server, Open open, const Waker& woken, First first = First::digest);
 
   // Whether a request may be added now. Without a connection it starts an attempt to connect, and ends one that has
   // taken longer than `limit`.
@@ -149,7 +149,7 @@ class Pipeline {
 
   const std::string_view server_;
   const Open open_;
-  const EventFd& woken_;
+  const Waker& woken_;
   const First first_;
   std::optional<Line> line_;
   std::optional<Line> slow_;  // did not answer in time; it still may

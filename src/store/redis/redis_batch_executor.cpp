@@ -30,7 +30,7 @@ RedisBatchExecutor::RedisBatchExecutor(Dialer& dialer, const Clock& clock, const
       acks_(acks),
       retention_(retention),
       pipeline_(
-          dialer.server(), [&dialer](const Limits& limits) { return dialer.open(limits); }, event_fd_) {}
+          dialer.server(), [&dialer](const Limits& limits) { return dialer.open(limits); }, waker_) {}
 
 void RedisBatchExecutor::add(const Task& task, MetaRefresh refresh) {
   make_room(answers_, pipeline_.in_flight() + unconfirmed_.size() + 1);
@@ -111,9 +111,9 @@ void RedisBatchExecutor::wait(Deadline until, News& news) {
   take_attempt(news);
   if (answers_.empty() && !news.no_connection) {
     const auto [line, slow] = pipeline_.descriptors();
-    std::array polled{pollfd{event_fd_.descriptor(), POLLIN, 0}, line, slow};
+    std::array polled{pollfd{waker_.descriptor(), POLLIN, 0}, line, slow};
     poll_until(polled, std::min(until, pipeline_.until()));
-    if (polled[0].revents != 0) event_fd_.clear();
+    if (polled[0].revents != 0) waker_.clear();
     pipeline_.read(std::span(polled).subspan(1), LeaseClock::now(), *this);
     take_attempt(news);
   }

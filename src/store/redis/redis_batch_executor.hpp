@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "../../base/event_fd.hpp"
+#include "../../os/waker.hpp"
 #include "../../wire/dialer.hpp"
 #include "../answers.hpp"
 #include "meta_refresh.hpp"
@@ -25,12 +25,12 @@ class RedisBatchExecutor final : public BatchExecutor, private Pipeline::Listene
   void add(const Task&, MetaRefresh);
   void flush(const Limits&) override;
   void wait(Deadline until, News&) override;
-  void wake() noexcept override { event_fd_.set(); }
+  void wake() noexcept override { waker_.set(); }
 
   // For a thread that waits for several of these: what to poll, and until when, before it calls wait().
   std::array<pollfd, 3> descriptors() const noexcept {
     const auto [line, slow] = pipeline_.descriptors();
-    return {pollfd{event_fd_.descriptor(), POLLIN, 0}, line, slow};
+    return {pollfd{waker_.descriptor(), POLLIN, 0}, line, slow};
   }
   Deadline until() noexcept { return pipeline_.until(); }
   // Whether it has no task and is not connecting.
@@ -67,7 +67,7 @@ class RedisBatchExecutor final : public BatchExecutor, private Pipeline::Listene
   const Connection* asked_before_{nullptr};
   std::vector<Unconfirmed> unconfirmed_;
   std::string frame_;
-  EventFd event_fd_;  // ends a wait
+  Waker waker_;  // ends a wait
   Answers answers_;
   Pipeline pipeline_;
 };

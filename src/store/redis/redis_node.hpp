@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "../../base/fork.hpp"
+#include "../../os/fork.hpp"
 #include "../../wire/dialer.hpp"
 #include "../../wire/pool.hpp"
 #include "acquire_command.hpp"

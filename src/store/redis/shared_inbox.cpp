@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 #include "../../base/nap.hpp"
-#include "../../base/thread.hpp"
+#include "../../os/thread.hpp"
 
 namespace redlease::inline v0::detail {
 
