@@ -14,11 +14,6 @@ install(TARGETS redlease EXPORT redlease-targets
   FILE_SET HEADERS COMPONENT development)
 install(EXPORT redlease-targets NAMESPACE redlease:: FILE redlease-${kind}.cmake
   DESTINATION ${package_dir} COMPONENT development)
-# The same from a static and a shared build, since it links neither.
-install(TARGETS redlease_testing EXPORT redlease-testing
-  ARCHIVE COMPONENT development
-  FILE_SET HEADERS COMPONENT development)
-install(EXPORT redlease-testing NAMESPACE redlease:: DESTINATION ${package_dir} COMPONENT development)
 
 get_target_property(fmt_is_installed fmt::fmt IMPORTED)
 if(fmt_is_installed)
@@ -50,9 +45,17 @@ endif()
 cmake_path(APPEND pc_libdir "\${prefix}" ${CMAKE_INSTALL_LIBDIR})
 cmake_path(APPEND pc_includedir "\${prefix}" ${CMAKE_INSTALL_INCLUDEDIR})
 configure_file(cmake/redlease.pc.in ${PROJECT_BINARY_DIR}/redlease.pc @ONLY)
-configure_file(cmake/redlease-testing.pc.in ${PROJECT_BINARY_DIR}/redlease-testing.pc @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/redlease.pc ${PROJECT_BINARY_DIR}/redlease-testing.pc
-  DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+install(FILES ${PROJECT_BINARY_DIR}/redlease.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+
+if(TARGET redlease_testing)
+  # The same from a static and a shared build, since it links neither.
+  install(TARGETS redlease_testing EXPORT redlease-testing
+    ARCHIVE COMPONENT development
+    FILE_SET HEADERS COMPONENT development)
+  install(EXPORT redlease-testing NAMESPACE redlease:: DESTINATION ${package_dir} COMPONENT development)
+  configure_file(cmake/redlease-testing.pc.in ${PROJECT_BINARY_DIR}/redlease-testing.pc @ONLY)
+  install(FILES ${PROJECT_BINARY_DIR}/redlease-testing.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
+endif()
 
 # src.hpp and what it includes, which lies beside it once installed.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/redlease/src.hpp)

@@ -16,7 +16,7 @@ using Millis = std::chrono::milliseconds;
 inline constexpr Millis forever = Millis::max();
 #pragma pop_macro("forever")
 
-/// The clock of all deadlines: CLOCK_BOOTTIME. It continues while the machine is suspended, as the server's ttl does.
+/// The clock of all deadlines. On Linux (CLOCK_BOOTTIME) and macOS it counts a suspend, as the server's ttl does.
 /// CLOCK_MONOTONIC, which std::chrono::steady_clock reads, stops. Setting the wall clock does not change it.
 struct REDLEASE_EXPORT LeaseClock {
   using duration = std::chrono::nanoseconds;               ///< as std::chrono asks of a clock

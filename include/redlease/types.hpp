@@ -49,7 +49,7 @@ class REDLEASE_EXPORT OwnerToken {
  public:
   static constexpr std::size_t max_size = 256;  ///< in bytes
 
-  /// A new token: 16 hexadecimal digits for the process, a dot, and 32 for the token, all from getrandom(2). A forked
+  /// A new token: 16 hexadecimal digits for the process, a dot, and 32 for the token, all from the kernel. A forked
   /// child has other digits than its parent. Throws std::system_error if the kernel gives no randomness.
   static OwnerToken generate();
 

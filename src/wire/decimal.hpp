@@ -33,12 +33,27 @@ inline std::int64_t to_number(std::string_view digits) noexcept {
   return std::clamp<std::int64_t>(value, 0, largest_number);
 }
 
-// The same for a score, which a server may write with an exponent.
-inline std::int64_t score_to_number(std::string_view digits) noexcept {
-  double value = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  if (!(value > 0)) return 0;  // it may say "nan"
-  return static_cast<std::int64_t>(std::min(value, static_cast<double>(largest_number)));
+// The same for the whole part of a score, which a server may write with an exponent. from_chars of a double is missing
+// from the libc++ of many systems, and strtod depends on the locale.
+inline std::int64_t score_to_number(std::string_view text) noexcept {
+  if (text == "inf") return largest_number;
+  std::string_view mantissa = text.substr(0, text.find_first_not_of("0123456789."));
+  text.remove_prefix(mantissa.size());
+  std::int16_t exponent = 0;
+  if (text.starts_with('e')) {
+    text.remove_prefix(text.starts_with("e+") ? 2 : 1);
+    std::from_chars(text.data(), text.data() + text.size(), exponent);
+  }
+  const std::ptrdiff_t whole_digits = std::ssize(mantissa.substr(0, mantissa.find('.'))) + exponent;
+  std::int64_t value = 0;
+  for (std::ptrdiff_t i = 0; i < whole_digits && value < largest_number; ++i) {
+    value *= 10;
+    while (mantissa.starts_with('.')) mantissa.remove_prefix(1);
+    if (mantissa.empty()) continue;
+    value += mantissa.front() - '0';
+    mantissa.remove_prefix(1);
+  }
+  return std::min(value, largest_number);
 }
 
 // The two parts of a reply to TIME, in microseconds.

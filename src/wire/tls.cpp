@@ -4,8 +4,10 @@
 #include "../base/tls_support.hpp"
 #ifndef REDLEASE_NO_TLS
 #include <arpa/inet.h>
+#include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <sys/socket.h>
 
 #include <string>
 #include <utility>

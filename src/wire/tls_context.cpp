@@ -18,6 +18,7 @@
 #include <fmt/format.h>
 #include "../base/mutex.hpp"
 #include "../base/process_wide.hpp"
+#include "../os/file.hpp"
 #include "tls_transport.hpp"
 
 namespace redlease::inline v0::detail {
@@ -81,7 +82,10 @@ std::vector<std::string> sources_of(const TlsOptions& options) {
 std::size_t fingerprint_of(const std::string& path) noexcept {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return 0;
-  if (!S_ISREG(status.st_mode)) return static_cast<std::size_t>(status.st_mtim.tv_sec ^ status.st_mtim.tv_nsec);
+  if (!S_ISREG(status.st_mode)) {
+    const timespec modified = modification_time(status);
+    return static_cast<std::size_t>(modified.tv_sec ^ modified.tv_nsec);
+  }
   const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   std::array<char, 16'384> chunk;
   std::size_t hash = 0;

@@ -1,4 +1,4 @@
 redlease_test(base_test
-  clock_test.cpp error_test.cpp event_queue_test.cpp fifo_test.cpp options_test.cpp types_test.cpp)
+  clock_test.cpp decimal_test.cpp error_test.cpp event_queue_test.cpp fifo_test.cpp options_test.cpp os_test.cpp types_test.cpp)
 redlease_test(metrics_test metrics_test.cpp metrics_text_test.cpp)
 target_compile_definitions(metrics_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -1,0 +1,21 @@
+# g++ 12 miscompiles some coroutines into a double free, which a sanitizer build by clang++ cannot show. So these programs,
+# which cover every topology, link a copy of the library that has AddressSanitizer. No test is compiled or run twice.
+# None of them may depend on support/sanitized.hpp, since their own sources have no sanitizer.
+set(asan_programs
+  cluster_failover_test cluster_test faults_test late_answer_test lease_test promises_test queue_test quorum_client_test
+  quorum_test redis_store_test replica_acks_test sentinel_suite_test sentinel_test)
+
+get_target_property(sources redlease SOURCES)
+list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
+add_library(redlease_asan STATIC ${sources})
+target_include_directories(redlease_asan PRIVATE ${PROJECT_SOURCE_DIR}/include)
+target_compile_features(redlease_asan PRIVATE cxx_std_20)
+target_compile_options(redlease_asan PRIVATE -fsanitize=address -fno-omit-frame-pointer)
+target_link_libraries(redlease_asan PRIVATE fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
+# Options come before a program's objects, and the linker keeps the first copy of an inline function: the instrumented one.
+target_link_options(redlease_asan INTERFACE
+  -fsanitize=address LINKER:--whole-archive $<TARGET_FILE:redlease_asan> LINKER:--no-whole-archive)
+
+foreach(program IN LISTS asan_programs)
+  target_link_libraries(${program} PRIVATE redlease_asan)
+endforeach()
