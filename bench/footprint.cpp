@@ -1,4 +1,6 @@
-// What many leases cost: client CPU while they are held, and server memory after their release.
+// What many leases cost: client CPU and memory while they are held, and server memory after their release.
+#include <malloc.h>
+
 #include <algorithm>
 #include <array>
 
@@ -14,16 +16,25 @@ void report_cpu_per_renewal(State& state, double renewals) {
   state.counters["cpu_per_renewal"] = {renewals, benchmark::Counter::kIsRate | benchmark::Counter::kInvert};
 }
 
+// Not the resident size, which would hide the reuse of what earlier benchmarks have freed.
+double allocated_bytes() {
+  const auto heap = ::mallinfo2();
+  return static_cast<double>(heap.uordblks + heap.hblkhd);
+}
+
 void renewal_redlease(State& state) {
   const RedisServer server;
   Connection control(server.socket_path());
   Client client(server.unix_url());
+  const double bytes_before = allocated_bytes();
   std::vector<redlease::LeaseGuard> guards;
+  guards.reserve(held_leases);
   for (std::size_t i = 0; i < held_leases; ++i) guards.emplace_back(client, key_name(i));
   std::this_thread::sleep_for(renewal_period);
   control.call({"CONFIG", "RESETSTAT"});
   while (state.KeepRunning()) std::this_thread::sleep_for(renewal_period);
   report_cpu_per_renewal(state, control.info("cmdstat_evalsha:calls="));
+  state.counters["bytes_per_lease"] = (allocated_bytes() - bytes_before) / held_leases;
   state.counters["failed"] =
       static_cast<double>(std::count_if(guards.begin(), guards.end(), [](const auto& guard) { return !guard.held(); }));
 }

@@ -2,6 +2,7 @@
 // What the benchmarks share. Each starts its own servers. report.py turns their counters into docs/performance.md.
 #include <benchmark/benchmark.h>
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -41,6 +42,14 @@ inline void run_cycle(Client& client, const LeaseKey& key) {
   require(try_cycle(client, key), "acquire or release of a free name failed");
 }
 
+using Durations = std::vector<std::chrono::duration<double>>;
+
+// In seconds.
+inline double percentile(Durations samples, std::size_t percent) {
+  std::sort(samples.begin(), samples.end());
+  return samples.at(samples.size() * percent / 100).count();
+}
+
 struct Tally {
   std::atomic<std::int64_t> succeeded{}, failed{};
   void add(bool success) { ++(success ? succeeded : failed); }
@@ -71,8 +80,10 @@ class Workers {
   std::vector<std::jthread> threads_;
 };
 
+inline constexpr Millis default_warm_up = 400ms;
+
 // Reports the rate of work that runs in the background. An iteration is one second of it.
-inline void measure_rate(State& state, const Tally& tally, Millis warm_up = 400ms) {
+inline void measure_rate(State& state, const Tally& tally, Millis warm_up = default_warm_up) {
   std::this_thread::sleep_for(warm_up);
   const std::int64_t before = tally.succeeded;
   while (state.KeepRunning()) std::this_thread::sleep_for(1s);

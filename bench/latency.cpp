@@ -2,7 +2,6 @@
 #include <poll.h>
 #include <sched.h>
 
-#include <algorithm>
 #include <array>
 #include <map>
 
@@ -32,7 +31,7 @@ class PinToOneCore {
 // Reports each candidate's median in seconds; Google Benchmark has only the mean of its iterations. The candidates take
 // turns, since the machine's speed drifts by more than they differ.
 void measure_medians(State& state, const std::map<std::string, std::function<void(std::size_t)>>& candidates) {
-  std::map<std::string, std::vector<std::chrono::duration<double>>> samples;
+  std::map<std::string, Durations> samples;
   while (state.KeepRunning()) {
     for (const auto& [name, cycle] : candidates) {
       auto& times = samples[name];
@@ -43,10 +42,7 @@ void measure_medians(State& state, const std::map<std::string, std::function<voi
       }
     }
   }
-  for (auto& [name, times] : samples) {
-    std::sort(times.begin(), times.end());
-    state.counters[name] = times[times.size() / 2].count();
-  }
+  for (const auto& [name, times] : samples) state.counters[name] = percentile(times, 50);
 }
 
 void lone_cycle(State& state) {
@@ -58,7 +54,10 @@ void lone_cycle(State& state) {
   const auto library = [&](std::size_t) { run_cycle(client, key); };
   const auto recorded = record_cycles(server, cycles_per_round, library);
   const Cycle plain = plain_lock(connection, key_name(1));
+  Client renewing_client(server.unix_url());
+  const redlease::LeaseGuard guard(renewing_client, key_name(2));
   measure_medians(state, {{"redlease", library},
+                          {"with guard", [&](std::size_t) { run_cycle(renewing_client, key); }},
                           {"replay", [&](std::size_t i) { replay(connection, recorded[i]); }},
                           {"plain lock", [&](std::size_t) { replay(connection, plain); }}});
 }

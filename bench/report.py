@@ -39,12 +39,14 @@ threads = {side: values(f"threads_{side}") for side in ("redlease", "replay")}
 delayed = {side: values(f"delayed_{side.replace('-', '_')}") for side in ("redlease", "replay", "redis-semaphore")}
 handoff = {side: values(f"handoff_{side.lower()}") for side in ("redlease", "BLPOP")}
 grants = {servers: values(f"many_waiters/servers:{servers}") for servers in (1, 5)}
+fairness = {servers: values(f"fairness/servers:{servers}") for servers in (1, 5)}
 memory = {name: median(values("server_memory", name)) for name in ("bytes_per_name", "retention", "steady_bytes")}
 
 columns = ["redlease", "baseline", "its result", "ratio"]
 times = table(["time: lower is better", *columns], [
     compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
     compare("one cycle", duration, cycle["redlease"], "plain lock", cycle["plain lock"]),
+    compare("one cycle while a guard is held", duration, values("lone_cycle", "with guard"), "replay", cycle["replay"]),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
       for n, sides in enumerate(quorum)),
     compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
@@ -55,6 +57,14 @@ rates = table(["rate: higher is better", *columns], [
       for side in ("replay", "redis-semaphore")),
     compare("hand-offs, 32 processes", rate, handoff["redlease"], "`BLPOP` and `LPUSH`", handoff["BLPOP"]),
     compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
+    compare("the same in 4 processes", rate, fairness[5], "redlease, one server", fairness[1]),
+])
+client = table(["in a busy client", "redlease"], [
+    ["p99 of a cycle, 256 callers", duration(median(values("undelayed_redlease", "p99")))],
+    ["the same with 1 ms delay", duration(median(values("delayed_redlease", "p99")))],
+    ["waiters never served in 20 s, of 200 in 4 processes", "{:.0f} (quorum: {:.0f})".format(
+        *(max(values(f"fairness/servers:{servers}", "never_served")) for servers in (1, 5)))],
+    ["heap per lease, 100,000 leases", f"{median(values('renewal_redlease', 'bytes_per_lease')):.0f} bytes"],
 ])
 load = table(["load on the server", "redlease"], [
     ["requests per hand-off, worst of 2, 32 and 200 waiters", number(max(values("handoff_requests", "requests")))],
@@ -71,7 +81,7 @@ replace_section("performance.md", "overview", f"""\
 - With the server 1 ms away, one `Client` acquires and releases **{number(median(delayed["redlease"]))}** leases a second.
 - A released name occupies **{memory["bytes_per_name"]:.0f} bytes** on the server for {memory["retention"] / 60:,.0f} minutes.""")
 replace_section("performance.md", "figures",
-                "\n\n".join([sys.argv[2], times, rates, load, f"Failed calls and lost leases: {failures}."]))
+                "\n\n".join([sys.argv[2], times, rates, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
     panel("Time to acquire and release", duration, cycle),
     panel("Cycles a second, 16 threads", rate, threads),

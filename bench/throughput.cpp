@@ -9,7 +9,7 @@
 namespace bench {
 namespace {
 
-constexpr std::size_t local_callers = 16, delayed_callers = 256;
+constexpr std::size_t few_callers = 16, many_callers = 256;
 
 // A server behind a proxy that adds 1 ms to each round trip.
 struct DelayedServer {
@@ -26,8 +26,20 @@ void measure_callers(State& state, const std::string& url, std::size_t count) {
   Client client(url);
   std::vector<LeaseKey> keys;
   for (std::size_t i = 0; i < count; ++i) keys.emplace_back(key_name(i));
-  const Workers callers(count, [&](std::size_t i, std::stop_token) { return try_cycle(client, keys[i]); });
-  measure_rate(state, callers.tally());
+  std::vector<Durations> times(count);
+  {
+    const auto warm_at = std::chrono::steady_clock::now() + default_warm_up;
+    const Workers callers(count, [&](std::size_t i, std::stop_token) {
+      const auto start = std::chrono::steady_clock::now();
+      const bool success = try_cycle(client, keys[i]);
+      if (const auto end = std::chrono::steady_clock::now(); end > warm_at) times[i].emplace_back(end - start);
+      return success;
+    });
+    measure_rate(state, callers.tally());
+  }
+  Durations all;
+  for (const Durations& of_caller : times) all.insert(all.end(), of_caller.begin(), of_caller.end());
+  state.counters["p99"] = percentile(std::move(all), 99);
 }
 
 std::vector<Cycle> record_callers(const RedisServer& server, std::size_t count) {
@@ -37,16 +49,16 @@ std::vector<Cycle> record_callers(const RedisServer& server, std::size_t count) 
 
 void threads_redlease(State& state) {
   const RedisServer server;
-  measure_callers(state, server.unix_url(), local_callers);
+  measure_callers(state, server.unix_url(), few_callers);
 }
 BENCHMARK(threads_redlease)->Iterations(1)->UseRealTime();
 
 void threads_replay(State& state) {
   const RedisServer server;
-  const auto cycles = record_callers(server, local_callers);
+  const auto cycles = record_callers(server, few_callers);
   std::vector<Connection> connections;
-  while (connections.size() < local_callers) connections.emplace_back(server.socket_path());
-  const Workers callers(local_callers, [&](std::size_t i, std::stop_token) {
+  while (connections.size() < few_callers) connections.emplace_back(server.socket_path());
+  const Workers callers(few_callers, [&](std::size_t i, std::stop_token) {
     replay(connections[i], cycles[i]);
     return true;
   });
@@ -54,16 +66,22 @@ void threads_replay(State& state) {
 }
 BENCHMARK(threads_replay)->Iterations(1)->UseRealTime();
 
+void undelayed_redlease(State& state) {
+  const RedisServer server;
+  measure_callers(state, server.unix_url(), many_callers);
+}
+BENCHMARK(undelayed_redlease)->Iterations(2)->UseRealTime();
+
 void delayed_redlease(State& state) {
   const DelayedServer delayed;
-  measure_callers(state, delayed.proxy.url(), delayed_callers);
+  measure_callers(state, delayed.proxy.url(), many_callers);
 }
 BENCHMARK(delayed_redlease)->Iterations(2)->UseRealTime();
 
 // One thread and one connection. Each caller has one request in flight, and its reply triggers the next.
 void delayed_replay(State& state) {
   const DelayedServer delayed;
-  const auto cycles = record_callers(delayed.server, delayed_callers);
+  const auto cycles = record_callers(delayed.server, many_callers);
   Connection connection(delayed.proxy.port());
   std::deque<std::pair<const Cycle*, std::size_t>> in_flight;
   const auto send = [&](const Cycle* cycle, std::size_t step) {
@@ -89,7 +107,7 @@ BENCHMARK(delayed_replay)->Iterations(2)->UseRealTime();
 void delayed_redis_semaphore(State& state) {
   const DelayedServer delayed;
   const auto command =
-      fmt::format("node '{}/redis_semaphore.js' {} {}", BENCH_SOURCE_DIR, delayed.proxy.port(), delayed_callers);
+      fmt::format("node '{}/redis_semaphore.js' {} {}", BENCH_SOURCE_DIR, delayed.proxy.port(), many_callers);
   while (state.KeepRunning()) {
     std::FILE* output = ::popen(command.c_str(), "r");
     require(output != nullptr, "cannot start a shell");

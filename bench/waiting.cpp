@@ -5,13 +5,18 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
+#include <memory>
+#include <utility>
 
 #include "harness.hpp"
 #include "recording.hpp"
 
 namespace bench {
 namespace {
+
+constexpr std::size_t handoff_processes = 32;
 
 bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
   auto lease = client.acquire("bench:contended", {.wait = redlease::forever}, std::move(stop)).lease();
@@ -20,32 +25,37 @@ bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
   return lease->release() == redlease::ReleaseOutcome::released;
 }
 
-// Runs `waiter`, which never returns, in 32 processes.
-void measure_processes(State& state, const std::function<void(Tally&)>& waiter) {
-  void* shared = ::mmap(nullptr, sizeof(Tally), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  require(shared != MAP_FAILED, "mmap failed");
-  Tally& tally = *new (shared) Tally;
-  std::vector<pid_t> children(32);
+// A value that forked processes share.
+template <class T>
+std::shared_ptr<T> map_shared() {
+  void* memory = ::mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  require(memory != MAP_FAILED, "mmap failed");
+  return {new (memory) T{}, [](T* value) { ::munmap(value, sizeof(T)); }};
+}
+
+// Runs `waiter`, which never returns, in `count` processes.
+void measure_processes(State& state, std::size_t count, const std::function<void(Tally&)>& waiter) {
+  const auto tally = map_shared<Tally>();
+  std::vector<pid_t> children(count);
   for (pid_t& child : children) {
     child = ::fork();
     require(child >= 0, "fork failed");
     if (child > 0) continue;
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    waiter(tally);
+    waiter(*tally);
     ::_exit(1);
   }
-  measure_rate(state, tally);
+  measure_rate(state, *tally);
   for (const pid_t child : children) {
     int status = 0;
     ::kill(child, SIGKILL);
     require(::waitpid(child, &status, 0) == child && WTERMSIG(status) == SIGKILL, "a waiter ended early");
   }
-  ::munmap(shared, sizeof(Tally));
 }
 
 void handoff_redlease(State& state) {
   const RedisServer server;
-  measure_processes(state, [&](Tally& tally) {
+  measure_processes(state, handoff_processes, [&](Tally& tally) {
     Client client(server.unix_url());
     for (;;) tally.add(take_turn(client, 1ms));
   });
@@ -55,7 +65,7 @@ BENCHMARK(handoff_redlease)->Iterations(1)->UseRealTime();
 void handoff_blpop(State& state) {
   const RedisServer server;
   Connection(server.socket_path()).round_trip(push_token);
-  measure_processes(state, [&](Tally& tally) {
+  measure_processes(state, handoff_processes, [&](Tally& tally) {
     Connection connection(server.socket_path());
     for (;;) {
       connection.round_trip(pop_token);
@@ -99,6 +109,25 @@ void many_waiters(State& state) {
   state.counters["connections"] = connections;
 }
 BENCHMARK(many_waiters)->ArgName("servers")->Arg(1)->Arg(5)->Iterations(4)->UseRealTime();
+
+void fairness(State& state) {
+  constexpr std::size_t processes = 4, threads = 50;
+  const std::vector<RedisServer> servers(static_cast<std::size_t>(state.range(0)));
+  const auto served = map_shared<std::atomic<std::size_t>>();
+  measure_processes(state, processes, [&](Tally& tally) {
+    Client client(url_of(servers), {.quarantine = 0ms});
+    std::array<bool, threads> was_served{};
+    const Workers waiters(threads, [&](std::size_t i, std::stop_token) {
+      const bool success = take_turn(client, 20ms);
+      tally.add(success);
+      if (success && !std::exchange(was_served[i], true)) ++*served;
+      return success;
+    });
+    for (;;) ::pause();
+  });
+  state.counters["never_served"] = static_cast<double>(processes * threads - *served);
+}
+BENCHMARK(fairness)->ArgName("servers")->Arg(1)->Arg(5)->Iterations(20)->Repetitions(1)->UseRealTime();
 
 }  // namespace
 }  // namespace bench
