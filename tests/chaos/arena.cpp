@@ -11,6 +11,7 @@
 #include <thread>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "quorum/quorum_calls.hpp"
 #include "redlease/fenced.hpp"
@@ -35,24 +36,35 @@ struct Size {
   std::int64_t threads{entries("/proc/self/task")};
 };
 
+// What the threads of a process share.
+struct Process {
+  Client client, witness;
+  const MachineDelay delay{Millis(1)};  // a long wait would hide much if each tick counted
+};
+
 class Player {
  public:
-  Player(const std::string& url, Arena& arena, int seat, unsigned seed)
+  Player(Process& process, Arena& arena, int seat, unsigned seed)
       : arena_(arena),
         terms_(arena.terms),
         role_(arena.roles.at(static_cast<std::size_t>(seat))),
         seat_(seat),
         dice_(seed),
         diary_(diary_of(terms_, arena.board, seat)),
-        client_(url, {.quarantine = terms_.quarantine, .acks = terms_.acks}),
-        witness_(terms_.witness) {}
+        client_(process.client),
+        witness_(process.witness),
+        delay_(process.delay) {}
+
+  void step() {
+    if (dice_.one_in(3)) visit();
+    take_a_turn();
+  }
 
   void run() {
     const Stopwatch life;
     std::optional<Size> settled;
     while (arena_.board.count(Board::over) == 0) {
-      if (dice_.one_in(3)) visit();
-      take_a_turn();
+      step();
       if (!settled && life.elapsed() > warm_up) settled.emplace();
     }
     if (life.elapsed() < 2 * warm_up) return;  // too short to show whether it grows
@@ -267,10 +279,27 @@ class Player {
   const int seat_;
   Dice dice_;
   Diary diary_;
-  Client client_, witness_;
+  Client& client_;
+  Client& witness_;
+  const MachineDelay& delay_;
   std::optional<Write> late_;
-  const MachineDelay delay_{Millis(1)};  // a long wait would hide much if each tick counted
 };
+
+void run_players(const std::string& url, Arena& arena, int seat, unsigned seed) {
+  const Terms& terms = arena.terms;
+  Process process{Client(url, {.quarantine = terms.quarantine, .acks = terms.acks}), Client(terms.witness)};
+  std::vector<std::jthread> threads;
+  if (seat == Arena::threaded_seat) {
+    for (auto other = static_cast<unsigned>(arena.processes); other < arena.roles.size(); ++other) {
+      threads.emplace_back([&, other](const std::stop_token& stop) {
+        Player player(process, arena, static_cast<int>(other), seed * Board::seats + other);
+        while (!stop.stop_requested()) player.step();
+      });
+    }
+  }
+  Player(process, arena, seat, seed).run();
+  for (std::jthread& thread : threads) thread.request_stop();
+}
 
 }  // namespace
 
@@ -279,7 +308,7 @@ void play(const std::string& url, const std::string& server, Arena& arena, int s
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
   const Role role = arena.roles.at(static_cast<std::size_t>(seat));
   if (role == Role::tool) return run_the_tool(url, arena, seat, seed);
-  if (role != Role::plain) return Player(url, arena, seat, seed).run();
+  if (role != Role::plain) return run_players(url, arena, seat, seed);
   std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
   while (arena.board.count(Board::over) == 0) {
     try {

@@ -48,8 +48,14 @@ struct Arena {
     more_threads,
   };
 
-  Arena(Terms its_terms, std::vector<Role> of_its_seats)
-      : terms(std::move(its_terms)), roles(std::move(of_its_seats)) {}
+  /// The process whose Client is shared by several threads. Odd seats are behind a proxy in every topology.
+  static constexpr int threaded_seat = 1;
+
+  /// `of_threads`: the further threads of the process in `threaded_seat`. They get the last seats.
+  Arena(Terms its_terms, std::vector<Role> of_processes, const std::vector<Role>& of_threads)
+      : terms(std::move(its_terms)), processes(of_processes.size()), roles(std::move(of_processes)) {
+    roles.insert(roles.end(), of_threads.begin(), of_threads.end());
+  }
   std::atomic<std::int64_t>& operator[](Count which) { return facts.counter(which); }
   /// Raises it to `value`, if it is lower.
   void raise(Count which, std::int64_t value) { facts.raise(which, value); }
@@ -59,7 +65,8 @@ struct Arena {
   std::vector<std::string> flaws(const Promises&, Millis age);
 
   const Terms terms;
-  const std::vector<Role> roles;  ///< of each seat
+  const std::size_t processes;
+  std::vector<Role> roles;  ///< of each seat
   Board board;
   SharedPage facts;
 };

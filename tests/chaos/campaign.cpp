@@ -66,13 +66,16 @@ class Round {
         std::vector{Role::guard, Role::guard, Role::guard, Role::waiter, Role::waiter, Role::waiter, Role::tries,
                     Role::tries, Role::tool},
         std::vector{Role::tries, Role::tries, plain ? Role::plain : Role::guard, plain ? Role::plain : Role::guard}};
+    const std::array thread_roles{
+        std::vector{Role::guard, Role::guard, Role::guard, Role::waiter, Role::waiter, Role::waiter, Role::tries},
+        std::vector(7, Role::tries)};
     for (std::size_t i = 0; i < keys.size(); ++i) {
       Terms terms = deployment.terms(lossy);
       terms.key = keys[i];
       terms.resource = keys[i] + (lossy ? ":written-lossy" : ":written");
       terms.witness = witness.unix_url();
       if (!diary.empty()) terms.diary = diary + (lossy ? "-lossy" : "");
-      arenas_.push_back(std::make_unique<Arena>(terms, roles[i]));
+      arenas_.push_back(std::make_unique<Arena>(terms, roles[i], thread_roles[i]));
       const auto client = [this, i](int seat) {
         const RedisServer* const server = deployment_.plain_server();
         play(deployment_.url(seat), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], seat,
@@ -114,7 +117,7 @@ class Round {
             {"kill -9 of a client, whatever it is doing",
              [this](Dice& dice) {
                const auto i = dice.one_of(2);
-               const auto seat = static_cast<int>(dice.one_of(arenas_[i]->roles.size()));
+               const auto seat = static_cast<int>(dice.one_of(arenas_[i]->processes));
                (void)contests_[i]->kill(seat, arenas_[i]->board);
              },
              true}};
