@@ -6,29 +6,15 @@
 #include <deque>
 #include <vector>
 
-#include "cluster/test_cluster.hpp"
 #include "deployment/secret_store.hpp"
-#include "sentinel/sentinel_group.hpp"
+#include "deployment/topology.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease::login_tests::rotation {
 
-class Rotation : public ::testing::TestWithParam<std::string> {
+class Rotation : public testing_support::TopologyTest {
  protected:
   Rotation() {
-    if (GetParam() == "sentinel") {
-      url_ = group_.emplace(0).url();
-      servers_.push_back(&group_->server(0));
-    } else if (GetParam() == "cluster") {
-      url_ = cluster_.emplace(3, false, nullptr, std::vector<std::string>{"cluster-node-timeout 15000"}).url();
-      for (std::size_t i = 0; i < 3; ++i) servers_.push_back(&cluster_->node(i));
-    } else if (GetParam() == "quorum") {
-      for (int i = 0; i < 3; ++i) servers_.push_back(&plain_.emplace_back());
-      url_ = fmt::format("quorum:{},{},{}", plain_[0].url(), plain_[1].url(), plain_[2].url());
-    } else {
-      servers_.push_back(&plain_.emplace_back());
-      url_ = plain_[0].url();
-    }
     // Nothing works without the provider's login.
     for (const RedisServer* server : servers_) {
       RawClient(server->unix_url()).command({"ACL", "SETUSER", "default", "resetkeys"});
@@ -39,11 +25,6 @@ class Rotation : public ::testing::TestWithParam<std::string> {
     for (const RedisServer* server : servers_) rotate(*server, version);
   }
 
-  std::optional<SentinelGroup> group_;
-  std::optional<TestCluster> cluster_;
-  std::deque<RedisServer> plain_;
-  std::vector<const RedisServer*> servers_;
-  std::string url_;
   SecretStore secrets_;
 };
 
@@ -102,7 +83,7 @@ TEST_P(Rotation, ErrorsNameTheProviderAndNeverThePassword) {
   expect_error("ClientOptions::credentials gave no login");
 }
 
-INSTANTIATE_TEST_SUITE_P(Topology, Rotation, ::testing::Values("single", "sentinel", "cluster", "quorum"),
+INSTANTIATE_TEST_SUITE_P(Topology, Rotation, testing_support::all_topologies(),
                          [](const auto& test) { return test.param; });
 
 TEST(SentinelLogin, ProviderIsAskedForSentinelsIfTheUrlHasOnlyTheirUser) {

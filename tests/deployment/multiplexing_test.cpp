@@ -1,0 +1,261 @@
+// The callers of a Client share a few connections and threads, and do not harm each other.
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <filesystem>
+#include <fstream>
+#include <functional>
+#include <memory>
+#include <set>
+#include <sstream>
+#include <thread>
+#include <vector>
+
+#include "deployment/topology.hpp"
+#include "lease/promise_support.hpp"
+#include "quorum/quorum_calls.hpp"
+#include "redlease/redlease.hpp"
+#include "support/client_list.hpp"
+#include "support/sanitized.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::testing_support::multiplexing {
+
+constexpr std::size_t many_threads = sanitized ? 100 : 1'000;
+constexpr Millis timeout = 2min;
+const LeaseOptions long_lease{.ttl = 10min, .wait = timeout, .op_timeout = 1min};
+const LeaseOptions renewed_lease{.ttl = 9s, .wait = timeout, .op_timeout = 3s};
+
+std::string job(std::size_t index) { return fmt::format("job:{}", index); }
+
+// Returns when all threads run.
+std::vector<std::jthread> start_threads(std::size_t count, const std::function<void(std::size_t)>& work) {
+  std::atomic<std::size_t> started{0};
+  std::vector<std::jthread> threads;
+  threads.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    threads.emplace_back([&started, work, i] {
+      ++started;
+      work(i);
+    });
+  }
+  while (started < count) std::this_thread::sleep_for(1ms);
+  return threads;
+}
+
+void expect_grant_and_release(AcquireResult result) {
+  if (result.outcome() != AcquireOutcome::acquired) FAIL() << failure_of(std::move(result));
+  EXPECT_EQ(std::move(result).lease()->release(), ReleaseOutcome::released);
+}
+
+bool await_renewal(const LeaseGuard& guard) {
+  const Deadline before = guard.deadline();
+  return eventually([&] { return !guard.held() || guard.deadline() > before; }, timeout) && guard.held();
+}
+
+// The library's connections that have `field` in CLIENT LIST, each as "port id". The test's own use unix sockets.
+std::set<std::string> connections(const std::vector<RedisServer*>& servers, const std::string& field = "") {
+  std::set<std::string> found;
+  for (const RedisServer* server : servers) {
+    std::istringstream lines(RawClient(server->unix_url()).command({"CLIENT", "LIST"}).text);
+    for (std::string line; std::getline(lines, line);) {
+      if (line.find(" addr=127.") == line.npos || is_of_sentinel(line) || line.find(field) == line.npos) continue;
+      found.insert(fmt::format("{} {}", server->port(), line.substr(0, line.find(' '))));
+    }
+  }
+  return found;
+}
+
+// Without those that run callbacks, lookups and the credentials provider.
+std::vector<std::string> library_threads() {
+  const std::set<std::string> exempt{"redlease-notify", "redlease-dns", "redlease-login"};
+  std::vector<std::string> names;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    std::ifstream(task.path() / "comm") >> name;
+    if (name.starts_with("redlease-") && !exempt.contains(name)) names.push_back(name);
+  }
+  return names;
+}
+
+class Multiplexing : public TopologyTest {
+ protected:
+  void expect_few_connections_and_threads() {
+    std::vector<RedisServer*> all = servers_;
+    for (std::size_t i = 0; group_ && i < 3; ++i) all.push_back(&group_->sentinel(i));
+    for (RedisServer* server : all) EXPECT_LE(connections({server}).size(), 4U) << server->url();
+    EXPECT_FALSE(connections(servers_).empty());
+    const auto threads = library_threads();
+    EXPECT_LE(threads.size(), 3U) << ::testing::PrintToString(threads);
+    EXPECT_FALSE(threads.empty());
+  }
+
+  bool await_subscription() {
+    return eventually([&] { return !connections(servers_, " flags=P").empty(); }, timeout);
+  }
+
+  // Runs `abandon_call` while the servers are paused, between other callers' requests.
+  void expect_no_harm_from(const std::function<void()>& abandon_call) {
+    constexpr std::size_t callers = 8;
+    const auto cycle = [&](std::size_t i) { expect_grant_and_release(client_.try_acquire(job(i), long_lease)); };
+    for (std::size_t i = 0; i < 2 * callers; ++i) cycle(i);
+    const auto before = connections(servers_, " cmd=eval");
+    ASSERT_FALSE(before.empty());
+    {
+      for (RedisServer* server : servers_) server->pause();
+      const auto earlier = start_threads(callers, cycle);
+      abandon_call();
+      const auto later = start_threads(callers, [&](std::size_t i) { cycle(callers + i); });
+      for (RedisServer* server : servers_) server->resume();
+    }
+    // Retries would hide that from the callers.
+    EXPECT_TRUE(std::ranges::includes(connections(servers_), before)) << "a shared connection was closed";
+  }
+
+  Client client_{url_, {.quarantine = 0ms}};
+};
+
+TEST_P(Multiplexing, ThousandCallersShareFourConnectionsAndThreeThreads) {
+  const LeaseGuard guard(client_, "guarded", renewed_lease);
+  std::atomic<bool> started{false}, done{false};
+  std::atomic<std::size_t> cycles{0};
+  const auto callers = start_threads(many_threads, [&](std::size_t i) {
+    started.wait(false);
+    for (; !done; ++cycles) expect_grant_and_release(client_.try_acquire(job(i), long_lease));
+  });
+  EXPECT_TRUE(await_renewal(guard));
+  started = true;
+  started.notify_all();
+  EXPECT_TRUE(eventually([&] { return cycles >= 2 * many_threads; }, timeout));
+  expect_few_connections_and_threads();
+  done = true;
+}
+
+TEST_P(Multiplexing, ThousandWaitersShareFourConnectionsAndThreeThreads) {
+  constexpr std::size_t names = many_threads / 10;
+  std::vector<OwnerToken> tokens;
+  {  // It ends here, so that its connections and threads are not counted.
+    Client holder(url_, {.quarantine = 0ms});
+    for (std::size_t i = 0; i < names; ++i) {
+      Lease lease = holder.acquire(job(i), long_lease).lease().value();
+      tokens.push_back(lease.token());
+      lease.abandon();
+    }
+  }
+  const auto waiters = start_threads(
+      many_threads, [&](std::size_t i) { expect_grant_and_release(client_.acquire(job(i % names), long_lease)); });
+  EXPECT_TRUE(await_subscription());
+  const LeaseGuard guard(client_, "guarded", renewed_lease);
+  EXPECT_TRUE(await_renewal(guard));
+  expect_few_connections_and_threads();
+  for (std::size_t i = 0; i < names; ++i) {
+    Lease lease = client_.adopt(job(i), tokens[i], long_lease);
+    EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  }
+}
+
+TEST_P(Multiplexing, TimeoutOfOneCallerHarmsNoOther) {
+  expect_no_harm_from([&] {
+    for (int i = 0; i < 10; ++i) {
+      EXPECT_NE(client_.try_acquire(fresh_key(), {.op_timeout = 1ms}).outcome(), AcquireOutcome::acquired);
+    }
+  });
+}
+
+TEST_P(Multiplexing, StopOfOneCallerHarmsNoOther) {
+  expect_no_harm_from([&] {
+    const std::jthread stopped([&](const std::stop_token& stop) {
+      EXPECT_NE(client_.acquire("stopped", long_lease, stop).outcome(), AcquireOutcome::acquired);
+    });
+    std::this_thread::sleep_for(20ms);
+  });
+}
+
+// With four grants per waiter, a lottery would leave about one waiter in fifty without any.
+TEST_P(Multiplexing, AllWaitersOfSeveralClientsAreServed) {
+  constexpr std::size_t count = sanitized ? 100 : 200;
+  std::deque<Client> clients;
+  for (int i = 0; i < 4; ++i) clients.emplace_back(url_, ClientOptions{.quarantine = 0ms});
+  auto first = client_.acquire("contended", long_lease).lease();
+  std::atomic<std::size_t> grants{0};
+  std::vector<int> turns(count);
+  auto waiters = start_threads(count, [&](std::size_t i) {
+    for (;; ++turns[i]) {
+      AcquireResult result = clients[i % clients.size()].acquire("contended", long_lease);
+      ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << failure_of(std::move(result));
+      if (++grants > 4 * count) return;
+      std::this_thread::sleep_for(2ms);
+    }
+  });
+  first.reset();
+  waiters.clear();
+  EXPECT_EQ(std::ranges::count(turns, 0), 0);
+}
+
+// Each login is a user of its own, so CLIENT LIST shows which one a connection has.
+TEST_P(Multiplexing, NoConnectionOutlivesItsCredentials) {
+  static constexpr Millis lifetime = 9s;
+  for (const RedisServer* server : servers_) {
+    RawClient admin(server->unix_url());
+    for (const char* user : {"expiring", "fresh"}) {
+      admin.command({"ACL", "SETUSER", user, "on", ">secret", "~*", "+@all"});
+      admin.command({"ACL", "SETUSER", user, "&*"});  // Redis 6.0 refuses this, and does not need it
+    }
+  }
+  struct Issuer {
+    std::atomic<bool> rotated{false};
+    std::atomic<Deadline> expiry{};
+  };
+  const auto issuer = std::make_shared<Issuer>();
+  const auto provider = [issuer](const Endpoint&) {
+    if (issuer->rotated) return Credentials{"fresh", "secret"};
+    issuer->expiry = deadline_in(lifetime);
+    return Credentials{"expiring", "secret", lifetime};
+  };
+  Client client(url_, {.quarantine = 0ms, .credentials = provider});
+  const LeaseGuard guard(client, "guarded", renewed_lease);
+  auto held = client_.acquire("contended", long_lease).lease();
+  const std::jthread waiter([&] { expect_grant_and_release(client.acquire("contended", long_lease)); });
+  EXPECT_TRUE(await_subscription());
+  EXPECT_TRUE(await_renewal(guard));
+  const auto expiring = [&] { return connections(servers_, " user=expiring").size(); };
+  EXPECT_GE(expiring(), 2U);
+
+  issuer->rotated = true;
+  while (expiring() > 0 && LeaseClock::now() < issuer->expiry.load()) std::this_thread::sleep_for(50ms);
+  EXPECT_EQ(expiring(), 0U);
+
+  for (const RedisServer* server : servers_) RawClient(server->unix_url()).command({"ACL", "DELUSER", "expiring"});
+  EXPECT_TRUE(await_subscription());
+  EXPECT_TRUE(await_renewal(guard));
+  held.reset();
+}
+
+INSTANTIATE_TEST_SUITE_P(Topology, Multiplexing, all_topologies(), [](const auto& test) { return test.param; });
+
+// Calls at the hung node have a far longer timeout, so whatever waited for them would fail.
+TEST(ClusterMultiplexing, HungNodeDelaysNoCallOrRenewalAtOtherNodes) {
+  TestCluster cluster(3, false, nullptr, {"cluster-node-timeout 15000"});
+  const std::string hung_key = cluster.key_at(0);
+  const std::vector<std::string> healthy_keys{cluster.key_at(1), cluster.key_at(2)};
+  Client client(cluster.url());
+  std::deque<LeaseGuard> guards;
+  for (std::size_t node = 0; node < 3; ++node) guards.emplace_back(client, cluster.key_at(node), renewed_lease);
+
+  cluster.node(0).pause();
+  const auto callers =
+      start_threads(many_threads, [&](std::size_t) { (void)client.try_acquire(hung_key, long_lease); });
+  while (guards[0].held() && !HasFailure()) {
+    for (const std::string& key : healthy_keys) expect_grant_and_release(client.try_acquire(key, renewed_lease));
+    std::this_thread::sleep_for(50ms);
+  }
+  EXPECT_TRUE(await_renewal(guards[1]));
+  EXPECT_TRUE(await_renewal(guards[2]));
+  cluster.node(0).resume();
+}
+
+}  // namespace redlease::testing_support::multiplexing
