@@ -87,6 +87,12 @@ target_sources(redlease PRIVATE
   src/base/metrics_text.cpp
   src/base/options.cpp
   src/base/types.cpp
+  src/io/loop.cpp
+  src/io/loop_driver.cpp
+  src/io/resolve.cpp
+  src/io/signal.cpp
+  src/io/system.cpp
+  src/io/task.cpp
   src/lease/acquire.cpp
   src/lease/claim.cpp
   src/lease/client.cpp
@@ -104,75 +110,65 @@ target_sources(redlease PRIVATE
   src/plan/quorum_round.cpp
   src/plan/renewal_plan.cpp
   src/plan/wait_plan.cpp
-  src/service/keeper.cpp
-  src/service/keeper_step.cpp
   src/service/notifier.cpp
+  src/service/renewer.cpp
+  src/service/renewer_requests.cpp
+  src/service/renewer_step.cpp
   src/service/waits_for.cpp
-  src/store/cluster/cluster_batch_executor.cpp
-  src/store/cluster/cluster_doubt.cpp
-  src/store/cluster/cluster_node.cpp
-  src/store/cluster/cluster_nodes.cpp
+  src/store/backend.cpp
+  src/store/cluster/cluster_router.cpp
   src/store/cluster/cluster_store.cpp
-  src/store/cluster/cluster_wait_session.cpp
+  src/store/cluster/cluster_topology.cpp
   src/store/cluster/membership.cpp
-  src/store/cluster/route.cpp
+  src/store/cluster/slot_refresher.cpp
   src/store/cluster/slots.cpp
+  src/store/custom_backend.cpp
   src/store/lease_store.cpp
+  src/store/memory/memory_backend.cpp
   src/store/memory/memory_store.cpp
   src/store/memory/memory_table.cpp
-  src/store/memory/memory_wait_session.cpp
   src/store/open_store.cpp
-  src/store/polling_session.cpp
-  src/store/quorum/counted_call.cpp
-  src/store/quorum/fenced_call.cpp
-  src/store/quorum/lanes.cpp
-  src/store/quorum/lanes_pool.cpp
+  src/store/quorum/fan_out.cpp
+  src/store/quorum/fenced_round.cpp
+  src/store/quorum/local_queues.cpp
   src/store/quorum/merged_info.cpp
   src/store/quorum/quorum_acquire.cpp
-  src/store/quorum/quorum_batch_executor.cpp
-  src/store/quorum/quorum_call.cpp
+  src/store/quorum/quorum_backend.cpp
   src/store/quorum/quorum_commands.cpp
-  src/store/quorum/quorum_doubt.cpp
+  src/store/quorum/quorum_dialer.cpp
   src/store/quorum/quorum_grants.cpp
   src/store/quorum/quorum_nodes.cpp
-  src/store/quorum/quorum_state.cpp
+  src/store/quorum/quorum_release.cpp
+  src/store/quorum/quorum_renew.cpp
   src/store/quorum/quorum_store.cpp
-  src/store/quorum/quorum_wait_session.cpp
-  src/store/quorum/renewal_call.cpp
-  src/store/redis/acquire_command.cpp
-  src/store/redis/fenced_set_command.cpp
-  src/store/redis/inbox.cpp
-  src/store/redis/inboxes.cpp
-  src/store/redis/inspect_command.cpp
-  src/store/redis/pipeline.cpp
-  src/store/redis/redis_batch_executor.cpp
-  src/store/redis/redis_doubt.cpp
-  src/store/redis/redis_node.cpp
+  src/store/quorum/vote_count.cpp
+  src/store/redis/ack_group.cpp
+  src/store/redis/commands.cpp
+  src/store/redis/execute.cpp
+  src/store/redis/redis_backend.cpp
+  src/store/redis/redis_queue.cpp
   src/store/redis/redis_store.cpp
-  src/store/redis/redis_wait_session.cpp
-  src/store/redis/release_command.cpp
-  src/store/redis/renew_command.cpp
   src/store/redis/replica_acks.cpp
-  src/store/redis/script_call.cpp
-  src/store/redis/shared_inbox.cpp
-  src/store/redis/shared_questions.cpp
-  src/store/store_batch_executor.cpp
+  src/store/redis/replies.cpp
+  src/store/redis/script_reply.cpp
+  src/store/redis/subscriber.cpp
+  src/store/server_store.cpp
   src/wire/connect.cpp
   src/wire/connection.cpp
   src/wire/credential_cache.cpp
   src/wire/dialer.cpp
+  src/wire/encoder.cpp
   src/wire/handshake.cpp
-  src/wire/pool.cpp
+  src/wire/link.cpp
+  src/wire/primary_dialer.cpp
   src/wire/primary_tracker.cpp
-  src/wire/resolve.cpp
   src/wire/resp.cpp
   src/wire/sentinel_query.cpp
   src/wire/sentinels.cpp
   src/wire/server_errors.cpp
-  src/wire/tcp.cpp
   src/wire/tls.cpp
   src/wire/tls_context.cpp
-  src/wire/tls_transport.cpp)
+  src/wire/tls_stream.cpp)
 target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/client.hpp
   include/redlease/clock.hpp
@@ -188,13 +184,12 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/options.hpp
   include/redlease/queue_place.hpp
   include/redlease/redlease.hpp
-  include/redlease/store/batch_executor.hpp
   include/redlease/store/cluster_store.hpp
   include/redlease/store/lease_store.hpp
   include/redlease/store/memory_store.hpp
   include/redlease/store/quorum_store.hpp
   include/redlease/store/redis_store.hpp
-  include/redlease/store/wait_session.hpp
+  include/redlease/store/server_store.hpp
   include/redlease/testing/manual_clock.hpp
   include/redlease/types.hpp
   include/redlease/version.hpp)
@@ -205,27 +200,24 @@ target_compile_options(redlease PRIVATE $<$<CONFIG:Release>:-Os>)
 # Sources with options of their own stay out of the groups of CMAKE_UNITY_BUILD, so other builds have none.
 if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
   set_source_files_properties(
+    src/io/loop.cpp
+    src/io/loop_driver.cpp
+    src/io/signal.cpp
+    src/io/task.cpp
     src/lease/acquire.cpp
     src/lease/lease_state.cpp
     src/plan/quorum_round.cpp
     src/plan/renewal_plan.cpp
-    src/service/keeper_step.cpp
-    src/store/quorum/counted_call.cpp
-    src/store/quorum/fenced_call.cpp
-    src/store/quorum/lanes.cpp
-    src/store/quorum/quorum_call.cpp
-    src/store/quorum/quorum_commands.cpp
-    src/store/quorum/quorum_grants.cpp
-    src/store/quorum/quorum_state.cpp
-    src/store/redis/pipeline.cpp
-    src/store/redis/redis_batch_executor.cpp
-    src/store/redis/redis_node.cpp
-    src/store/redis/renew_command.cpp
-    src/store/redis/script_call.cpp
+    src/service/renewer_requests.cpp
+    src/service/renewer_step.cpp
+    src/store/quorum/fan_out.cpp
+    src/store/redis/commands.cpp
+    src/store/redis/execute.cpp
+    src/store/redis/redis_backend.cpp
     src/wire/connection.cpp
-    src/wire/pool.cpp
+    src/wire/encoder.cpp
+    src/wire/link.cpp
     src/wire/resp.cpp
-    src/wire/tcp.cpp
     PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endif()
 # cmake/redlease-config.cmake.in defines redlease::fmt.

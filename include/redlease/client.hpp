@@ -16,7 +16,7 @@ namespace redlease::inline v0 {
 
 class LeaseStore;
 
-/// Acquires leases at one server, a cluster or a quorum, through a pool of connections. One for each process is enough.
+/// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
 ///
 /// Thread-safe. The constructor does not connect; connections are made when they are needed. Neither copied nor
 /// moved. After fork() the child may use it and gets connections of its own. Leases may outlive the Client and can
@@ -43,7 +43,7 @@ class REDLEASE_EXPORT Client {
       : Client(std::string_view(url != nullptr ? url : ""), std::move(options)) {}
 
   /// For a store of your own, or a MemoryStore in tests. The store makes the connections, so max_connections,
-  /// max_inboxes, name, quarantine and tls change nothing here. Give observer, clock and on_disk to both, and acks only
+  /// name, quarantine and tls change nothing here. Give observer, clock and on_disk to both, and acks only
   /// to the store. Throws std::invalid_argument if the store is null or acks is not 0.
   explicit Client(std::shared_ptr<LeaseStore>, ClientOptions = {});
   /// Stops renewing the leases of its guards, which are then lost at their deadlines. Spends up to one op_timeout (the

@@ -30,7 +30,7 @@ enum class Errc {
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< what came back is no reply to what was asked
-  too_many_connections,  ///< ClientOptions::max_connections were all in use until the deadline
+  too_many_connections,  ///< the backlog of requests for one server is full
 };
 
 }  // namespace redlease::inline v0

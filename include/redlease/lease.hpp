@@ -59,7 +59,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// Asks the server for another full ttl from now. Takes at most one op_timeout, and never longer than until the
   /// deadline. After `unknown` and `unavailable` the deadline has not changed: try again while held(). Allocates no
-  /// memory unless it fails.
+  /// memory in steady state, except at a quorum.
   RenewOutcome renew() noexcept;
 
   /// Releases the lease. Others can acquire it at once, or when LeaseOptions::min_hold is over. held() is false before
@@ -67,7 +67,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   ///
   /// After the deadline it returns not_held too, but still removes the token from the server, never another's. After
   /// `unknown` and `unavailable` the Client repeats the release in the background until the server has answered or the
-  /// ttl has passed. Allocates no memory unless it fails.
+  /// ttl has passed. Allocates no memory in steady state, except at a quorum.
   ReleaseOutcome release() noexcept;
 
   /// Gives up the lease without telling the server, which keeps it until its ttl. Call it before another process takes
@@ -88,8 +88,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 class AcquireResult;
 
 /// An acquire of unknown outcome: the whole request was sent and no reply came, so the lease may be ours on the server.
-/// Find out with retry(), take it back with withdraw(), or drop the Claim, which withdraws in the background. While the
-/// Claim lives, the connection of its request stays open.
+/// Find out with retry(), take it back with withdraw(), or drop the Claim, which withdraws in the background.
 ///
 /// Move-only, not thread-safe. A moved-from Claim has nothing to withdraw; do not call its token() or error(). In a
 /// forked child the verbs do nothing: retry() returns unavailable, and withdraw() returns not_held.

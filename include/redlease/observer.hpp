@@ -58,8 +58,8 @@ class REDLEASE_EXPORT Observer {
   virtual void abandoned(const Event&) noexcept {}
   virtual void orphan_withdrawn(const Event&) noexcept {
   }  ///< what an unanswered call may have left was withdrawn; with an error: it could not be
-  /// A connection was made, or could not be made (the error says why). It counts as in use until this returns, so with
-  /// ClientOptions::max_connections = 1 a call to the server from here finds none free.
+  /// A connection was made, or could not be made (the error says why). Calls share connections, so this is
+  /// reported by the next call that ends.
   virtual void connected(const Event&) noexcept {}
   /// The server cannot wake waiters (the error says why), so their turns are reserved until they ask. Reported once.
   virtual void unheard(const Event&) noexcept {}

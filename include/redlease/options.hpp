@@ -79,9 +79,9 @@ struct TlsOptions {
 
 /// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.
 struct ClientOptions {
-  std::size_t max_connections{16};  ///< for commands, per server; 1 to 65,535
-  /// Connections that wake one waiter each. Further waiters share one; at a quorum they have none and ask instead.
-  std::size_t max_inboxes{64};
+  /// An upper bound of the connections for calls, per server; 1 to 65,535. All calls share one. Others are open only
+  /// while they wait for late replies. Renewals, waiters and `acks` have connections of their own: see docs/design.md.
+  std::size_t max_connections{16};
   std::string name{"redlease"};  ///< CLIENT SETNAME: printable, no spaces; empty: none is set
   std::string key_prefix{};      ///< put before every name, so end it with a colon; up to 511 bytes
   double drift{0.01};            ///< a lease ends ttl * drift + 2 ms early for its holder; in [0, 0.5)

@@ -30,7 +30,7 @@ class Category final : public std::error_category {
       case Errc::unsupported: return "the server lacks what was asked for";
       case Errc::server_error: return "the server answered with an error";
       case Errc::bad_reply: return "the reply does not belong to what was asked";
-      case Errc::too_many_connections: return "all connections stayed in use until the deadline";
+      case Errc::too_many_connections: return "too many requests are waiting for the server";
     }
     return fmt::format("unknown redlease error {}", code);
   }

@@ -15,6 +15,16 @@ struct OutOfMemory : Error {
   OutOfMemory() : Error{std::make_error_code(std::errc::not_enough_memory), out_of_memory} {}
 };
 
+// The Error that `make` returns, or one with this code if it throws.
+template <class Make>
+Error error_or(std::error_code code, Make make) noexcept {
+  try {
+    return make();
+  } catch (...) {
+    return {code, out_of_memory};
+  }
+}
+
 // The Error that `make` returns, or an OutOfMemory if it throws.
 template <class Make>
 std::shared_ptr<const Error> shared_error(Make make) noexcept {

@@ -10,28 +10,6 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-namespace {
-
-// A grant that arrived after its deadline. It is treated as doubtful: it can only be withdrawn.
-class LateGrant final : public Doubt {
- public:
-  LateGrant(LeaseContext context, const OwnerToken& token) : context_(std::move(context)), token_(token) {}
-  bool can_retry() noexcept override { return false; }
-  Acquisition retry(const AcquireRequest&, const Limits&) override {
-    return Error{Errc::timed_out, "the lease was granted too late to be of use"};
-  }
-  Released withdraw(const Limits& limits) override {
-    return context_.core->store->release(context_.full_key(), token_.str(), limits);
-  }
-  void abandon() noexcept override {}
-
- private:
-  LeaseContext context_;
-  OwnerToken token_;
-};
-
-}  // namespace
-
 AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits) {
   const OwnerToken token = OwnerToken::generate();
   const Deadline begun = spec.core->told_at();
@@ -39,21 +17,21 @@ AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits)
     return settle(spec, token, spec.core->store->acquire(spec.request(token.str()), limits), begun, limits);
   } catch (...) {
     // Out of memory or threads: the request may have been sent.
-    clean_up(spec, token, {Deadline::max(), {}}, begun);
+    clean_up(spec, token, Deadline::max());
     throw;
   }
 }
 
 AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token, const Granted& granted, Deadline begun,
-                               const Limits& limits, const Unanswered& unanswered, bool contended) {
+                               const Limits& limits, const Doubt& unanswered, bool contended) {
   Core& core = *spec.core;
   if (core.silent_until.load() != Deadline::min()) core.silent_until = Deadline::min();  // the server answers again
   auto state = std::make_unique<Lease::State>(spec, token, Phase::held);
   state->acquired = granted.counted_from;
   state->fence = granted.fence;
   if (unanswered.refused_after > LeaseClock::now()) {
-    state->aside = std::make_unique<Lease::State::Aside>(Lease::State::Aside{
-        .refused_after = unanswered.refused_after, .queue_entry = std::string(unanswered.queue_entry)});
+    state->aside = std::make_unique<Lease::State::Aside>(
+        Lease::State::Aside{.refused_after = unanswered.refused_after, .queue_entry = unanswered.queue_entry});
   }
   state->partial = granted.partial;
   state->contended = contended;
@@ -61,7 +39,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
   state->count_from(granted.counted_from);
   const Deadline now = core.clock.now();
   if (now >= state->deadline) {
-    clean_up(spec, token, unanswered, begun);
+    clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
     return too_late(spec, token, limits);
   }
   core.tell(&Observer::acquired, {.key = spec.key.str(), .elapsed = now - begun});
@@ -69,14 +47,14 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
 }
 
 AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& token, Acquisition acquisition,
-                                 Deadline begun, const Limits& limits, const Unanswered& unanswered) {
+                                 Deadline begun, const Limits& limits, const Doubt& unanswered) {
   if (const auto* granted = std::get_if<Granted>(&acquisition)) {
     return hold(spec, token, *granted, begun, limits, unanswered);
   }
   const Core& core = *spec.core;
   Event event{.key = spec.key.str(), .elapsed = core.told_at() - begun};
   if (auto* busy = std::get_if<Busy>(&acquisition)) {
-    clean_up(spec, token, unanswered, begun);
+    clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
     core.tell(&Observer::busy, event);
     return std::move(*busy);
   }
@@ -85,18 +63,18 @@ AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& toke
     core.tell(&Observer::unknown, event);
     return claim(spec, token, std::move(*doubtful));
   }
-  clean_up(spec, token, unanswered, begun);
+  clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
   auto& error = std::get<Error>(acquisition);
   event.error = &error;
   core.tell(&Observer::unavailable, event);
   return Unavailable{std::move(error)};
 }
 
-void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, const Unanswered& unanswered,
-                          Deadline sent) noexcept {
-  if (unanswered.refused_after <= sent) return;
+void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, Deadline refused_after,
+                          std::string_view queue_entry) noexcept {
+  if (refused_after == Deadline::min()) return;
   try {
-    (void)spec.core->keeper.get().withdraw(spec.orphan(token, unanswered.refused_after, unanswered.queue_entry));
+    (void)spec.core->renewer.get().withdraw(spec.orphan(token, refused_after, queue_entry));
   } catch (...) {
     // Out of memory: the lease stays on the server until its ttl ends.
   }
@@ -110,7 +88,7 @@ AcquireResult LeaseMaker::too_late(const AcquireSpec& spec, const OwnerToken& to
       Errc::timed_out,
       fmt::format("acquire {} at {}: the lease was granted, but its time was over when the answer was read; it ",
                   in_quotes(spec.key.str()), spec.core->store->server())};
-  Claim late = claim(spec, token, {std::make_unique<LateGrant>(spec, token), error});
+  Claim late = claim(spec, token, {Doubt(), error});
   if (nothing_left(withdraw(late, {until, limits.stop}))) {
     error.detail += "was given back. Was this process paused?";
     spec.core->tell(&Observer::unavailable, {.key = spec.key.str(), .error = &error});

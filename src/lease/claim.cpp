@@ -1,21 +1,11 @@
-#include <string>
+#include <memory>
+#include <mutex>
 #include <utility>
 
 #include "core.hpp"
-#include "redlease/lease.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
-
-namespace {
-
-// Several requests may have been sent on several connections. A reply to one of them says nothing final about the
-// others.
-Unanswered unanswered(const Doubt& doubt) noexcept {
-  return doubt.several() ? Unanswered{doubt.refused_after(), doubt.queue_entry()} : Unanswered{};
-}
-
-}  // namespace
 
 Claim LeaseMaker::claim(const AcquireSpec& spec, const OwnerToken& token, Doubtful doubtful) {
   return Claim(std::unique_ptr<Claim::State>(
@@ -27,15 +17,17 @@ AcquireResult LeaseMaker::retry(Claim claim, const Limits& limits) {
     return Unavailable{{Errc::lost, "this claim is spent, or belongs to the parent of this process; nothing was sent"}};
   }
   Claim::State& s = *claim.state_;
-  if (s.doubt->can_retry()) {
+  if (s.can_retry()) {
     const Deadline begun = s.spec.core->clock.now();
-    const std::unique_ptr<Doubt> spent = std::move(s.doubt);  // this claim ends, whatever the result
+    Doubt doubt = *std::exchange(s.doubt, std::nullopt);  // this claim ends, whatever the result
     try {
-      Acquisition answer = spent->retry(s.spec.request(s.token.str()), limits);
-      return settle(s.spec, s.token, std::move(answer), begun, limits, unanswered(*spent));
+      Backend& backend = s.spec.core->backend();
+      const AcquireRequest request = s.spec.request(s.token.str());
+      Acquisition outcome = backend.loop().run([&] { return backend.acquire(request, doubt, limits); });
+      return settle(s.spec, s.token, std::move(outcome), begun, limits, doubt);
     } catch (...) {
       // Out of memory or threads: the request may have been sent.
-      clean_up(s.spec, s.token, {Deadline::max(), spent->queue_entry()}, begun);
+      clean_up(s.spec, s.token, Deadline::max(), doubt.queue_entry);
       throw;
     }
   }
@@ -51,12 +43,18 @@ ReleaseOutcome LeaseMaker::withdraw(Claim& claim, const Limits& limits) {
   return claim.state_->withdraw(limits).outcome;
 }
 
+bool Claim::State::can_retry() const {
+  Backend& backend = spec.core->backend();
+  const std::scoped_lock lock(backend.loop());
+  return !doubt->withdrawn && backend.can_follow(spec.full_key(), *doubt);
+}
+
 Released Claim::State::withdraw(const Limits& limits) {
-  const Unanswered others = unanswered(*doubt);
-  const Deadline sent = LeaseClock::now();
-  Released withdrawn = doubt->withdraw(limits);
+  Backend& backend = spec.core->backend();
+  Released withdrawn =
+      backend.loop().run([&] { return backend.withdraw(spec.full_key(), token.str(), *doubt, limits); });
   if (nothing_left(withdrawn.outcome)) {
-    LeaseMaker::clean_up(spec, token, others, sent);
+    LeaseMaker::clean_up(spec, token, doubt->refused_after, doubt->queue_entry);
     doubt.reset();
   }
   return withdrawn;
@@ -84,9 +82,12 @@ Claim::~Claim() {
 void Claim::State::orphan() noexcept {
   if (!doubt) return;
   try {
-    Orphan left = spec.orphan(token, doubt->refused_after(), doubt->queue_entry());
-    doubt.reset();  // sends the withdrawal on the request's connection, if possible
-    (void)spec.core->keeper.get().withdraw(std::move(left));
+    Backend& backend = spec.core->backend();
+    {
+      const std::scoped_lock lock(backend.loop());
+      backend.post_withdrawal(spec.request(token.str()), *doubt);
+    }
+    (void)spec.core->renewer.get().withdraw(spec.orphan(token, doubt->refused_after, doubt->queue_entry));
   } catch (...) {
     // Out of memory: the lease stays on the server until its ttl ends.
   }
@@ -103,10 +104,7 @@ ReleaseOutcome Claim::withdraw(Deadline deadline) && {
 }
 
 void Claim::abandon() && noexcept {
-  if (state_ && state_->doubt && !state_->spec.in_forked_child()) {
-    state_->doubt->abandon();
-    state_->doubt.reset();
-  }
+  if (state_) state_->doubt.reset();
 }
 
 }  // namespace redlease::inline v0

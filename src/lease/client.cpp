@@ -43,9 +43,9 @@ Client::Client(std::shared_ptr<LeaseStore> store, ClientOptions options)
 
 Client::~Client() {
   try {
-    state_->core->keeper.get().close();  // created if necessary: leases that outlive the Client must find it closed
+    state_->core->renewer.get().close();  // created if necessary: leases that outlive the Client must find it closed
   } catch (const std::bad_alloc&) {
-    // There was no Keeper yet, and there is no memory to create one.
+    // There was no Renewer yet, and there is no memory to create one.
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
+#include "../store/custom_backend.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -42,7 +43,8 @@ Core::Core(std::shared_ptr<LeaseStore> s, const ClientOptions& options)
       call_timeout(options.call_timeout),
       stopped(stopped_token()),
       holder(&host_and_pid),
-      keeper([this] { return new Keeper(store, observer, clock, prefix, stopped); }) {}
+      custom_engine(per_process_engine(nullptr, [this](Engine& made) { set_up_custom_store(made, *store); })),
+      renewer([this] { return new Renewer(*engine().renewals, store, observer, clock, prefix, stopped); }) {}
 
 LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, const LeaseOptions& options)
     : core(c),

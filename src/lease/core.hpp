@@ -16,8 +16,8 @@
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../os/fork.hpp"
-#include "../service/keeper.hpp"
-#include "../store/answers.hpp"
+#include "../service/renewer.hpp"
+#include "../store/engine.hpp"
 #include "redlease/client.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/observer.hpp"
@@ -37,10 +37,11 @@ struct Core {
   double drift;
   bool on_disk;
   Millis call_timeout;
-  std::stop_token stopped;         // has stopped: for work that has no lease
-  PerProcess<std::string> holder;  // "host:pid"
-  PerProcess<Keeper> keeper;
-  // A release has not been answered. Until then, destructors leave theirs to the Keeper, so that a program with many
+  std::stop_token stopped;           // has stopped: for work that has no lease
+  PerProcess<std::string> holder;    // "host:pid"
+  PerProcess<Engine> custom_engine;  // for a store of the program's own
+  PerProcess<Renewer> renewer;
+  // A release has not been answered. Until then, destructors leave theirs to the Renewer, so that a program with many
   // leases ends in time.
   std::atomic<Deadline> silent_until{Deadline::min()};
 
@@ -50,6 +51,12 @@ struct Core {
     using namespace std::chrono_literals;
     return std::chrono::nanoseconds(std::llround(static_cast<double>(ttl.count()) * drift * 1e6)) + 2ms;
   }
+
+  Engine& engine() {
+    Engine* const built_in = Engine::of(*store);
+    return built_in != nullptr ? *built_in : custom_engine.get();
+  }
+  Backend& backend() { return *engine().calls; }
 
   Limits call_limits() const noexcept { return {deadline_in(call_timeout), {}}; }
 
@@ -178,19 +185,15 @@ struct Lease::State {
 struct Claim::State {
   AcquireSpec spec;
   OwnerToken token;
-  std::unique_ptr<Doubt> doubt;
+  std::optional<Doubt> doubt;  // empty: the claim is spent
   Error error;
 
+  // Whether the same token may be tried again.
+  bool can_retry() const;
   // Resets `doubt` if nothing is left on the server.
   Released withdraw(const Limits&);
   // Withdraws the request in the background; nobody waits for the result.
   void orphan() noexcept;
-};
-
-// Requests for a lease that got no reply, although a later request did.
-struct Unanswered {
-  Deadline refused_after{Deadline::min()};  // the server may execute them until then; min: there are none
-  std::string_view queue_entry{};           // see Doubt::queue_entry
 };
 
 struct LeaseMaker {
@@ -208,13 +211,14 @@ struct LeaseMaker {
   static Claim claim(const AcquireSpec&, const OwnerToken&, Doubtful);
   // Returns the lease, unless its deadline has passed already.
   static AcquireResult hold(const AcquireSpec&, const OwnerToken&, const Granted&, Deadline begun, const Limits&,
-                            const Unanswered& = {}, bool contended = false);
-  // Withdraws the token once more after `refused_after`, unless the last request was sent (at `sent`) later than that.
-  static void clean_up(const AcquireSpec&, const OwnerToken&, const Unanswered&, Deadline sent) noexcept;
+                            const Doubt& = {}, bool contended = false);
+  // Withdraws the token once more after `refused_after`, in the background. Deadline::min(): there is no need.
+  static void clean_up(const AcquireSpec&, const OwnerToken&, Deadline refused_after,
+                       std::string_view queue_entry = {}) noexcept;
 
  private:
   static AcquireResult settle(const AcquireSpec&, const OwnerToken&, Acquisition, Deadline begun, const Limits&,
-                              const Unanswered& = {});
+                              const Doubt& = {});
   static AcquireResult too_late(const AcquireSpec&, const OwnerToken&, const Limits&);
 };
 

@@ -62,7 +62,7 @@ struct LeaseGuard::State {
         kept(lease.context.full_key(), lease.token.str(), lease.acquired, plan(options), std::move(notice),
              lease.min_hold) {
     try {
-      keeper().keep(kept);
+      renewer().keep(kept);
     } catch (...) {
       if (!lease.taken_over) lease.min_hold = {};  // no work has begun, so min_hold does not apply
       (void)lease.release();
@@ -85,7 +85,7 @@ struct LeaseGuard::State {
     return renewals;
   }
 
-  Keeper& keeper() const { return lease.core().keeper.get(); }
+  Renewer& renewer() const { return lease.core().renewer.get(); }
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
   // The cause of the loss if the deadline passes.
   LossCause end() const noexcept {
@@ -97,24 +97,24 @@ struct LeaseGuard::State {
   // After a return of false this object may be gone: notice() may run callbacks, and they may destroy the guard.
   bool held() noexcept {
     if (released || in_forked_child()) return false;
-    return in_time() || (keeper().notice(kept) && in_time());
+    return in_time() || (renewer().notice(kept) && in_time());
   }
 
   std::optional<LossCause> loss() const noexcept {
     if (released || in_forked_child()) return lease.loss();
     if (const auto told = kept.loss.load()) return told;
     if (lease.now() < kept.deadline.load()) return std::nullopt;
-    keeper().settle();  // a renewal may have been answered at this moment
+    renewer().settle();  // a renewal may have been answered at this moment
     if (const auto told = kept.loss.load()) return told;
     return lease.now() < kept.deadline.load() ? std::nullopt : std::optional(end());
   }
 
-  // Takes the lease back from the Keeper, with the deadline and the loss that the Keeper knew, and releases it.
+  // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew, and releases it.
   ReleaseOutcome release(bool at_the_end = false) noexcept {
     if (released) return ReleaseOutcome::not_held;
     if (in_forked_child()) return lease.release();  // sends nothing
     released = true;
-    keeper().let_go(kept);
+    renewer().let_go(kept);
     const auto loss = kept.loss.load();
     lease.deadline = kept.deadline;
     lease.cause = loss.value_or(end());
@@ -144,7 +144,7 @@ LeaseGuard::LeaseGuard(Client& client, Lease lease, const LeaseOptions& options)
   LeaseMaker::State* const state = LeaseMaker::state(lease);
   if (state == nullptr) throw LeaseLost({Errc::lost, "there is no lease to take over: it was moved from"});
   state->pass_to(LeaseMaker::core(client), options);
-  // With less than stop_before left, the Keeper would ask the work to stop before it renews.
+  // With less than stop_before left, the Renewer would ask the work to stop before it renews.
   if (!lease.held() || (options.renew && lease.remaining() <= options.stop_before)) {
     const RenewOutcome renewed = lease.renew();
     if (renewed == RenewOutcome::lost) throw lost(lease.key(), state->why_not_held());
@@ -186,8 +186,8 @@ void LeaseGuard::ensure_held() const {
 std::stop_token LeaseGuard::stop_token() const noexcept {
   if (!state_) return {};
   if (state_->in_forked_child()) return state_->lease.core().stopped;
-  std::stop_token token = state_->keeper().stop_token(state_->kept);
-  (void)state_->keeper().notice(state_->kept);  // may destroy this guard
+  std::stop_token token = state_->renewer().stop_token(state_->kept);
+  (void)state_->renewer().notice(state_->kept);  // may destroy this guard
   return token;
 }
 

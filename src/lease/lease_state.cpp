@@ -75,7 +75,7 @@ void Lease::State::orphan(Deadline refused_after, std::string_view queue_entry, 
   try {
     Orphan left = context.orphan(token, min_hold, refused_after, queue_entry);
     left.min_hold = least;
-    (void)core().keeper.get().withdraw(std::move(left));
+    (void)core().renewer.get().withdraw(std::move(left));
   } catch (...) {
     // Out of memory: the lease stays on the server until its ttl ends.
   }
@@ -209,7 +209,7 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   const Limits limits{deadline_in(context.op_timeout), {}};
   try {
     LeaseStore& store = *core().store;
-    if (at_the_end && LeaseClock::now() < core().silent_until.load() && core().keeper.get().open()) {
+    if (at_the_end && LeaseClock::now() < core().silent_until.load() && core().renewer.get().open()) {
       released.error = {
           Errc::timed_out,
           fmt::format("release {}: {} has just not answered another release. This one is sent in the background",

@@ -1,21 +1,23 @@
 #include "wait.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
-#include <string>
+#include <optional>
+#include <string_view>
 #include <utility>
+#include <variant>
 
-#include <fmt/format.h>
 #include "../base/helper_names.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
-
 namespace {
 
-// How long a waiter that gives up waits for the reply to leave(). A stop request must take effect within 50 ms, even on
-// a slow link.
-LeaseClock::duration farewell(LeaseClock::duration round_trip, bool stopped) noexcept {
+// How long a waiter that gives up waits for its withdrawal. A stop request must take effect within 50 ms, even on a
+// slow link.
+LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped) noexcept {
   return stopped ? std::min<LeaseClock::duration>(Millis(25) + round_trip, Millis(40)) : Millis(25) + 2 * round_trip;
 }
 
@@ -33,8 +35,7 @@ Wait::Wait(AcquireSpec spec, Millis limit, std::stop_token stop)
       stop_(std::move(stop)),
       begun_(now()),
       give_up_(deadline_after(begun_, limit)),
-      session_(spec_.core->store->wait_session(spec_.request())),
-      plan_(terms()) {
+      backend_(spec_.core->backend()) {
   spec_.core->tell(&Observer::waiting, {.key = spec_.key.str()});
 }
 
@@ -42,135 +43,155 @@ Wait::~Wait() {
   spec_.core->tell(&Observer::waited, {.key = spec_.key.str(), .elapsed = now() - begun_, .attempts = attempts_});
 }
 
-WaitPlan::Terms Wait::terms() const noexcept {
-  return {.start = begun_,
-          .give_up = give_up_,
-          .ttl = spec_.ttl,
-          .margin = spec_.core->margin(spec_.ttl),
-          .drift = spec_.core->drift,
-          .queue = session_->has_queue(),
-          .inbox = session_->has_inbox(),
-          .seed = std::hash<std::string_view>{}(session_->token().str())};
-}
-
 AcquireResult Wait::run() try {
-  while (!stop_.stop_requested()) {
-    plan_.saw_round_trip(session_->round_trip());
-    const WaitPlan::Next next = plan_.next(now());
-    std::optional<AcquireResult> result;
-    switch (next.step) {
-      case WaitPlan::Step::ask: result = ask(next.how); break;
-      case WaitPlan::Step::subscribe: subscribe(next.until); break;
-      case WaitPlan::Step::listen: result = listen(next.until); break;
-      case WaitPlan::Step::give_up: return end(false);
-    }
-    if (result) return *std::move(result);
+  Acquisition outcome = backend_.loop().run([this] { return wait(); });
+  if (const auto* granted = std::get_if<Granted>(&outcome)) {
+    return LeaseMaker::hold(spec_, token_, *granted, step_begun_, {deadline_in(give_up_ - now()), stop_}, doubt_,
+                            contended_);
   }
-  return end(true);
+  if (auto* doubtful = std::get_if<Doubtful>(&outcome)) return LeaseMaker::claim(spec_, token_, std::move(*doubtful));
+  if (doubt_.refused_after > left_at_) LeaseMaker::clean_up(spec_, token_, doubt_.refused_after, doubt_.queue_entry);
+  if (auto* busy = std::get_if<Busy>(&outcome)) return std::move(*busy);
+  return Unavailable{std::get<Error>(std::move(outcome))};
 } catch (...) {
   // Out of memory or threads: a request may have been sent.
-  LeaseMaker::clean_up(spec_, session_->token(), {Deadline::max(), session_->queue_entry()}, begun_);
+  LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry);
   throw;
 }
 
-std::optional<AcquireResult> Wait::ask(Ask how) {
-  const Deadline begun = now();
-  // The first request always gets its full op_timeout; later ones end with the wait.
-  const LeaseClock::duration whole = spec_.op_timeout;
-  const auto limit = attempts_ == 0 ? whole : std::min(whole, give_up_ - begun);
-  if (limit <= LeaseClock::duration::zero()) return end(false);  // woken too late for another request
-  ++attempts_;
-  return saw(session_->ask(how, plan_.lifetime(), {deadline_in(limit), stop_}), begun, limit < whole);
-}
+Task<Acquisition> Wait::wait() {
+  Waiter waiter(backend_.loop(), spec_.request(), token_, doubt_);
+  const bool subscribed = backend_.attach(waiter);
+  if (backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
+  WaitPlan plan({.start = begun_,
+                 .give_up = give_up_,
+                 .ttl = spec_.ttl,
+                 .margin = spec_.core->margin(spec_.ttl),
+                 .drift = spec_.core->drift,
+                 .queue = backend_.has_queue(),
+                 .inbox = subscribed,
+                 .seed = std::hash<std::string_view>{}(token_.str())});
 
-std::optional<AcquireResult> Wait::saw(WaitSession::Answer answer, Deadline begun, bool cut_short) {
-  doubt_.reset();
-  if (const auto* grant = std::get_if<Granted>(&answer)) return granted(*grant, begun);
-  if (auto* queued = std::get_if<WaitSession::Queued>(&answer)) {
-    tell(&Observer::busy, begun);
-    plan_.saw_queued(now(), queued->place);
-    last_.emplace(std::move(queued->busy));
-  } else if (auto* busy = std::get_if<Busy>(&answer)) {
-    tell(&Observer::busy, begun);
-    plan_.saw_busy(now(), busy->remaining);
-    last_.emplace(std::move(*busy));
-  } else if (auto* in_doubt = std::get_if<WaitSession::InDoubt>(&answer)) {
-    tell(&Observer::unknown, begun, &in_doubt->error);
-    plan_.saw_trouble(now());
-    doubt_.emplace(std::move(in_doubt->error));
-  } else {
-    auto& error = std::get<Error>(answer);
-    tell(&Observer::unavailable, begun, &error);
-    plan_.saw_trouble(now());
-    const bool final = !may_pass(error);
-    // If the wait ended before this try was sent, its error says nothing about the lease.
-    const bool not_begun = error.code == Errc::timed_out || error.code == Errc::too_many_connections;
-    if (!(cut_short && last_ && not_begun)) last_.emplace(Unavailable{std::move(error)});
-    if (final) return end(false);
-  }
-  return std::nullopt;
-}
-
-void Wait::subscribe(Deadline until) {
-  const auto limit = std::min<LeaseClock::duration>(spec_.op_timeout, until - now());
-  switch (session_->subscribe({deadline_in(limit), stop_})) {
-    case WaitSession::Subscribed::yes: return plan_.saw_inbox(now());
-    case WaitSession::Subscribed::no: return plan_.saw_no_inbox(now());
-    case WaitSession::Subscribed::refused: return plan_.saw_inbox_refused(now());
-  }
-}
-
-std::optional<AcquireResult> Wait::listen(Deadline until) {
-  auto left = until - now();
-  // In slices, since a test may move the clock.
-  if (&clock() != &Clock::real()) left = std::min<LeaseClock::duration>(left, Millis(5));
-  const WaitSession::Heard heard = session_->listen({deadline_in(left), stop_});
-  const Deadline at = now();
-  if (const auto* silence = std::get_if<WaitSession::Silence>(&heard)) {
-    if (*silence == WaitSession::Silence::inbox_lost) plan_.saw_no_inbox(at);
-    return std::nullopt;
-  }
-  const auto& grant = std::get<WaitSession::Grant>(heard);
-  if (grant.fence == FencingToken{}) {
-    plan_.saw_hint(at);
-    return std::nullopt;
-  }
-  const std::optional<Deadline> from = plan_.saw_grant(at, grant.server_time);
-  if (!from) return std::nullopt;
-  return granted({grant.fence, *from}, at);
-}
-
-AcquireResult Wait::granted(const Granted& grant, Deadline begun) {
-  return LeaseMaker::hold(spec_, session_->token(), grant, begun, {deadline_in(give_up_ - now()), stop_},
-                          {session_->refused_after(), session_->queue_entry()}, last_.has_value());
-}
-
-// Leaves the queue and returns the latest known result.
-AcquireResult Wait::end(bool stopped) {
-  const OwnerToken& token = session_->token();
-  const Deadline begun = LeaseClock::now();
-  // An unanswered request may have got a queue entry, or the lease, after the latest reply.
-  if (!doubt_ && (plan_.in_queue() || session_->refused_after() != Deadline::min())) {
-    const auto limit = std::min<LeaseClock::duration>(spec_.op_timeout, farewell(session_->round_trip(), stopped));
-    Released left = session_->leave({deadline_in(limit), {}});
-    if (!nothing_left(left.outcome)) {
-      left.error.detail = fmt::format(
-          "acquire {}: the wait is over, but the lease may still be granted, since what the wait left at the server "
-          "could not be withdrawn: {}",
-          in_quotes(spec_.key.str()), left.error.detail);
-      doubt_.emplace(std::move(left.error));
+  bool done = false;
+  while (!done && !stop_.stop_requested()) {
+    plan.saw_round_trip(waiter.round_trip.known());
+    step_begun_ = now();
+    const WaitPlan::Next next = plan.next(step_begun_);
+    if (next.step == WaitPlan::Step::give_up) {
+      done = true;
+    } else if (next.step == WaitPlan::Step::ask) {
+      done = co_await request(waiter, plan, next.how);
+    } else if (next.step == WaitPlan::Step::subscribe) {
+      co_await subscribe(waiter, plan, next.until);
+    } else if (const auto notification = waiter.mailbox ? waiter.mailbox->take() : std::nullopt) {
+      done = on_notification(*notification, plan);
+    } else {
+      co_await waiter.wakeup.wait(on_loop(next.until), stop_);
     }
   }
-  if (doubt_) return LeaseMaker::claim(spec_, token, {session_->doubt(), *std::move(doubt_)});
-  LeaseMaker::clean_up(spec_, token, {session_->refused_after(), session_->queue_entry()}, begun);
-  if (!stopped) return *std::move(last_);
-  return Unavailable{
-      {Errc::cancelled, fmt::format("acquire {} at {}: a stop was requested; nothing of it is on the server",
-                                    in_quotes(spec_.key.str()), spec_.core->store->server())}};
+  if (std::holds_alternative<Granted>(latest_) || std::holds_alternative<Doubtful>(latest_))
+    co_return std::move(latest_);
+
+  if (!done) {
+    latest_ =
+        Error{Errc::cancelled, fmt::format("acquire {} at {}: a stop was requested; nothing of it is on the server",
+                                           in_quotes(spec_.key.str()), backend_.server())};
+  }
+  // An unanswered request may have got a queue entry, or the lease, after the latest reply.
+  if (plan.in_queue() || doubt_.refused_after != Deadline::min()) co_await leave(waiter, !done);
+  co_return std::move(latest_);
 }
 
-void Wait::tell(void (Observer::*method)(const Event&) noexcept, Deadline begun, const Error* error) const noexcept {
-  spec_.core->tell(method, {.key = spec_.key.str(), .elapsed = now() - begun, .error = error});
+// When to wake for a time of the Client's clock. A test may move that, so it is polled.
+Deadline Wait::on_loop(Deadline at) const noexcept {
+  if (&spec_.core->clock == &Clock::real()) return at;
+  return backend_.loop().now() + std::min<LeaseClock::duration>(time_left(at, now()), Millis(5));
+}
+
+// Waits in the process. If its turn does not come, the waiter still sends one request, to report who holds the lease.
+Task<void> Wait::await_turn(Waiter& waiter) {
+  const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known(), false));
+  while (!stop_.stop_requested() && now() < last) {
+    const Deadline turn = backend_.turn_of(waiter);
+    if (turn <= backend_.loop().now()) break;
+    co_await waiter.wakeup.wait(std::min(turn, on_loop(last)), stop_);
+  }
+}
+
+// True: the wait is over.
+Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, Ask how) {
+  // A wait lasts at least one op_timeout for its first request; later ones end with the wait.
+  const LeaseClock::duration whole = spec_.op_timeout;
+  auto timeout = std::min(whole, give_up_ - step_begun_);
+  if (attempts_++ == 0)
+    timeout = std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
+  const Limits limits{backend_.loop().now() + timeout, stop_};
+  WaitReply reply = co_await backend_.request(waiter, how, plan.lifetime(), limits);
+  if (std::holds_alternative<Granted>(reply.outcome)) {
+    latest_ = std::move(reply.outcome);
+    co_return true;
+  }
+
+  contended_ = true;
+  const auto* const busy = std::get_if<Busy>(&reply.outcome);
+  const auto* const error = std::get_if<Error>(&reply.outcome);
+  const auto report = [&] {
+    const auto method = busy != nullptr    ? &Observer::busy
+                        : error != nullptr ? &Observer::unavailable
+                                           : &Observer::unknown;
+    spec_.core->tell(method,
+                     {.key = spec_.key.str(), .elapsed = now() - step_begun_, .error = error_in(reply.outcome)});
+  };
+  if (spec_.core->observer) co_await backend_.loop().on_caller(report);
+
+  if (reply.place) {
+    plan.saw_queued(now(), *reply.place);
+  } else if (busy != nullptr) {
+    plan.saw_busy(now(), busy->remaining);
+  } else {
+    plan.saw_trouble(now());
+  }
+  const bool final = error != nullptr && !may_pass(*error);
+  // If the wait ended before this request was sent, its error says nothing about the lease.
+  const bool cut_short = error != nullptr && error->code == Errc::timed_out && timeout < whole && attempts_ > 1;
+  if (!cut_short || std::holds_alternative<Doubtful>(latest_)) latest_ = std::move(reply.outcome);
+  co_return final;
+}
+
+Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
+  const Limits limits{backend_.loop().now() + std::min<LeaseClock::duration>(spec_.op_timeout, until - step_begun_),
+                      stop_};
+  const Subscribed subscribed = co_await backend_.subscribe(waiter, limits);
+  switch (subscribed) {
+    case Subscribed::yes: plan.saw_inbox(now()); break;
+    case Subscribed::no: plan.saw_no_inbox(now()); break;
+    case Subscribed::refused: plan.saw_inbox_refused(now());
+  }
+}
+
+// True: the lease is granted.
+bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
+  const Deadline at = now();
+  if (notification.kind == Notification::Kind::subscription_lost) plan.saw_no_inbox(at);
+  if (notification.kind == Notification::Kind::hint) plan.saw_hint(at + notification.delay);
+  if (notification.kind != Notification::Kind::grant) return false;
+  const std::optional<Deadline> counted_from = plan.saw_grant(at, notification.server_time);
+  if (counted_from) latest_ = Granted{notification.fence, *counted_from};
+  return counted_from.has_value();
+}
+
+Task<void> Wait::leave(Waiter& waiter, bool stopped) {
+  left_at_ = backend_.loop().now();
+  const Limits limits{
+      left_at_ + std::min<LeaseClock::duration>(spec_.op_timeout, leave_timeout(waiter.round_trip.known(), stopped)),
+      {}};
+  Released left = co_await backend_.leave(waiter, limits);
+  if (nothing_left(left.outcome)) co_return;
+  left.error.detail = fmt::format(
+      "acquire {}: the wait is over, but the lease may still be granted, since what the wait left at the server "
+      "could not be withdrawn: {}",
+      in_quotes(spec_.key.str()), left.error.detail);
+  latest_ = Doubtful{doubt_, std::move(left.error)};
 }
 
 }  // namespace redlease::inline v0

@@ -1,12 +1,8 @@
 #pragma once
-#include <memory>
-#include <optional>
 #include <stop_token>
 
 #include "../plan/wait_plan.hpp"
 #include "core.hpp"
-#include "redlease/export.hpp"
-#include "redlease/store/wait_session.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -16,8 +12,8 @@ namespace detail {
 REDLEASE_EXPORT bool may_pass(const Error&) noexcept;
 }  // namespace detail
 
-// One acquire() that may wait. Carries out the steps of its WaitPlan and reports their results to the plan. Tells the
-// observer when the wait begins and ends.
+// One acquire() that may wait, in any topology. Carries out the steps of a WaitPlan and reports their results to it.
+// Tells the observer when the wait begins and ends.
 class Wait {
  public:
   Wait(AcquireSpec, Millis limit, std::stop_token);
@@ -28,26 +24,27 @@ class Wait {
   AcquireResult run();
 
  private:
-  const Clock& clock() const noexcept { return spec_.core->clock; }
-  Deadline now() const noexcept { return clock().now(); }
-  WaitPlan::Terms terms() const noexcept;
-  // These three end the wait if they return a result.
-  std::optional<AcquireResult> ask(Ask);
-  std::optional<AcquireResult> saw(WaitSession::Answer, Deadline begun, bool cut_short);
-  std::optional<AcquireResult> listen(Deadline until);
-  void subscribe(Deadline until);
-  AcquireResult granted(const Granted&, Deadline begun);
-  AcquireResult end(bool stopped);
-  void tell(void (Observer::*)(const Event&) noexcept, Deadline begun, const Error* = nullptr) const noexcept;
+  Deadline now() const noexcept { return spec_.core->clock.now(); }
+  Deadline on_loop(Deadline) const noexcept;
+
+  Task<Acquisition> wait();
+  Task<void> await_turn(Waiter&);
+  Task<bool> request(Waiter&, WaitPlan&, Ask);
+  Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
+  bool on_notification(const Notification&, WaitPlan&);
+  Task<void> leave(Waiter&, bool stopped);
 
   const AcquireSpec spec_;
   const std::stop_token stop_;
   const Deadline begun_, give_up_;
-  const std::unique_ptr<WaitSession> session_;
-  WaitPlan plan_;
-  std::optional<Error> doubt_;  // the latest request has an unknown outcome
-  std::optional<AcquireResult> last_;
+  Backend& backend_;
+  OwnerToken token_{OwnerToken::generate()};
+  Doubt doubt_;
+  Acquisition latest_{Error{}};  // the result, if the wait ended now
+  Deadline step_begun_{};
+  Deadline left_at_{Deadline::min()};  // by the loop's clock
   unsigned attempts_{0};
+  bool contended_{false};
 };
 
 }  // namespace redlease::inline v0

@@ -160,7 +160,7 @@ void WaitPlan::saw_inbox_refused(Deadline now) noexcept {
   ask_at_ = now;
 }
 
-void WaitPlan::saw_hint(Deadline now) noexcept { ask_at_ = now; }
+void WaitPlan::saw_hint(Deadline at) noexcept { ask_at_ = at; }
 
 std::optional<Deadline> WaitPlan::saw_grant(Deadline now, std::int64_t server_time) noexcept {
   ask_at_ = now;

@@ -62,8 +62,8 @@ class WaitPlan {
   void saw_no_inbox(Deadline now) noexcept;
   void saw_inbox_refused(Deadline now) noexcept;
 
-  /// A message says that the lease may be kept for this waiter: ask at once.
-  void saw_hint(Deadline now) noexcept;
+  /// A message says that the lease may be kept for this waiter: ask at this time.
+  void saw_hint(Deadline at) noexcept;
   /// A grant for this waiter was heard; the server made it at `server_time` (microseconds). Returns the time from which
   /// the lease counts. Returns nothing if the grant cannot be trusted or too little of its time is left; the next step
   /// is then to ask.

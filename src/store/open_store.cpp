@@ -45,7 +45,7 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
       server.credential_cache = credentials;
     }
     return std::make_shared<QuorumStore>(std::move(servers), options.quarantine, options.max_connections,
-                                         options.observer, clock, options.max_inboxes, options.fence_retention);
+                                         options.observer, clock, options.fence_retention);
   }
   Endpoint endpoint = parse_endpoint(url);
   endpoint.client_name = options.name;
@@ -58,10 +58,10 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
   }
   if (!endpoint.cluster.empty()) {
     return std::make_shared<ClusterStore>(std::move(endpoint), options.max_connections, options.observer, clock,
-                                          options.max_inboxes, options.acks, options.on_disk, options.fence_retention);
+                                          options.acks, options.on_disk, options.fence_retention);
   }
   return std::make_shared<RedisStore>(std::move(endpoint), options.max_connections, options.observer, clock,
-                                      options.max_inboxes, options.acks, options.on_disk, options.fence_retention);
+                                      options.acks, options.on_disk, options.fence_retention);
 }
 
 }  // namespace redlease::inline v0::detail

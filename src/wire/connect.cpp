@@ -1,11 +1,13 @@
 #include "connect.hpp"
 
+#include <fmt/format.h>
+
+#include <cstddef>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-#include "resolve.hpp"
 #include "tls.hpp"
 
 namespace redlease::inline v0::detail {
@@ -23,44 +25,64 @@ std::string hint(const std::error_code& error) {
   return "";
 }
 
-}  // namespace
-
-Result<OwnedFd> dial_any(const Endpoint& endpoint, const std::vector<SocketAddress>& addresses, const Limits& limits) {
-  std::string failures;
-  std::error_code last;
-  for (std::size_t i = 0; i < addresses.size(); ++i) {
-    const Deadline now = LeaseClock::now();
-    const auto left = limits.deadline > now ? limits.deadline - now : LeaseClock::duration::zero();
-    const auto share = left / static_cast<LeaseClock::rep>(addresses.size() - i);
-    Dialled dialled = dial(addresses[i], {deadline_after(now, share), limits.stop});
-    if (dialled.status == IoStatus::ok) return std::move(dialled.fd);
-    if (dialled.status == IoStatus::cancelled) return cancelled(endpoint);
-    last = dialled.error;
-    if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
-    failures += dialled.status == IoStatus::failed ? dialled.error.message()
-                                                   : "no answer to the connection attempt within the limit";
+// Null without an error: the limits were reached.
+Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& address, const Limits& limits,
+                                         std::error_code& error) {
+  error.clear();
+  while (!loop.expired(limits)) {
+    std::unique_ptr<Stream> stream = loop.system().connect(address, error);
+    if (stream) {
+      const bool ready = co_await loop.wait_ready(*stream, POLLOUT, limits);
+      if (ready) error = stream->connect_error();
+      if (ready && !error) co_return std::move(stream);
+    }
+    if (error != std::errc::resource_unavailable_try_again) break;
+    error.clear();  // the backlog of a unix socket is full, and poll cannot wait for room
+    co_await loop.sleep_until(loop.now() + Millis(5), limits);
   }
-  const bool late = LeaseClock::now() >= limits.deadline;
-  return Error{late ? Errc::timed_out : Errc::connect_failed,
-               fmt::format("cannot connect to {}: {}; nothing was sent.{}", endpoint.display, failures, hint(last))};
+  co_return nullptr;
 }
 
-namespace {
-
-Result<OwnedFd> dial_endpoint(const Endpoint& endpoint, const Limits& limits) {
-  if (endpoint.kind == Endpoint::Kind::unix_socket) return dial_any(endpoint, {unix_address(endpoint.path)}, limits);
-  auto addresses = resolve(endpoint.host, endpoint.port, limits);
-  if (!addresses.has_value()) return addresses.error();
-  return dial_any(endpoint, addresses.value(), limits);
+Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const Endpoint& endpoint,
+                                                     const std::vector<SocketAddress>& addresses,
+                                                     const Limits& limits) {
+  std::string failures;
+  std::error_code error;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const Deadline now = loop.now();
+    const Limits share{now + time_left(limits.deadline, now) / static_cast<LeaseClock::rep>(addresses.size() - i),
+                       limits.stop};
+    std::unique_ptr<Stream> stream = co_await connect_to(loop, addresses[i], share, error);
+    if (stream) co_return std::move(stream);
+    if (limits.stop.stop_requested()) co_return cancelled(endpoint);
+    if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
+    failures += error ? error.message() : "no answer to the connection attempt within the limit";
+  }
+  co_return Error{
+      loop.now() >= limits.deadline ? Errc::timed_out : Errc::connect_failed,
+      fmt::format("cannot connect to {}: {}; nothing was sent.{}", endpoint.display, failures, hint(error))};
 }
 
 }  // namespace
 
-Result<std::unique_ptr<Transport>> connect(const Endpoint& endpoint, const Limits& limits) {
-  auto fd = dial_endpoint(endpoint, limits);
-  if (!fd.has_value()) return fd.error();
-  if (endpoint.kind == Endpoint::Kind::tls) return connect_tls(std::move(fd).value(), endpoint, limits);
-  return std::unique_ptr<Transport>(std::make_unique<SocketTransport>(std::move(fd).value()));
+Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const Endpoint& endpoint, const Limits& limits) {
+  Resolved host;
+  if (endpoint.kind == Endpoint::Kind::unix_socket) {
+    host.addresses.push_back(unix_address(endpoint.path));
+  } else {
+    auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, limits);
+    if (!resolved.has_value()) co_return resolved.error();
+    host = std::move(resolved).value();
+  }
+  auto stream = co_await connect_to_any(loop, endpoint, host.addresses, limits);
+  if (!stream.has_value()) co_return stream.error();
+  if (endpoint.kind == Endpoint::Kind::tls) {
+    auto error = co_await start_tls(loop, stream.value(), endpoint, limits);
+    if (error) co_return *std::move(error);
+  }
+  auto connection = std::make_unique<Connection>(loop, std::move(stream).value(), endpoint.display);
+  connection->close_on(host.outdated);
+  co_return std::move(connection);
 }
 
 }  // namespace redlease::inline v0::detail

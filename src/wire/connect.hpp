@@ -1,13 +1,14 @@
 #pragma once
-#include <vector>
+#include <memory>
 
+#include "connection.hpp"
 #include "redlease/endpoint.hpp"
-#include "tcp.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Connects to the first address that accepts. Each address gets an equal share of the time that is left. The endpoint
-// is only used in error texts.
-Result<OwnedFd> dial_any(const Endpoint&, const std::vector<SocketAddress>&, const Limits&);
+// Resolves the host, connects to the first address that accepts, and starts TLS if the endpoint uses it. Each address
+// gets an equal share of the time that is left. Errors: resolve_failed, connect_failed, timed_out, cancelled,
+// tls_failed, connection_closed (in the TLS handshake).
+Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const Endpoint&, const Limits&);
 
 }  // namespace redlease::inline v0::detail

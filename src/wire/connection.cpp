@@ -1,273 +1,269 @@
 #include "connection.hpp"
 
-#include <sys/socket.h>
+#include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
-#include <span>
+#include <atomic>
+#include <chrono>
+#include <new>
 #include <utility>
 
-#include <fmt/format.h>
 #include "../base/out_of_memory.hpp"
-#include "../os/fork.hpp"
-#include "decimal.hpp"
-#include "handshake.hpp"
 #include "server_errors.hpp"
 #include "tls.hpp"
 
 namespace redlease::inline v0::detail {
-
 namespace {
 
-constexpr std::size_t frame_room = 2'048;  // fits a renewal with the longest key and token
+constexpr std::size_t max_in_flight = 512;
+constexpr std::size_t max_output = std::size_t{256} * 1024;
+// A shorter silence says more about a caller's timeout than about the connection.
+constexpr Millis min_stall{50};
+// What happens to a connection in so short a time may as well happen while the request is on its way.
+constexpr std::chrono::microseconds just_read{15};
 
-// Returns " on EVALSHA" for a frame that holds this one command, and nothing for an empty frame.
-std::string on_command(std::string_view frame) {
-  const auto begin = frame.find("\r\n", frame.find("\r\n") + 2);  // after the word count and the first word's size
-  if (begin == frame.npos) return {};
-  return fmt::format(" on {}", frame.substr(begin + 2, frame.find("\r\n", begin + 2) - begin - 2));
+std::uint64_t next_connection_id() noexcept {
+  static constinit std::atomic<std::uint64_t> last{0};
+  return ++last;
+}
+
+bool is_message(const Reply& reply) noexcept {
+  return reply.kind == Reply::Kind::array && reply.elements == 3 && reply.items[0].text == "message";
 }
 
 }  // namespace
 
-Error no_answer(std::string_view server, bool stopped) {
+Error no_reply(std::string_view server, bool stopped) {
   if (stopped) return {Errc::cancelled, fmt::format("a stop was requested while waiting for {}", server)};
   return {Errc::timed_out, fmt::format("{} did not answer within the limit", server)};
 }
 
-// Another thread may shut the socket down until the callback is gone, so ~Connection removes it first.
-struct Connection::End {
-  struct Shut {
-    int descriptor;
-    void operator()() const noexcept { ::shutdown(descriptor, SHUT_RDWR); }
-  };
-  End(std::stop_source of, int descriptor) : primary(std::move(of)), shut(primary.get_token(), Shut{descriptor}) {}
-  std::stop_source primary;
-  const std::stop_callback<Shut> shut;
-  const std::uint64_t process{fork_generation()};
-};
-
-Connection::Connection(const Endpoint& endpoint, std::unique_ptr<Transport> transport)
-    : transport_(std::move(transport)), server_(endpoint.display) {
-  frame_.reserve(frame_room);
+Request::~Request() {
+  leave_backlog();
+  if (connection_ != nullptr) connection_->entry_of(*this).request = nullptr;
 }
 
-Result<std::unique_ptr<Connection>> Connection::open(const Endpoint& endpoint, std::unique_ptr<Transport> transport,
-                                                     Handshake& handshake, const Limits& limits) {
-  std::unique_ptr<Connection> connection(new Connection(endpoint, std::move(transport)));
-  if (auto error = connection->introduce(handshake, limits)) return *std::move(error);
-  return connection;
+void Request::on_overdue() const noexcept { connection_->overdue_at_ = std::min(connection_->overdue_at_, deadline_); }
+
+void Request::leave_backlog() noexcept {
+  if (backlog_size_ == nullptr) return;
+  --*std::exchange(backlog_size_, nullptr);
+  unlink();
 }
 
-std::optional<Error> Connection::introduce(Handshake& handshake, const Limits& limits) {
-  for (;;) {
-    std::string& out = frame();
-    const std::size_t replies = handshake.append_next(out);
-    if (replies == 0) return handshake.refusal();
-    called_at_ = LeaseClock::now();
-    const Io written = transport_->write(out, limits);
-    Limits hearing = limits;
-    Error broke;
-    if (written.status != IoStatus::ok) {
-      Exchange exchange(out.size(), 0);
-      exchange.wrote(written.bytes);
-      fail(written, exchange);
-      if (error_.code != Errc::connection_closed) return handshake.saw_end(error_);
-      // The server may have sent an error and closed the connection before it read our commands.
-      broke = error_;
-      hearing = {Deadline::min(), {}};
-    }
-    for (std::size_t i = 0; i < replies; ++i) {
-      Exchange answer(0, 0);
-      if (!await(answer, hearing)) {
-        return handshake.saw_end(broke.code && error_.code == Errc::timed_out ? broke : error_);
-      }
-      if (handshake.saw_reply(reply())) saw_time_reply();
-    }
-  }
+void Request::fail(Delivery delivery, const Error& error) noexcept {
+  leave_backlog();
+  connection_ = nullptr;
+  response_.delivery = delivery;
+  response_.error = error_or(error.code, [&] { return error; });
+  done_.set();
+}
+
+Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string server)
+    : Pollable(loop), server_(std::move(server)), stream_(std::move(stream)), state_{.id = next_connection_id()} {
+  watch(stream_->descriptor(), POLLIN);
 }
 
 Connection::~Connection() {
-  // The lock inside may have been held by a thread of the parent, which does not exist here.
-  if (end_ && end_->process != fork_generation()) (void)end_.release();
-  end_.reset();
+  if (!is_idle())
+    close(error_or(Errc::connection_closed, [this] {
+      return Error{Errc::connection_closed,
+                   fmt::format("the connection to {} was replaced before it answered", server_)};
+    }));
 }
 
-void Connection::end_with(std::stop_source end) { end_ = std::make_unique<End>(std::move(end), descriptor()); }
-
-bool Connection::saw_replica() noexcept {
-  dead_ = true;
-  if (!end_) return false;
-  end_->primary.request_stop();
-  return true;
+bool Connection::is_full() const noexcept {
+  return in_flight_.size() >= max_in_flight || output_.size() - output_sent_ >= max_output;
 }
 
-bool Connection::send(std::string_view frame, const Limits& limits, std::size_t commands) {
-  if (dead_) return false;
-  called_at_ = LeaseClock::now();
-  dead_ = true;  // in case of an exception: the connection must not look usable then
-  Exchange exchange(frame.size(), owed_);
-  const Io written = transport_->write(frame, limits);
-  exchange.wrote(written.bytes);
-  if (exchange.delivery() == Delivery::not_executed) {
-    fail(written, exchange);
-    return false;
-  }
-  dead_ = false;
-  owed_ += commands;
-  return true;
+bool Connection::is_stalled() const noexcept {
+  const Deadline now = loop().cached_now();
+  return now >= overdue_at_ && now - progress_at_ >= min_stall + 2 * round_trip_.known();
 }
 
-Delivery Connection::call(std::string_view frame, const Limits& limits, std::size_t commands) {
-  Exchange exchange(frame.size(), owed_ + commands - 1);
-  if (limits.stop.stop_requested()) {
-    error_ = Error{Errc::cancelled, fmt::format("a stop was requested before anything was sent to {}", server_)};
-    return exchange.delivery();
-  }
-  called_at_ = LeaseClock::now();
-  if (called_at_ >= limits.deadline) {
-    error_ = Error{Errc::timed_out, fmt::format("the limit had passed before anything was sent to {}", server_)};
-    return exchange.delivery();
-  }
-  dead_ = true;  // in case of an exception, as in send()
-  if (owed_ == 0 && !reader_.empty()) {
-    error_ = Error{Errc::bad_reply,
-                   fmt::format("{} had sent something that nobody asked for; nothing was sent to it", server_)};
-    return exchange.delivery();
-  }
-  const Io written = transport_->write(frame, limits);
-  exchange.wrote(written.bytes);
-  if (written.status != IoStatus::ok) {
-    fail(written, exchange);
-  } else {
-    await(exchange, limits, commands == 1 ? frame : std::string_view());
-  }
-  return exchange.delivery();
+void Connection::close_on(const std::stop_token& token) {
+  if (is_open() && token.stop_possible()) shutdowns_.emplace_back(token, Shutdown{stream_.get()});
 }
 
-bool Connection::await(Exchange& exchange, const Limits& limits, std::string_view frame) {
-  bool heard = false;
-  for (;;) {
-    switch (reader_.next()) {
-      case ReplyReader::State::ready:
-        if (!exchange.saw_reply()) continue;
-        owed_ = 0;
-        dead_ = false;
-        check_login();
-        return true;
-      case ReplyReader::State::broken: no_reply(); return false;
-      case ReplyReader::State::needs_more: break;
-    }
-    // A server that keeps sending a few bytes must not extend a call past its limits.
-    if (heard && limits.stop.stop_requested()) return fail({0, IoStatus::cancelled, {}}, exchange), false;
-    if (heard && LeaseClock::now() >= limits.deadline) return fail({0, IoStatus::timed_out, {}}, exchange), false;
-    std::array<char, 4'096> bytes;
-    const Io got = transport_->read(bytes, limits);
-    heard = heard || got.bytes > 0;
-    if (got.bytes > 0) reader_.feed({bytes.data(), got.bytes});
-    if (got.status != IoStatus::ok) {
-      fail(got, exchange, frame);
-      return false;
-    }
-  }
+void Connection::set_primary(std::stop_source primary) {
+  primary_ = std::move(primary);
+  close_on(primary_.get_token());
 }
 
-void Connection::check_login() {
-  if (!login_.last_refused || !reply().is_error() || !is_logged_out(reply().text)) return;
-  login_.refuse();
-  dead_ = logged_out_ = true;
-  error_ = {Errc::connection_closed,
-            fmt::format("the login of a connection to {} has expired ({})", server_, quotable(reply().text))};
+void Connection::on_demoted() noexcept {
+  retired_ = true;
+  primary_.request_stop();
 }
 
-void Connection::no_reply() {
-  dead_ = true;
-  error_ =
-      Error{Errc::bad_reply, fmt::format("{} answered something that is no reply ({}). Is it a Redis or Valkey server?",
-                                         server_, reader_.trouble())};
-}
-
-void Connection::fail(const Io& io, const Exchange& exchange, std::string_view frame) {
-  // After part of a frame the stream cannot be used again. After the whole frame the reply may still come.
-  const bool whole = exchange.delivery() == Delivery::in_doubt;
-  dead_ = !whole || (io.status != IoStatus::timed_out && io.status != IoStatus::cancelled);
-  if (!dead_) owed_ = exchange.due();
-  switch (io.status) {
-    case IoStatus::timed_out:
-    case IoStatus::cancelled: error_ = no_answer(server_, io.status == IoStatus::cancelled); break;
-    case IoStatus::closed:
-      error_ = Error{Errc::connection_closed, fmt::format("{} closed the connection{}", server_, on_command(frame))};
-      break;
-    case IoStatus::failed:
-    case IoStatus::ok:
-      error_ = Error{is_tls_error(io.error) ? Errc::tls_failed : Errc::connection_closed,
-                     fmt::format("the connection to {} broke{} ({})", server_, on_command(frame), io.error.message())};
-  }
-}
-
-const Reply* Connection::hear(const Limits& limits) noexcept {
+void Connection::send(Request& request) noexcept {
+  request.leave_backlog();
+  if (!is_open()) return request.fail(Delivery::not_executed, error_);
+  const bool was_idle = is_idle();
+  const std::size_t before = output_.size();
+  Encoder encoder{output_, state_};
   try {
-    bool waits = false;  // false: take only what has already arrived
-    while (!dead_) {
-      const ReplyReader::State state = reader_.next();
-      if (state == ReplyReader::State::ready) {
-        check_login();
-        return &reader_.reply();
-      }
-      if (state == ReplyReader::State::broken) {
-        no_reply();
-        break;
-      }
-      const bool in_time = LeaseClock::now() < limits.deadline;
-      if (waits && !in_time) break;  // the server keeps sending a few bytes
-      waits = in_time;
-      std::array<char, 4'096> bytes;
-      const Io got = transport_->read(bytes, limits);
-      if (got.bytes > 0) reader_.feed({bytes.data(), got.bytes});
-      if (got.status == IoStatus::timed_out || got.status == IoStatus::cancelled) break;
-      if (got.status != IoStatus::ok) fail(got, Exchange(0, owed_));
+    request.encode_(encoder);
+    if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
+    in_flight_.push_back(
+        {&request, bytes_sent_ + output_.size() - output_sent_, request.deadline_, encoder.replies, encoder.scripts});
+  } catch (const std::bad_alloc&) {
+    output_.resize(before);  // bytes without an entry would shift all later replies
+    return request.fail(Delivery::not_executed, OutOfMemory());
+  }
+  request.connection_ = this;
+  request.sequence_ = completed_ + in_flight_.size() - 1;
+  request.response_.connection = state_.id;
+  request.response_.sent_at = loop().cached_now();
+  request.response_.refused_after = encoder.refused_after;
+  if (was_idle) progress_at_ = loop().cached_now();
+  overdue_at_ = std::min(overdue_at_, request.deadline_);
+  schedule_flush(was_idle);
+}
+
+bool Connection::post(Request::Encode encode, Deadline deadline) {
+  Response ignored;
+  Request request(loop(), encode, deadline, ignored);
+  send(request);
+  return request.in_flight();
+}
+
+void Connection::give_up(Request& request, bool stopped) {
+  const Error error = no_reply(server_, stopped);
+  InFlight& entry = entry_of(request);
+  // Closing proves that a half-written request is never executed, but is only for a connection that nobody else uses.
+  if (entry.end > bytes_sent_ && in_flight_.size() == 1 && !subscriber_) return close(error);
+  entry.request = nullptr;
+  request.on_overdue();
+  request.fail(Delivery::in_doubt, error);
+}
+
+Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const Limits& limits) {
+  std::vector<Reply> replies;
+  const auto collect = [&](const Reply& reply) { replies.push_back(reply); };
+  Response response;
+  Request request(loop(), encode, limits.deadline, response);
+  request.on_reply = collect;
+  send(request);
+  const bool done = co_await request.wait(limits);
+  if (!done) give_up(request, limits.stop.stop_requested());
+  if (response.error.code) co_return std::move(response.error);
+  co_return std::move(replies);
+}
+
+void Connection::catch_up() noexcept {
+  if ((is_idle() || !loop().is_driven()) && loop().cached_now() - read_at_ > just_read) read();
+}
+
+void Connection::on_ready(short events) noexcept {
+  if (events != POLLOUT) read();
+  if ((events & POLLOUT) != 0 && is_open()) write();
+  if (handler_ != nullptr) handler_->on_progress();
+}
+
+void Connection::write() noexcept {
+  while (output_sent_ < output_.size()) {
+    const Transfer sent = stream_->send(std::string_view(output_).substr(output_sent_));
+    if (sent.status == Transfer::Status::would_block) break;
+    if (sent.status != Transfer::Status::ok) {
+      read();  // the server may have said why it closed the connection
+      return on_broken(sent);
     }
-  } catch (...) {
-    dead_ = true;
-    error_ = {Errc::connection_closed, out_of_memory};
+    output_sent_ += sent.bytes;
+    bytes_sent_ += sent.bytes;
   }
-  return nullptr;
+  if (output_sent_ >= output_.size() / 2) output_.erase(0, std::exchange(output_sent_, 0));
+  if (output_.empty() && output_.capacity() > 4 * max_output) std::string().swap(output_);
+  watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
 }
 
-const Reply* Connection::next_owed(const Limits& limits) noexcept {
-  if (owed_ == 0) return nullptr;
-  const Reply* const reply = hear(limits);
-  if (reply != nullptr) --owed_;
-  return reply;
-}
-
-bool Connection::drain_owed() noexcept {
-  while (next_owed() != nullptr) {
+void Connection::read() noexcept {
+  std::array<char, 16'384> buffer;
+  // With the loop's next turn it goes on, so that a fast server does not delay timers. Abandoned replies may hide the
+  // end of the stream, and the loop may have no next turn before the next request.
+  for (bool more = true; more && is_open();) {
+    const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
+    const Transfer received = stream_->receive(buffer);
+    read_at_ = loop().now();
+    if (received.status == Transfer::Status::would_block) return;
+    if (received.status != Transfer::Status::ok) return on_broken(received);
+    try {
+      parse({buffer.data(), received.bytes});
+    } catch (const std::bad_alloc&) {
+      close({Errc::connection_closed, out_of_memory});
+    }
+    more = is_open() && (abandoned || stream_->has_buffered_input());
   }
-  return dead_ || owed_ == 0;
 }
 
-std::optional<std::int64_t> Connection::server_time_at_most(Deadline now) const noexcept {
-  if (!server_time_) return std::nullopt;
-  return server_time_->micros +
-         std::chrono::duration_cast<std::chrono::microseconds>(now - server_time_->before).count();
+void Connection::parse(std::string_view bytes) {
+  reader_.feed(bytes);
+  while (is_open() && !reader_.empty()) {
+    if (is_idle() && !subscriber_)
+      return close({Errc::bad_reply, fmt::format("{} sent something that nobody asked for", server_)});
+    switch (reader_.next()) {
+      case ReplyReader::State::needs_more: return;
+      case ReplyReader::State::ready: on_reply(reader_.reply()); break;
+      case ReplyReader::State::broken:
+        return close({Errc::bad_reply,
+                      fmt::format("{} answered something that is no reply ({}). Is it a Redis or Valkey server?",
+                                  server_, reader_.trouble())});
+    }
+  }
 }
 
-void Connection::saw_time_reply() noexcept {
-  if (reply().kind != Reply::Kind::array || reply().elements != 2) return;
-  const auto& parts = reply().items;
-  const Decimal seconds(parts[0].integer), micros(parts[1].integer);
-  const bool numbers = parts[0].kind == Reply::Kind::integer;  // Dragonfly
-  saw_server_time(called_at_, LeaseClock::now(),
-                  numbers ? to_micros(seconds, micros) : to_micros(parts[0].text, parts[1].text));
+void Connection::on_reply(Reply& reply) {
+  if (subscriber_ && is_message(reply)) return handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
+  if (is_idle()) return;
+  InFlight& entry = in_flight_.all().front();
+  Request* const request = entry.request;
+  if (reply.is_error()) {
+    if (login_ && is_logged_out(reply.text)) {
+      login_.refuse();
+      bytes_sent_ = 0;  // the server refuses all later requests too, so none is in doubt
+      return close({Errc::connection_closed,
+                    fmt::format("the login of a connection to {} has expired ({})", server_, quotable(reply.text))});
+    }
+    if (classify(reply.text).proof == Proof::needs_eval) state_.missing_scripts |= entry.scripts;
+    if (subscriber_ && request == nullptr) retired_ = true;  // if UNSUBSCRIBE is refused, only closing does it
+  }
+  progress_at_ = read_at_;
+  if (request != nullptr && request->on_reply) request->on_reply(reply);
+  if (--entry.replies > 0) return;
+
+  in_flight_.pop_front();
+  ++completed_;
+  overdue_at_ = is_idle() ? Deadline::max() : in_flight_.front().deadline;
+  if (request == nullptr) return;
+  Response& response = request->response_;
+  round_trip_.saw(read_at_ - response.sent_at);
+  response.delivery = Delivery::replied;
+  response.received_at = read_at_;
+  response.reply = std::move(reply);
+  request->connection_ = nullptr;
+  request->done_.set();
 }
 
-LeaseClock::duration Connection::server_time_error(Deadline now) const noexcept {
-  if (!server_time_) return LeaseClock::duration::max();
-  return server_time_->error + (now - server_time_->before) / 100;
+void Connection::on_broken(const Transfer& transfer) noexcept {
+  const Errc code = is_tls_error(transfer.error) ? Errc::tls_failed : Errc::connection_closed;
+  close(error_or(code, [&] {
+    if (transfer.status == Transfer::Status::closed)
+      return Error{code, fmt::format("{} closed the connection", server_)};
+    return Error{code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())};
+  }));
 }
 
-void Connection::saw_server_time(Deadline before, Deadline after, std::int64_t micros) noexcept {
-  server_time_ = ServerTime{before, micros, after - before};
+void Connection::close(Error error) noexcept {
+  if (!is_open()) return;
+  error_ = std::move(error);
+  unwatch();
+  shutdowns_.clear();
+  stream_.reset();
+  for (const InFlight& entry : in_flight_.all()) {
+    if (entry.request != nullptr)
+      entry.request->fail(entry.end <= bytes_sent_ ? Delivery::in_doubt : Delivery::not_executed, error_);
+  }
+  in_flight_.clear();
 }
 
 }  // namespace redlease::inline v0::detail

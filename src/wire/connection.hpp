@@ -1,148 +1,166 @@
 #pragma once
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <memory>
-#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cluster_member.hpp"
-#include "exchange.hpp"
+#include "../base/fifo.hpp"
+#include "../io/loop.hpp"
+#include "encoder.hpp"
 #include "login_ticket.hpp"
-#include "redlease/clock.hpp"
-#include "redlease/endpoint.hpp"
-#include "redlease/error.hpp"
-#include "redlease/export.hpp"
-#include "resp.hpp"
-#include "transport.hpp"
+#include "response.hpp"
+#include "round_trip.hpp"
 
 namespace redlease::inline v0::detail {
 
-class Handshake;
+class Connection;
 
-/// Why a server has not answered on an open connection: the limit was reached, or a stop was requested.
-REDLEASE_EXPORT Error no_answer(std::string_view server, bool stopped = false);
+// Why there is no reply on an open connection.
+REDLEASE_EXPORT Error no_reply(std::string_view server, bool stopped = false);
 
-/// One connection to one server, ready for commands after its handshake (AUTH, SELECT, CLIENT SETNAME, TIME). Not
-/// thread-safe.
-///
-/// A call that times out leaves its reply owed. Replies come in order and are counted, so a late reply is never taken
-/// for the reply to a later request. A pool takes back only connections that owe nothing.
-class REDLEASE_EXPORT Connection {
+// Commands that are written together, and the place for their response. Destroying it abandons them: if they were not
+// encoded yet they never are, and otherwise their replies are discarded.
+class Request : public ListHook<Request> {
  public:
-  ~Connection();
+  using Encode = FunctionRef<void(Encoder&)>;
 
-  /// Does the handshake over a connected transport. See Dialer for making the transport.
-  static Result<std::unique_ptr<Connection>> open(const Endpoint&, std::unique_ptr<Transport>, Handshake&,
-                                                  const Limits&);
+  // `encode` is called when a connection takes the request. A reply is expected by `deadline`.
+  Request(Loop& loop, Encode encode, Deadline deadline, Response& response)
+      : encode_(encode), deadline_(deadline), response_(response), done_(loop) {}
+  ~Request();
 
-  /// Sends one command and waits for its reply. Skips replies that are still owed to earlier commands. Returns
-  /// `answered` if the reply came: see reply(), which may be an error reply. Otherwise see error(). Requires !dead().
-  /// Allocates nothing if all goes well and frame and reply are small. If the frame holds several `commands`, the last
-  /// reply counts.
-  Delivery call(std::string_view frame, const Limits& limits, std::size_t commands = 1);
+  // co_await returns true when the response is there. Otherwise wait again, or call give_up() of the Link or
+  // Connection.
+  [[nodiscard]] Signal::Awaiter wait(const Limits& limits) noexcept { return done_.wait(limits); }
+  [[nodiscard]] Signal::Awaiter wait(Deadline until) noexcept { return done_.wait(until); }
+  bool in_flight() const noexcept { return connection_ != nullptr; }
+  // Its deadline has passed in flight.
+  void on_overdue() const noexcept;
 
-  /// Sends commands without waiting; their replies are owed from then on. Returns true if everything was sent;
-  /// otherwise see error().
-  bool send(std::string_view frame, const Limits& limits, std::size_t commands = 1);
-
-  /// The next owed reply, valid until the next call of any function. By default returns only a reply that has already
-  /// arrived, without waiting. Null if none came within the limits, or if the connection is dead: see error().
-  const Reply* next_owed(const Limits& = {Deadline::min(), {}}) noexcept;
-
-  /// The next message that the server pushes, as it does to subscribers; valid until the next call of any function.
-  /// Null if none came within the limits, or if the connection is dead: see error(). Requires that no reply is owed.
-  const Reply* hear(const Limits&) noexcept;
-
-  const Reply& reply() const noexcept { return reader_.reply(); }
-  /// See ReplyReader::raise_limits() and restore_limits().
-  void raise_reply_limits() noexcept { reader_.raise_limits(); }
-  void restore_reply_limits() noexcept { reader_.restore_limits(); }
-  const Error& error() const noexcept { return error_; }
-  /// Why next_owed() returned null although a reply is owed. `stopped`: a stop was requested.
-  Error why_silent(bool stopped = false) const { return dead_ && error_.code ? error_ : no_answer(server_, stopped); }
-  /// The time just before the latest request was sent.
-  Deadline called_at() const noexcept { return called_at_; }
-  /// The server's name for messages.
-  const std::string& server() const noexcept { return server_; }
-
-  /// A call failed on this connection: it owes replies or is dead.
-  bool broken() const noexcept { return dead_ || owed_ > 0; }
-  /// The connection cannot be used any more: it is closed, or its stream is out of step.
-  bool dead() const noexcept { return dead_; }
-
-  /// No unexpected bytes have arrived, and the server has not closed the connection. Never blocks.
-  bool quiet() noexcept { return !broken() && reader_.empty() && transport_->quiet(); }
-
-  /// Discards the owed replies that have arrived, without waiting. Returns true if none is owed any more or the
-  /// connection is dead.
-  bool drain_owed() noexcept;
-
-  /// Closes this connection when a stop is requested: its server is no longer the one to use.
-  void end_with(std::stop_source end);
-  /// The server has said that it is a replica, so the connection is dead from now on. If end_with() was called,
-  /// requests that stop and returns true.
-  bool saw_replica() noexcept;
-
-  /// The server is this node of a cluster, which must outlive the connection.
-  void join(ClusterMember& node, Asking asking) noexcept { node_ = &node, asking_ = asking; }
-  /// Null: the server is no cluster's, as far as we know.
-  ClusterMember* cluster() const noexcept { return node_; }
-  bool asking() const noexcept { return asking_ == Asking::yes; }
-
-  /// The login came from a provider, so it may expire while the connection is open.
-  void set_login(const LoginTicket& ticket) noexcept { login_ = ticket; }
-  /// The last reply says that this login has expired. The request was not executed, and the connection is dead: see
-  /// error(). A new connection logs in again.
-  bool logged_out() const noexcept { return logged_out_; }
-
-  /// The descriptor to poll for replies; -1 if there is none.
-  int descriptor() const noexcept { return transport_->descriptor(); }
-
-  /// An empty buffer for the caller's frames. Its memory is reused.
-  std::string& frame() noexcept { return frame_.clear(), frame_; }
-
-  /// An upper bound of the server's clock now, in microseconds since its epoch. Empty if the server never reported its
-  /// time.
-  std::optional<std::int64_t> server_time_at_most(Deadline now) const noexcept;
-  /// How much too high that bound may be: the round trip of the report, plus 1 % of the time since, for clock drift.
-  /// The longest duration if the server never reported its time.
-  LeaseClock::duration server_time_error(Deadline now) const noexcept;
-  /// The server reported the time `micros`. The request was sent after `before`, and the reply had arrived at `after`.
-  void saw_server_time(Deadline before, Deadline after, std::int64_t micros) noexcept;
-  /// Does the same with the current reply, if it has the form of a TIME reply.
-  void saw_time_reply() noexcept;
+  // If set, gets each reply as it arrives. Otherwise only the last one counts.
+  FunctionRef<void(const Reply&)> on_reply;
 
  private:
-  Connection(const Endpoint&, std::unique_ptr<Transport>);
-  std::optional<Error> introduce(Handshake&, const Limits&);
-  // `frame`: the frame if it holds one command. An error then names that command if the connection breaks.
-  bool await(Exchange&, const Limits&, std::string_view frame = {});
-  void fail(const Io&, const Exchange&, std::string_view frame = {});
-  void no_reply();
-  void check_login();
+  friend class Connection;
+  friend class Link;
+  void fail(Delivery, const Error&) noexcept;
+  void leave_backlog() noexcept;
 
-  std::unique_ptr<Transport> transport_;
-  std::string server_;
-  ReplyReader reader_;
-  std::string frame_;
-  Error error_;
-  Deadline called_at_{};
-  std::size_t owed_{0};
-  bool dead_{false};
-  bool logged_out_{false};
-  LoginTicket login_;
-  struct ServerTime {
-    Deadline before;
-    std::int64_t micros;
-    LeaseClock::duration error;
+  const Encode encode_;
+  const Deadline deadline_;
+  Response& response_;
+  Signal done_;
+  std::size_t* backlog_size_{nullptr};
+  Connection* connection_{nullptr};
+  std::uint64_t sequence_{0};
+};
+
+// One non-blocking connection that many requests share. Replies come in the order of the requests. It never resends:
+// a request could land behind its own withdrawal.
+class Connection final : public Pollable {
+ public:
+  class Handler {
+   public:
+    // Replies have arrived, output was written, or the connection has closed. May destroy it.
+    virtual void on_progress() noexcept = 0;
+    virtual void on_message(const Connection&, std::string_view channel, std::string_view message) = 0;
+
+   protected:
+    ~Handler() = default;
   };
-  std::optional<ServerTime> server_time_;
-  struct End;
-  std::unique_ptr<End> end_;
-  ClusterMember* node_{nullptr};
-  Asking asking_{Asking::no};
+
+  // `server`: for messages.
+  Connection(Loop&, std::unique_ptr<Stream>, std::string server);
+  ~Connection();
+
+  const std::string& server() const noexcept { return server_; }
+  ConnectionState& state() noexcept { return state_; }
+  ReplyReader& reader() noexcept { return reader_; }
+  RoundTrip round_trip() const noexcept { return round_trip_; }
+  // `subscriber`: the server may push messages.
+  void set_handler(Handler& handler, bool subscriber) noexcept { handler_ = &handler, subscriber_ = subscriber; }
+
+  // Encodes the request. It is written, with all others of this turn, before the loop polls again.
+  void send(Request&) noexcept;
+  // The same for a request whose reply nobody needs. False: it will not be sent.
+  [[nodiscard]] bool post(Request::Encode, Deadline);
+  // Ends a request in flight whose limits were reached. Other requests are not affected.
+  void give_up(Request&, bool stopped);
+  // Sends commands and waits for all their replies.
+  Task<Result<std::vector<Reply>>> call(Request::Encode, const Limits&);
+
+  // Reads what has arrived while nobody polled. A request to a server that has closed the connection would be in doubt.
+  void catch_up() noexcept;
+
+  bool is_open() const noexcept { return stream_ != nullptr; }
+  bool is_idle() const noexcept { return in_flight_.empty(); }
+  // The window is used up. It bounds how many requests one broken connection leaves in doubt.
+  bool is_full() const noexcept;
+  // A request is overdue and no reply has come for a while: the connection may be dead without a sign.
+  bool is_stalled() const noexcept;
+  // It must get no new requests. Those in flight may still get replies.
+  bool is_retired() const noexcept { return retired_ || !is_open() || primary_.stop_requested(); }
+  // Why it is closed.
+  const Error& error() const noexcept { return error_; }
+  void close(Error) noexcept;
+
+  // Closes the connection when the token stops, on any thread.
+  void close_on(const std::stop_token&);
+  // The same for the source that all connections to this primary share.
+  void set_primary(std::stop_source);
+  // The server has become a replica. Retires this connection, and closes all that share its source.
+  void on_demoted() noexcept;
+
+  // Of a login from ClientOptions::credentials.
+  const LoginTicket& login() const noexcept { return login_; }
+  void set_login(const LoginTicket& ticket) noexcept { login_ = ticket; }
+
+ private:
+  friend class Request;
+  struct InFlight {
+    Request* request;   // null: abandoned
+    std::uint64_t end;  // the stream's offset after its last byte
+    Deadline deadline;
+    std::uint32_t replies, scripts;
+  };
+  struct Shutdown {
+    const Stream* stream;
+    void operator()() const noexcept { stream->shutdown(); }
+  };
+
+  void on_ready(short events) noexcept override;
+  void flush() noexcept override { on_ready(POLLOUT); }
+  void write() noexcept;
+  void read() noexcept;
+  void parse(std::string_view bytes);
+  void on_reply(Reply&);
+  void on_broken(const Transfer&) noexcept;
+  InFlight& entry_of(const Request& request) noexcept { return in_flight_.all()[request.sequence_ - completed_]; }
+
+  const std::string server_;
+  std::unique_ptr<Stream> stream_;
+  std::list<std::stop_callback<Shutdown>> shutdowns_;
+  std::stop_source primary_{std::nostopstate};
+  Handler* handler_{nullptr};
+  ConnectionState state_;
+  LoginTicket login_;
+  ReplyReader reader_;
+  RoundTrip round_trip_;
+  Error error_;
+
+  std::string output_;
+  std::size_t output_sent_{0};  // of the bytes in output_
+  std::uint64_t bytes_sent_{0};
+  Fifo<InFlight> in_flight_;
+  std::uint64_t completed_{0};  // requests that have left in_flight_
+  Deadline read_at_{};
+  Deadline progress_at_{};                // the latest reply, or the first request after being idle
+  Deadline overdue_at_{Deadline::max()};  // the deadline of a request in flight
+  bool subscriber_{false}, retired_{false};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "../base/mutex.hpp"
-#include "../base/nap.hpp"
 #include "../base/out_of_memory.hpp"
 #include "../os/thread.hpp"
 #include "credential_schedule.hpp"
@@ -30,14 +29,13 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   struct Server {
     explicit Server(Endpoint at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
     bool known() const noexcept { return login.ticket.version != 0; }
-    bool refused() const noexcept { return known() && *login.ticket.last_refused == login.ticket.version; }
-    bool in_use() const noexcept { return login.ticket.last_refused.use_count() > 1; }
+    bool refused() const noexcept { return known() && login.ticket.status->last_refused == login.ticket.version; }
+    bool in_use() const noexcept { return login.ticket.status.use_count() > 1; }
 
     Endpoint endpoint;  // never changes, so the provider reads it without the mutex
-    Login login{{}, {std::make_shared<std::atomic<std::uint64_t>>(0)}};
+    Login login{{}, {std::make_shared<LoginStatus>()}};
     CredentialSchedule schedule;
     std::shared_ptr<const Error> failure;  // of the last call
-    std::uint64_t returns{0};              // calls that have ended
     bool urgent{false};
     Deadline used_at{};
     std::optional<Deadline> refused_since;
@@ -98,8 +96,13 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     const MutexLock lock(mutex);
     if (!failure) {
       server.schedule.on_credentials(call.started, LeaseClock::now(), credentials.valid_for, server.refused());
-      server.login.credentials = std::move(credentials);
-      ++server.login.ticket.version;
+      Login& login = server.login;
+      ++login.ticket.version;
+      login.ticket.expires = credentials.valid_for.value_or(Millis(0)) > Millis(0);
+      if (credentials.user != login.credentials.user || credentials.password != login.credentials.password) {
+        login.ticket.status->last_changed = login.ticket.version;
+      }
+      login.credentials = std::move(credentials);
     }
     call.done = true;
     on_return(server, std::move(failure));
@@ -109,7 +112,7 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     if (failure) server.schedule.on_failure(LeaseClock::now());
     server.failure = std::move(failure);
     server.urgent = false;
-    ++server.returns;
+    server.login.ticket.status->changed.notify_all();
     changed.notify_all();
   }
 
@@ -141,7 +144,7 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     changed.notify_all();
     for (Call& call : calls) {
       const Deadline until = deadline_after(call.started, shutdown_timeout);
-      while (!call.done && LeaseClock::now() < until) changed.wait_for(mutex, slice(until));
+      while (!call.done && LeaseClock::now() < until) changed.wait_for(mutex, until - LeaseClock::now());
       call.done ? call.thread.join() : call.thread.detach();
     }
   }
@@ -170,45 +173,52 @@ CredentialCache::CredentialCache(Provider provider)
 
 CredentialCache::~CredentialCache() = default;
 
-Result<CredentialCache::Login> CredentialCache::get(const Endpoint& at, const Limits& limits, bool retry) {
+Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Endpoint& at, const Limits& limits,
+                                                          bool retry) {
   Scheduler& scheduler = scheduler_.get();
   State& state = *scheduler.state;
-  const MutexLock lock(state.mutex);
-  State::Server& server = state.server_at(at);
-  const Deadline now = LeaseClock::now();
-  if (!server.schedule.expired(now) && !server.refused()) return Login(server.login);
-  try {
-    if (!scheduler.thread.joinable()) scheduler.thread = start_thread("redlease-login", [&state] { state.run(); });
-  } catch (const std::system_error&) {
-    return *State::failure_at(server, "no thread could be started for it");
-  }
-  server.urgent = true;
-  state.changed.notify_all();
+  LoginTicket before;  // also keeps the server from being forgotten
+  std::optional<Broadcast::Listener> returned;
+  Deadline until{};
+  bool fall_back = false;
+  {
+    const MutexLock lock(state.mutex);
+    State::Server& server = state.server_at(at);
+    const Deadline now = loop.now();
+    if (!server.schedule.expired(now) && !server.refused()) co_return Login(server.login);
+    try {
+      if (!scheduler.thread.joinable()) scheduler.thread = start_thread("redlease-login", [&state] { state.run(); });
+    } catch (const std::system_error&) {
+      co_return *State::failure_at(server, "no thread could be started for it");
+    }
+    server.urgent = true;
+    state.changed.notify_all();
 
-  // Half of the time is kept for trying the old login. Without one, a little is kept, so that this error reaches a
-  // caller that waits on another thread with the same limit.
-  const bool fall_back = server.known() && !retry;
-  const auto left = std::max(limits.deadline, now) - now;
-  const Deadline until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
-                                   : deadline_after(now, left - left / 8);
-  const LoginTicket before = server.login.ticket;  // also keeps `server` from being forgotten
-  const auto returned = [&, returns = server.returns] { return server.returns != returns; };
-  const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(true) > until;
-  while (!backing_off && !returned() && !limits.stop.stop_requested() && LeaseClock::now() < until) {
-    state.changed.wait_for(state.mutex, limits.stop, slice(until), returned);
+    // Half of the time is kept for trying the old login. Without one, a little is kept, so that this error reaches a
+    // caller that began to wait a moment earlier with the same timeout.
+    fall_back = server.known() && !retry;
+    const auto left = time_left(limits.deadline, now);
+    until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
+                      : deadline_after(now, left - left / 8);
+    before = server.login.ticket;
+    const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(true) > until;
+    if (!backing_off) returned.emplace(loop, before.status->changed);
   }
+  if (returned) co_await returned->wait(until, limits.stop);
 
   if (limits.stop.stop_requested()) {
-    return Error{Errc::cancelled,
-                 fmt::format("a stop was requested while waiting for the credentials for {}", at.display)};
+    co_return Error{Errc::cancelled,
+                    fmt::format("a stop was requested while waiting for the credentials for {}", at.display)};
   }
-  if (fall_back || server.login.ticket.version != before.version) return Login(server.login);
-  if (server.failure) return *server.failure;
-  if (server.known() && !server.schedule.pending_since()) return Login(server.login);  // backing off
-  return Error{Errc::timed_out,
-               fmt::format("ClientOptions::credentials gave no login for {} within the limit; nothing was executed. "
-                           "It hangs, or the limit is too short",
-                           at.display)};
+  const MutexLock lock(state.mutex);
+  const State::Server& server = state.server_at(at);
+  if (fall_back || server.login.ticket.version != before.version) co_return Login(server.login);
+  if (server.failure) co_return *server.failure;
+  if (server.known() && !server.schedule.pending_since()) co_return Login(server.login);  // backing off
+  co_return Error{Errc::timed_out,
+                  fmt::format("ClientOptions::credentials gave no login for {} within the limit; nothing was executed. "
+                              "It hangs, or the limit is too short",
+                              at.display)};
 }
 
 void CredentialCache::on_accepted(const Endpoint& at, const LoginTicket& ticket) {
@@ -219,7 +229,7 @@ void CredentialCache::on_accepted(const Endpoint& at, const LoginTicket& ticket)
   server.refused_since.reset();
   if (!server.failure) server.schedule.on_login();
   std::uint64_t version = ticket.version;
-  ticket.last_refused->compare_exchange_strong(version, 0);  // the server has caught up with the provider
+  ticket.status->last_refused.compare_exchange_strong(version, 0);  // the server has caught up with the provider
 }
 
 bool CredentialCache::on_refused(const Endpoint& at, const LoginTicket& ticket) {

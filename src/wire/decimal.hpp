@@ -8,6 +8,9 @@
 #include <string_view>
 #include <system_error>
 
+#include "redlease/clock.hpp"
+#include "redlease/types.hpp"
+
 namespace redlease::inline v0::detail {
 
 // Converts a number to text without allocating.
@@ -15,6 +18,8 @@ class Decimal {
  public:
   explicit Decimal(std::int64_t value) noexcept
       : size_(static_cast<std::size_t>(std::to_chars(text_.begin(), text_.end(), value).ptr - text_.begin())) {}
+  explicit Decimal(Millis time) noexcept : Decimal(time.count()) {}
+  explicit Decimal(FencingToken fence) noexcept : Decimal(static_cast<std::int64_t>(fence)) {}
   operator std::string_view() const noexcept { return {text_.data(), size_}; }
 
  private:

@@ -60,8 +60,8 @@ class ReplyReader {
   /// Parses the next reply if enough bytes are there. Once broken, always broken.
   State next();
 
-  /// The reply that next() parsed; valid until the next call of next().
-  const Reply& reply() const noexcept { return root_; }
+  /// The reply that next() parsed; valid until the next call of next(). It may be moved from.
+  Reply& reply() noexcept { return root_; }
 
   /// Raises the size limits to fit the slot map of any cluster.
   void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }

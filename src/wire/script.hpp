@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <string_view>
 
 namespace redlease::inline v0::detail {
@@ -6,11 +7,15 @@ namespace redlease::inline v0::detail {
 // A Lua script and its SHA-1 in lower-case hexadecimal, by which a server finds a script that it has cached.
 class Script {
  public:
-  consteval Script(std::string_view source, std::string_view sha) : source_(source), sha_(sha) {}
+  // `number`: below 32, and different for each script.
+  consteval Script(unsigned number, std::string_view source, std::string_view sha)
+      : bit_(1U << number), source_(source), sha_(sha) {}
+  constexpr std::uint32_t bit() const noexcept { return bit_; }
   constexpr std::string_view source() const noexcept { return source_; }
   constexpr std::string_view sha() const noexcept { return sha_; }
 
  private:
+  std::uint32_t bit_;
   std::string_view source_, sha_;
 };
 

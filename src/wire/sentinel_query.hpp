@@ -6,19 +6,17 @@
 
 #include "connection.hpp"
 #include "primary_tracker.hpp"
+#include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
 
 // One endpoint for each address of the host, at least one. Errors: those of resolve().
-REDLEASE_EXPORT Result<std::vector<Endpoint>> resolve_sentinels(const Endpoint&, const Limits&);
+Task<Result<std::vector<Endpoint>>> resolve_sentinels(Loop&, const Endpoint&, const Limits&);
 
 // Asks a sentinel for the primary of this name, and subscribes to its failovers.
-Result<SentinelReport> query_sentinel(Connection&, std::string_view primary, const Limits&);
-
-// Whether this message of the subscription reports a failover of that primary.
-bool is_failover_of(const Reply& message, std::string_view primary) noexcept;
+Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Limits&);
 
 // The server's run_id; empty if it refuses INFO. Errors: not_ready if it is a replica, and those of the connection.
-Result<std::string> query_primary(Connection&, const Limits&);
+Task<Result<std::string>> query_primary(Connection&, const Limits&);
 
 }  // namespace redlease::inline v0::detail

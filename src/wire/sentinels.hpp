@@ -1,22 +1,16 @@
 #pragma once
 // Finds out from sentinels which server is the primary.
-#include <condition_variable>
-#include <cstddef>
 #include <list>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
+#include <utility>
 #include <vector>
 
-#include "../base/mutex.hpp"
-#include "../os/waker.hpp"
 #include "background_timeout.hpp"
-#include "connection.hpp"
+#include "dialer.hpp"
 #include "primary_tracker.hpp"
-#include "redlease/clock.hpp"
-#include "redlease/endpoint.hpp"
-#include "redlease/error.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -27,63 +21,70 @@ struct Primary {
   std::stop_source given_up{};
 };
 
-// Asks sentinels for the primary, and again when one of them reports a failover. Thread-safe. Each address of each
-// host name has a thread that asks it and then listens to it, so a hung one delays nobody.
+// Asks sentinels for the primary, and again when one of them reports a failover. Each address of each host name has a
+// task that asks it and then listens to it, so a hung one delays nobody. Tasks of any loop may use it.
 class Sentinels {
  public:
-  // `group`: the endpoint that names the sentinels. It must outlive this object.
-  explicit Sentinels(const Endpoint& group);
-  ~Sentinels();
-  Sentinels(const Sentinels&) = delete;
-  Sentinels& operator=(const Sentinels&) = delete;
+  // `home` runs the watchers. Its tasks must never lock another loop. `group`: the endpoint that names the sentinels.
+  Sentinels(Loop& home, Endpoint group);
+
+  const Endpoint& group() const noexcept { return group_; }
 
   // The primary, as far as it is known. The first call waits until a sentinel has named it, and then until most have
-  // answered, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
-  // why no sentinel answered.
-  Result<Primary> primary(const Limits&);
-
+  // replied, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
+  // why no sentinel replied.
+  Task<Result<Primary>> primary(Loop&, const Limits&);
   // Checks that a new connection has reached that primary, and not a replica or another server at its address.
-  std::optional<Error> verify(const Primary&, Connection&, const Limits&);
-
+  Task<std::optional<Error>> verify(const Primary&, Connection&, const Limits&);
   // The primary could not be used. The sentinels are asked again, in the background.
-  void on_failure(const Primary&, const Error&) noexcept;
+  void on_failure(const Primary&, const Error&, Deadline now) noexcept;
 
  private:
-  // Once its thread runs, only that changes it, and with the mutex.
+  // Only its own task changes it, and with the mutex.
   struct Watcher {
     const Endpoint* name{nullptr};      // as in the URL
     std::optional<Endpoint> address{};  // one address of that name
-    Waker woken{};
     std::optional<SentinelReport> report{};
     Error error{};              // of the last query, if there is no report
     std::string sentinel_id{};  // of the first sentinel here, or the latest that a majority agreed with
-    bool tried{false};
-    std::jthread thread{};
+    bool tried{false}, started{false};
   };
 
-  void start() REDLEASE_REQUIRES(mutex_);
-  void watch(Watcher&, const std::stop_token&) noexcept;
-  bool assign(Watcher&, std::vector<Endpoint> addresses, const std::stop_token&);
-  bool query(Watcher&, const std::stop_token&);
-  void listen(Watcher&, Connection&, const std::stop_token&) const noexcept;
-  void on_error(Watcher&, Error) noexcept;
+  std::optional<Result<Primary>> settled_primary(Deadline now, const Limits&, Deadline& wait_until);
+  void start_watchers();
+  Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
+  bool assign(Watcher&, std::vector<Endpoint> addresses);
+  Task<bool> query(Watcher&, Signal& requery);
+  void on_error(Watcher&, Error);
   void on_report(Watcher&, SentinelReport);
-  void count_result(Watcher&) noexcept REDLEASE_REQUIRES(mutex_);
   bool is_current(const Primary&) const noexcept REDLEASE_REQUIRES(mutex_);
   std::vector<SentinelReport> reports() const REDLEASE_REQUIRES(mutex_);
   Error why_unknown() const REDLEASE_REQUIRES(mutex_);
 
-  const Endpoint& group_;
+  Loop& home_;
+  const Endpoint group_;
   BackgroundTimeout timeout_;
+  Broadcast changed_, requery_;
   Mutex mutex_;
-  std::condition_variable_any changed_;
   PrimaryTracker tracker_ REDLEASE_GUARDED_BY(mutex_);
   std::optional<Primary> primary_ REDLEASE_GUARDED_BY(mutex_);
   bool settled_ REDLEASE_GUARDED_BY(mutex_){false};  // callers no longer wait for more reports
   Deadline settle_at_ REDLEASE_GUARDED_BY(mutex_){Deadline::max()};
-  std::size_t results_ REDLEASE_GUARDED_BY(mutex_){0};  // queries that have ended
   std::list<Watcher> watchers_ REDLEASE_GUARDED_BY(mutex_);
-  std::list<Watcher> retired_ REDLEASE_GUARDED_BY(mutex_);  // their addresses are gone; not joined yet
+  TaskGroup tasks_;
+};
+
+// Connects to the primary that the sentinels name, if it confirms that it is one. Until it does, an attempt continues
+// within its limits. After a failover, all connections to the former primary are closed.
+class PrimaryDialer final : public Dialer {
+ public:
+  PrimaryDialer(Loop& loop, std::shared_ptr<Sentinels> sentinels)
+      : Dialer(loop, sentinels->group()), sentinels_(std::move(sentinels)) {}
+  Task<Opened> open(const Limits&) override;
+  bool follows_failover() const noexcept override { return true; }
+
+ private:
+  const std::shared_ptr<Sentinels> sentinels_;
 };
 
 }  // namespace redlease::inline v0::detail

@@ -43,6 +43,12 @@ inline bool is_passing(const std::error_code& code) noexcept {
          code == Errc::not_ready || code == Errc::cancelled;
 }
 
+// Whether no server was reached, or it went silent.
+inline bool is_unreachable(const std::error_code& code) noexcept {
+  return code == Errc::connect_failed || code == Errc::connection_closed || code == Errc::timed_out ||
+         code == Errc::resolve_failed;
+}
+
 // Whether the server refused a command because it is a replica. `error_text`: of any command, also inside a script.
 bool is_from_replica(std::string_view error_text) noexcept;
 

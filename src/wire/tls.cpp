@@ -12,8 +12,10 @@
 #include <string>
 #include <utility>
 
+#include "../io/future.hpp"
+#include "../os/thread.hpp"
 #include "tls_context.hpp"
-#include "tls_transport.hpp"
+#include "tls_stream.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -58,18 +60,34 @@ Result<TlsSession> make_session(SSL_CTX* context, const Endpoint& endpoint) {
   return session;
 }
 
-Error explained(const Io& end, const TlsTransport& transport, const Endpoint& endpoint) {
+Error exiting(const Endpoint& endpoint) {
+  return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
+}
+
+// Reads files, and may parse hundreds of certificates, so it does not run on a loop.
+Result<TlsSession> load_session(const Endpoint& endpoint) {
+  const OpensslUse use;
+  if (!use) return exiting(endpoint);
+  const auto context = tls_context(endpoint.tls);
+  if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
+  return make_session(context.value().get(), endpoint);
+}
+
+// `end`: would_block if the limits were reached.
+Error explained(const Transfer& end, const TlsStream& stream, const Endpoint& endpoint, bool stopped) {
+  const OpensslUse use;
+  if (!use) return exiting(endpoint);
   const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
     return failure(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
   };
   constexpr std::string_view without_tls = ". If it does not, the URL must begin with redis://";
-  if (end.status == IoStatus::cancelled) return error(Errc::cancelled, "stopped in the handshake");
-  if (end.status == IoStatus::timed_out) {
-    if (transport.heard()) return error(Errc::timed_out, "the handshake did not end within the limit");
+  if (stopped) return error(Errc::cancelled, "stopped in the handshake");
+  if (end.status == Transfer::Status::would_block) {
+    if (stream.has_received()) return error(Errc::timed_out, "the handshake did not end within the limit");
     return error(Errc::timed_out, "no answer to the handshake within the limit",
                  ". Does the server speak TLS on this port? If it does not, the URL must begin with redis://");
   }
-  if (const long verdict = transport.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
+  if (const long verdict = stream.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
     std::string why = fmt::format("the server's certificate was refused: {}", ::X509_verify_cert_error_string(verdict));
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
       why +=
@@ -89,9 +107,9 @@ Error explained(const Io& end, const TlsTransport& transport, const Endpoint& en
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST || reason == SSL_R_UNEXPECTED_MESSAGE) {
     return error(Errc::tls_failed, "the server does not seem to speak TLS on this port", without_tls);
   }
-  if (end.status == IoStatus::closed || end.error == std::errc::connection_reset ||
+  if (end.status == Transfer::Status::closed || end.error == std::errc::connection_reset ||
       end.error == std::errc::broken_pipe) {
-    if (transport.heard()) return error(Errc::connection_closed, "the server closed it in the handshake");
+    if (stream.has_received()) return error(Errc::connection_closed, "the server closed it in the handshake");
     return error(Errc::connection_closed,
                  "the server closed it without a word, and does not seem to speak TLS on this port", without_tls);
   }
@@ -104,18 +122,34 @@ Error explained(const Io& end, const TlsTransport& transport, const Endpoint& en
 
 bool is_tls_error(const std::error_code& error) noexcept { return error.category() == tls_category(); }
 
-Result<std::unique_ptr<Transport>> connect_tls(OwnedFd fd, const Endpoint& endpoint, const Limits& limits) {
-  const OpensslUse use;
-  if (!use) return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
-  auto context = tls_context(endpoint.tls);
-  if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
-  auto session = make_session(context.value().get(), endpoint);
-  if (!session.has_value()) return session.error();
-  auto transport = std::make_unique<TlsTransport>(std::move(fd), std::move(session).value());
-  if (const Io end = transport->handshake(limits); end.status != IoStatus::ok) {
-    return explained(end, *transport, endpoint);
+Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const Endpoint& endpoint,
+                                     const Limits& limits) {
+  const auto loaded = std::make_shared<Future<Result<TlsSession>>>();
+  try {
+    Endpoint target = endpoint;
+    target.credential_cache.reset();  // the thread may outlive the Client, and the provider must not
+    start_thread("redlease-tls", [loaded, target] { loaded->fulfil([&] { return load_session(target); }); }).detach();
+  } catch (const std::system_error& error) {
+    co_return failure(Errc::connect_failed, endpoint,
+                      fmt::format("no thread to load certificates on ({})", error.what()));
   }
-  return std::unique_ptr<Transport>(std::move(transport));
+  auto session = co_await loaded->get(loop, limits);
+  if (!session) {
+    co_return failure(limits.stop.stop_requested() ? Errc::cancelled : Errc::timed_out, endpoint,
+                      "the certificates were still being loaded; nothing was sent");
+  }
+  if (!session->has_value()) co_return session->error();
+
+  auto encrypted = std::make_unique<TlsStream>(std::move(stream), std::move(*session).value());
+  for (short events = 0;;) {
+    const Transfer step = encrypted->handshake(events);
+    if (step.status == Transfer::Status::ok) break;
+    if (step.status != Transfer::Status::would_block || loop.expired(limits))
+      co_return explained(step, *encrypted, endpoint, limits.stop.stop_requested());
+    co_await loop.wait_ready(*encrypted, events, limits);
+  }
+  stream = std::move(encrypted);
+  co_return std::nullopt;
 }
 
 }  // namespace redlease::inline v0::detail
@@ -126,8 +160,8 @@ namespace redlease::inline v0::detail {
 bool is_tls_error(const std::error_code&) noexcept { return false; }
 
 // Only an Endpoint that a program has filled in itself comes here: parse_endpoint refuses such a URL.
-Result<std::unique_ptr<Transport>> connect_tls(OwnedFd, const Endpoint& endpoint, const Limits&) {
-  return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const Endpoint& endpoint, const Limits&) {
+  co_return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,17 +1,18 @@
 #pragma once
 #include <memory>
+#include <optional>
 #include <system_error>
 
-#include "../os/fork.hpp"
-#include "transport.hpp"
+#include "../io/loop.hpp"
+#include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
 
 // Whether the error comes from OpenSSL and not from the network.
 bool is_tls_error(const std::error_code&) noexcept;
 
-// Does the TLS handshake over a connected socket in blocking mode. Errors: tls_failed, connection_closed, timed_out,
-// cancelled.
-Result<std::unique_ptr<Transport>> connect_tls(OwnedFd, const Endpoint&, const Limits&);
+// Does the TLS handshake, and replaces the connected stream with an encrypted one. Errors: tls_failed,
+// connection_closed, timed_out, cancelled.
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const Endpoint&, const Limits&);
 
 }  // namespace redlease::inline v0::detail

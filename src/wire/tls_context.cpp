@@ -19,7 +19,7 @@
 #include "../base/mutex.hpp"
 #include "../base/process_wide.hpp"
 #include "../os/file.hpp"
-#include "tls_transport.hpp"
+#include "tls_stream.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {

@@ -38,7 +38,7 @@ TEST(SlowNetwork, SlotLookupGetsTheOpTimeout) {
 TEST(SlowNetwork, SharedSubscriptionGetsTheOpTimeout) {
   const RedisServer server;
   FaultProxy network(server.url());
-  Client client(network.url(), {.max_inboxes = 0});
+  Client client(network.url());
   const Lease lease = taken(client, "job");
   network.on_new({.down = {.delay = 1'200ms}});
   const std::jthread waiter(

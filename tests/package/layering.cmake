@@ -1,10 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
 # Each folder of src is a layer. A file includes only files of its own layer and of those below it:
-#   os < base < plan, wire < store < service < lease < cli, testing
+#   os < base < io < plan, wire < store < service < lease < cli, testing
 # plan and wire do not know each other. Headers of include/redlease have no folder for their layer, so those that base does
 # not know are named here. No public header includes a C header or one of src.
-set(rank_os -1)
-set(rank_base 0)
+set(rank_os -2)
+set(rank_base -1)
+set(rank_io 0)
 set(rank_plan 1)
 set(rank_wire 1)
 set(rank_store 2)

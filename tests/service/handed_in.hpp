@@ -15,7 +15,7 @@ inline std::string this_threads_name() {
   ::pthread_getname_np(::pthread_self(), name.data(), name.size());
   return name.data();
 }
-inline bool on_the_thread_that_renews() { return this_threads_name() == "redlease-keeper"; }
+inline bool on_the_thread_that_renews() { return this_threads_name() == "redlease-renew"; }
 inline bool on_a_thread_of_the_library() { return this_threads_name().starts_with("redlease-"); }
 
 // Every event by one function.

@@ -23,7 +23,7 @@ int threads_named(std::string_view name) {
   }
   return count;
 }
-int keepers() { return threads_named("redlease-keeper"); }
+int keepers() { return threads_named("redlease-renew"); }
 
 class LifeOfAKeeper : public OnItsOwnServer {};
 

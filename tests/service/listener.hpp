@@ -14,11 +14,11 @@
 #include <string>
 #include <vector>
 
+#include "os/socket.hpp"
+#include "redlease/endpoint.hpp"
 #include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"
-#include "wire/tcp.hpp"
-#include "wire/transport.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -134,10 +134,6 @@ inline void expect_takes(Millis least, Millis most, const std::function<void()>&
     best = std::min(best, took);
   }
   EXPECT_IN_TIME(best, most);
-}
-
-inline std::string text(const Io& io) {
-  return std::to_string(static_cast<int>(io.status)) + " after " + std::to_string(io.bytes) + ": " + io.error.message();
 }
 
 }  // namespace redlease::inline v0

@@ -1,6 +1,7 @@
 #pragma once
-#include <memory>
+#include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <variant>
 
@@ -8,10 +9,13 @@
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
 #include "redlease/lease_info.hpp"
-#include "redlease/store/batch_executor.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0 {
+
+namespace detail {
+struct Engine;
+}
 
 /// What an acquire asks for. The views need to live only as long as the call. Keys include the Client's prefix, here
 /// and in all calls below.
@@ -22,7 +26,7 @@ struct AcquireRequest {
   std::optional<FencingToken> floor{};  ///< the fence that is granted is higher
   std::string_view holder{};            ///< "host:pid", no spaces
   std::string_view label{};             ///< LeaseOptions::label
-  Millis op_timeout{1'000};             ///< the limit for a withdrawal that a dropped Doubt sends
+  Millis op_timeout{1'000};             ///< the limit for a withdrawal of this request
 };
 
 /// The lease was granted.
@@ -32,12 +36,24 @@ struct Granted {
   bool partial{false};      ///< some servers of the store may lack the lease: a guard renews it early to repair that
 };
 
-class Doubt;
-class WaitSession;
+/// The requests for one token that got no reply. The Client withdraws them with LeaseStore::release.
+struct Doubt {
+  /// From this time on the store refuses them, if it has not executed them yet. Until then a withdrawal may overtake
+  /// them, so it is repeated afterwards. Deadline::min(): they are over. Deadline::max(): nobody knows.
+  Deadline refused_after{Deadline::min()};
+
+  /// The connection of the latest ones; 0: none. This member and the following are for the built-in stores.
+  std::uint64_t connection{0};
+  Deadline unordered_until{Deadline::min()};  ///< refused_after of those on other connections
+  std::string queue_entry{};                  ///< a waiter's, which a withdrawal removes too
+  bool several{false};                        ///< after one was undone, another may still be executed
+  bool withdrawn{false};                      ///< a withdrawal may be on its way, so the token is spent
+};
+
 /// The whole request was sent and no reply came, so the lease may have been granted.
 struct Doubtful {
-  std::unique_ptr<Doubt> doubt;  ///< never null
-  Error error;                   ///< what happened
+  Doubt doubt;  ///< until when
+  Error error;  ///< what happened
 };
 
 /// Exactly one of four outcomes. An Error proves that the server executed nothing.
@@ -50,6 +66,7 @@ struct Renewal {
   std::optional<FencingToken> fence{};              ///< adopt only
   Deadline counted_from{};                          ///< of renewed: read before the request left
   Error error{};                                    ///< of unknown and unavailable
+  bool partial{false};                              ///< of renewed: see Granted::partial
 };
 
 /// What a store says to a release.
@@ -60,35 +77,13 @@ struct Released {
   bool unheard{false};                                  ///< released, and the next in the queue could not be told
 };
 
-/// A store's part of a Claim: an acquire that may have been executed, and the means to follow it up. Nothing is
-/// withdrawn while it lives. Its destructor sends a withdrawal behind the request and does not wait for the answer;
-/// where the connection is lost, it sends nothing.
-class REDLEASE_EXPORT Doubt {
- public:
-  virtual ~Doubt() = default;
-  /// Whether retry() can follow the doubtful request on its connection. If not, withdraw and acquire with a new token.
-  virtual bool can_retry() noexcept = 0;
-  /// Sends the same request again, with the same token. If that is in doubt too, the answer is a new Doubtful and this
-  /// object is of no further use.
-  virtual Acquisition retry(const AcquireRequest&, const Limits&) = 0;
-  /// Takes back what the request may have got.
-  virtual Released withdraw(const Limits&) = 0;
-  /// Forgets the request: nothing is withdrawn.
-  virtual void abandon() noexcept = 0;
-  /// From this time on the server refuses the request if it has not executed it yet. Until then "not held" is not
-  /// final, unless the withdrawal followed the request on the same connection. Deadline::max(): nobody knows.
-  virtual Deadline refused_after() const noexcept { return Deadline::min(); }
-  /// The waiter's entry in the queue, which a withdrawal has to remove as well; empty if there is none. The view lives
-  /// as long as this object.
-  virtual std::string_view queue_entry() const noexcept { return {}; }
-  /// Whether earlier requests with this token may still be executed besides this one, as those of a waiter.
-  virtual bool several() const noexcept { return !queue_entry().empty(); }
-};
-
 /// Where leases are kept. Derive from it to keep them elsewhere, or to wrap another store.
 ///
 /// An implementation is thread-safe, keeps each call within its Limits (the deadline is LeaseClock time), and works
 /// after fork(): in the child it starts with new connections. A call must not destroy the Client that makes it.
+///
+/// The waiters of such a store poll, in no order. One thread of the Client makes the renewals, one after the other: a
+/// slow call delays those behind it, but no loss is signalled late.
 ///
 /// Every store keeps these rules:
 /// - acquire is idempotent: the same token gets the same lease and the same fence again;
@@ -128,16 +123,12 @@ class REDLEASE_EXPORT LeaseStore {
   virtual Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) = 0;
   /// For Client::ping: whether the store answers.
   virtual Result<Unit> ping(const Limits&) = 0;
-  /// Renews and releases many leases in the background. The result must not outlive the store. By default it calls
-  /// renew() and release() one after the other on a thread of its own. There, a slow call delays the renewals behind
-  /// it, but no loss is signalled late. A store that wraps another returns the other's.
-  virtual std::unique_ptr<BatchExecutor> batch_executor() { return threaded_batch_executor(*this); }
-  /// Starts to wait for a lease; see wait_session.hpp. The session has a token of its own and ignores the request's.
-  /// What the request points to must live as long as the session. By default there is no queue: polling_session(). A
-  /// store that wraps another returns the other's.
-  virtual std::unique_ptr<WaitSession> wait_session(const AcquireRequest&);
   /// For messages: where the leases are kept. Never contains a password.
   virtual std::string_view server() const noexcept = 0;
+
+ private:
+  friend struct detail::Engine;
+  virtual detail::Engine* engine() { return nullptr; }
 };
 
 }  // namespace redlease::inline v0

@@ -36,13 +36,12 @@ class REDLEASE_EXPORT MemoryStore final : public LeaseStore {
   Result<bool> break_lease(std::string_view key, const Limits&) override;
   Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Result<Unit> ping(const Limits&) override;
-  std::unique_ptr<BatchExecutor> batch_executor() override;
-  std::unique_ptr<WaitSession> wait_session(const AcquireRequest&) override;
   std::string_view server() const noexcept override;
 
  private:
   struct State;
-  class QueueSession;
+  class Backend;
+  detail::Engine* engine() override;
   explicit MemoryStore(std::unique_ptr<State>) noexcept;
   std::unique_ptr<State> state_;
 };

@@ -10,6 +10,7 @@
 #include "../../base/fence_retention.hpp"
 #include "../../base/helper_names.hpp"
 #include "../../os/fork.hpp"
+#include "../engine.hpp"
 #include "memory_table.hpp"
 #include "redlease/store/memory_store.hpp"
 
@@ -43,10 +44,14 @@ struct MemoryStore::State {
                         in_quotes(key), server)};
   }
 
+  void set_up(Engine&) const;
+
   const Clock& clock;
   const Millis retention;
   const std::string server;
   PerProcess<std::shared_ptr<MemoryTable>> table;
+  MemoryStore* store{nullptr};
+  PerProcess<Engine> engine{per_process_engine(nullptr, [this](Engine& made) { set_up(made); })};
 };
 
 // "host:pid label"

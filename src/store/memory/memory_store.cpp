@@ -17,15 +17,13 @@ constexpr std::size_t shown_waiters = 100;
 
 }  // namespace
 
-MemoryStore::MemoryStore(std::unique_ptr<State> state) noexcept : state_(std::move(state)) {}
+MemoryStore::MemoryStore(std::unique_ptr<State> state) noexcept : state_(std::move(state)) { state_->store = this; }
 
 MemoryStore::MemoryStore(const Clock& clock, Millis fence_retention)
     : MemoryStore(
           std::make_unique<State>(clock, fence_retention, "memory:", [] { return std::make_shared<MemoryTable>(); })) {}
 
 MemoryStore::~MemoryStore() = default;
-
-std::unique_ptr<BatchExecutor> MemoryStore::batch_executor() { return inline_batch_executor(*this); }
 
 std::shared_ptr<MemoryStore> MemoryStore::shared(std::string_view name, Millis fence_retention) {
   auto state = std::make_unique<State>(Clock::real(), fence_retention, "memory:" + std::string(name),
@@ -103,7 +101,7 @@ Result<LeaseInfo> MemoryStore::inspect(std::string_view key, const Limits& limit
   if (entry->resource) return state_->holds_no_lease(key);
   info.fence = FencingToken{entry->fence};
   info.waiters = entry->queue.size();
-  for (const Waiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), shown_waiters))) {
+  for (const MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), shown_waiters))) {
     const AcquireRequest& request = waiter->request;
     info.queue.push_back(shown(request.holder, request.label));
     info.waiting.push_back(

@@ -27,8 +27,8 @@ std::uint64_t clock_fence() noexcept {
 
 // The waiter's position in the queue, or the one that it would get.
 template <class Queue>
-auto place_of(const Waiter& waiter, Queue& queue) noexcept {
-  return std::ranges::lower_bound(queue, waiter.arrival, {}, &Waiter::arrival);
+auto place_of(const MemoryWaiter& waiter, Queue& queue) noexcept {
+  return std::ranges::lower_bound(queue, waiter.arrival, {}, &MemoryWaiter::arrival);
 }
 
 }  // namespace
@@ -72,11 +72,11 @@ bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline no
 
 void MemoryTable::serve(Entry& entry, Deadline now) {
   while (!entry.held(now) && !entry.queue.empty()) {
-    Waiter& first = *entry.queue.front();
+    MemoryWaiter& first = *entry.queue.front();
     const bool granted = grant(entry, first.request, now);
     entry.queue.erase(entry.queue.begin());
-    first.standing = granted ? Waiter::Standing::granted : Waiter::Standing::refused;
-    first.called.notify_one();
+    first.standing = granted ? MemoryWaiter::Standing::granted : MemoryWaiter::Standing::refused;
+    first.wakeup.post();
   }
 }
 
@@ -107,29 +107,29 @@ Released MemoryTable::release(std::string_view key, std::string_view token, Dead
   } else {
     entry->expires = soonest;
     entry->given_back = true;
-    for (Waiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
+    for (MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
       waiter->hinted = true;
-      waiter->called.notify_one();
+      waiter->wakeup.post();
     }
   }
   return {ReleaseOutcome::released, {}, {}};
 }
 
-void MemoryTable::join(Entry& entry, Waiter& waiter, Deadline now) {
+void MemoryTable::join(Entry& entry, MemoryWaiter& waiter, Deadline now) {
   if (waiter.arrival == 0) {
     waiter.arrival = ++arrivals_;
     waiter.since = now;
   }
   entry.queue.insert(place_of(waiter, entry.queue), &waiter);
-  waiter.standing = Waiter::Standing::queued;
+  waiter.standing = MemoryWaiter::Standing::queued;
 }
 
-void MemoryTable::leave(Entry& entry, Waiter& waiter) {
+void MemoryTable::leave(Entry& entry, MemoryWaiter& waiter) {
   entry.queue.erase(place_of(waiter, entry.queue));
-  waiter.standing = Waiter::Standing::apart;
+  waiter.standing = MemoryWaiter::Standing::apart;
 }
 
-std::size_t MemoryTable::ahead_of(const Waiter& waiter, const Entry& entry) noexcept {
+std::size_t MemoryTable::ahead_of(const MemoryWaiter& waiter, const Entry& entry) noexcept {
   return static_cast<std::size_t>(place_of(waiter, entry.queue) - entry.queue.begin());
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 // The data of a MemoryStore: leases and their waiters.
 #include <chrono>
-#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -12,14 +11,14 @@
 #include <unordered_map>
 #include <vector>
 
-#include "../../base/mutex.hpp"
+#include "../../io/signal.hpp"
 #include "redlease/store/lease_store.hpp"
 
 namespace redlease::inline v0::detail {
 
-// One waiter. It belongs to its WaitSession. The table's mutex guards all members but `request`. `called` is notified
+// One waiter. It belongs to its Mailbox. The table's mutex guards all members but `request`. `wakeup` is posted
 // while that mutex is locked, so that the waiter cannot be destroyed during the call.
-struct Waiter {
+struct MemoryWaiter {
   enum class Standing : std::uint8_t {
     apart,
     queued,   // in the queue
@@ -28,7 +27,7 @@ struct Waiter {
   };
 
   AcquireRequest request;
-  std::condition_variable_any called{};
+  Signal& wakeup;
   std::uint64_t arrival{0};  // its place in the order, which never changes; 0: not queued yet
   Deadline since{};          // the time of its arrival
   Standing standing{Standing::apart};
@@ -51,7 +50,7 @@ struct Entry {
   std::string token, holder, label;
   std::uint64_t fence{0};
   std::optional<FencingToken> resource{};
-  std::vector<Waiter*> queue{};  // by arrival; empty if `resource` is set
+  std::vector<MemoryWaiter*> queue{};  // by arrival; empty if `resource` is set
 };
 
 // Leases and waiters by name. There is no timer for the end of a lease: the next request serves the queue.
@@ -74,9 +73,9 @@ class MemoryTable {
       REDLEASE_REQUIRES(mutex);
 
   // Adds the waiter to the queue, at the place that it had before, or at the end.
-  void join(Entry&, Waiter&, Deadline now) REDLEASE_REQUIRES(mutex);
-  void leave(Entry&, Waiter&) REDLEASE_REQUIRES(mutex);
-  static std::size_t ahead_of(const Waiter&, const Entry&) noexcept;
+  void join(Entry&, MemoryWaiter&, Deadline now) REDLEASE_REQUIRES(mutex);
+  void leave(Entry&, MemoryWaiter&) REDLEASE_REQUIRES(mutex);
+  static std::size_t ahead_of(const MemoryWaiter&, const Entry&) noexcept;
 
  private:
   struct Hash {

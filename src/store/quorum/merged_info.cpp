@@ -4,9 +4,8 @@
 #include <functional>
 #include <map>
 
-#include "../redis/redis_node.hpp"
-#include "counted_call.hpp"
 #include "main_holder.hpp"
+#include "vote_count.hpp"
 
 namespace redlease::inline v0::detail {
 

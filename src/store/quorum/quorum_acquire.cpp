@@ -1,90 +1,217 @@
-#include "quorum_acquire.hpp"
-
 #include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
-#include "../../base/nap.hpp"
-#include "../../base/random.hpp"
 #include "../redis/queue_entry.hpp"
-#include "fenced_call.hpp"
+#include "main_holder.hpp"
+#include "quorum_backend.hpp"
 
 namespace redlease::inline v0::detail {
-
 namespace {
 
 // While several clients contend for a free lease and none gets a majority, the attempt is repeated. A client that is
 // found as the main holder this many times in a row has the lease: we cannot reach its other servers.
 constexpr int holds_after = 6;
-constexpr LeaseClock::duration least_pause = std::chrono::microseconds(500), longest_pause = Millis(32);
+// The tolerance of lua/quorum_acquire.lua.
+constexpr std::int64_t max_ahead_micros = 10'000;
 
-// Most of these waits take a few microseconds, far less than the shortest sleep.
-void wait_briefly(const Limits& limits) noexcept {
-  if (limits.deadline > deadline_in(std::chrono::microseconds(50))) return nap(limits);
-  while (LeaseClock::now() < limits.deadline) continue;
+// Reads the fence, if the lease was granted.
+bool is_grant_answer(const Reply& reply, std::int64_t& fence) noexcept {
+  const long long code = reply.elements > 0 ? reply.items[0].integer : 0;
+  return (code == 1 && has_shape(reply, "ittt") && (fence = to_number(reply.items[1].text)) > 0) ||
+         (code == 0 && has_shape(reply, "iitt")) || (code == -1 && has_shape(reply, "it")) ||
+         (code == -3 && has_shape(reply, "i"));
 }
+
+// One attempt at all servers: lua/quorum_acquire.lua.
+class AcquireAttempt {
+ public:
+  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
+      : round(servers, {.key = request.key, .priority = Link::Priority::normal, .expires = true}, request.token,
+              limits),
+        servers_(servers),
+        request_(request),
+        deadline_(limits.deadline),
+        proposed_time_(servers.server_time()) {}
+
+  Task<void> run() {
+    const auto encode = [this](Encoder& out, std::size_t server) {
+      out.refusal = servers_.nodes.quarantined(server, servers_.loop.cached_now());
+      quarantined_ = quarantined_ || out.refusal;
+      if (!out.refusal)
+        encode_quorum_acquire(out, servers_[server].config().retention, request_, deadline_, proposed_time_);
+    };
+    const auto count = [&](FanOut::Result& result) {
+      if (!on_result(result)) round.requests.send(result.index, encode);
+    };
+    co_await round.run(encode, count, true);
+  }
+
+  // Who holds it at most servers, and when a majority may be free.
+  Busy busy() const {
+    const Ballot& ballot = round.votes.ballot();
+    std::vector<const Busy*> holders;
+    for (std::size_t i = 0; i < ballot.nodes(); ++i) {
+      if (ballot.vote(i) == Ballot::Vote::no) holders.push_back(&busy_[i]);
+    }
+    if (holders.empty()) return {};
+    // So many of them must become free.
+    const std::size_t granted = std::min(ballot.count(Ballot::Vote::yes), ballot.majority() - 1);
+    const std::size_t needed = std::min(ballot.majority() - granted, holders.size());
+    return main_holder(std::move(holders), needed,
+                       [](const Busy& one, const Busy& other) { return one.holder == other.holder; });
+  }
+
+  Error error() const {
+    Error error = named("acquire", request_.key, round.errors.all(round.votes.ballot(), "granted it"));
+    if (quarantined_) {
+      error.detail +=
+          ". Wait, or run the servers with appendonly yes and appendfsync always, so that they forget nothing: set "
+          "both with CONFIG SET before the next restart (ClientOptions::quarantine)";
+    }
+    return error;
+  }
+
+  // When a server's clock has reached the proposed time. The lease is not handed out before: if the servers lost their
+  // data, the next fence could be lower. Usually past, and at most 10 ms away.
+  Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
+
+  FencedRound round;
+
+ private:
+  // False: it came too late by the server's clock, and was not executed.
+  bool on_result(FanOut::Result& result) {
+    std::int64_t fence = 0;
+    if (!understood(result, [&fence](const Reply& reply) { return is_grant_answer(reply, fence); })) {
+      round.on_failure(result.index, failure_of(result), result.delivery == Delivery::in_doubt);
+      return true;
+    }
+    const auto& items = result.reply.items;
+    switch (items[0].integer) {
+      case 1: on_granted(result, static_cast<FencingToken>(fence)); break;
+      case 0:
+        busy_[result.index] = busy_of(result.reply);
+        round.votes.saw_busy(result.index, std::hash<std::string_view>{}(items[3].text), result.received_at);
+        break;
+      case -1: result.node->on_server_time(result, to_number(items[1].text)); return false;
+      default: round.on_failure(result.index, no_higher_fence(result.server), false);
+    }
+    return true;
+  }
+
+  void on_granted(const FanOut::Result& result, FencingToken fence) {
+    const std::int64_t server_time = to_number(result.reply.items[2].text),
+                       fence_time = to_number(result.reply.items[3].text);
+    const Deadline now = result.received_at;
+    const bool accepted = fence_time > 0 && fence_time == proposed_time_;
+    if (Connection* const connection = result.node->commands.find(result.connection)) {
+      // A slow round trip would spoil a good estimate, and the next acquire would wait for the difference.
+      ServerClock& clock = connection->state().clock;
+      if (!accepted || now - result.sent_at <= clock.error(now)) clock.on_sample(result.sent_at, now, server_time);
+    }
+    if (accepted) {
+      const Deadline reached =
+          now + std::chrono::microseconds(std::clamp<std::int64_t>(fence_time - server_time, 0, max_ahead_micros));
+      fence_reached_at_ = std::min(fence_reached_at_.value_or(reached), reached);
+    }
+    round.votes.saw_granted(result.index, fence, now, fence_time);
+  }
+
+  QuorumServers& servers_;
+  const AcquireRequest& request_;
+  const Deadline deadline_;
+  const std::int64_t proposed_time_;
+  std::optional<Deadline> fence_reached_at_;
+  std::array<Busy, most_nodes> busy_{};
+  bool quarantined_{false};  // a server grants nothing because it has started lately
+};
 
 }  // namespace
 
-Acquisition acquire_by_majority(QuorumState& state, Lanes& lanes, const AcquireRequest& request, const Limits& limits,
-                                Deadline& refused_after) {
-  QuorumGrants::Grant grant{.who = who_asks(request),
-                            .until = deadline_in(request.ttl + Millis(60'000)),
-                            .connections = lanes.serial(),
-                            .unsettled = true};
-  state.grants.put(request.token, grant);
-  LeaseClock::duration pause = least_pause;
+// While several clients contend for a free lease and nobody gets a majority, it gives back what it has and tries again
+// after a random backoff.
+Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
+  using Outcome = AcquireRound::Outcome;
+  if (auto error = refusal(limits, request.ttl)) co_return named("acquire", request.key, *std::move(error));
+  co_await servers_.connect(limits);
+
+  const Deadline connected = loop().now();
+  Backoff backoff(std::chrono::microseconds(500), Millis(32));
   std::uint64_t holder = 0;
   for (int times_found = 0;;) {
-    const Deadline counted_from = state.clock.now(), begun = LeaseClock::now();
-    AcquireCall call(state.nodes, request, limits.deadline, lanes.server_time());
-    state.run(lanes, call, limits);
-    refused_after = std::max(refused_after, call.refused_after());
-    const AcquireRound::Outcome outcome = call.round().outcome();
-    std::uint32_t granted = 0;
-    for (std::size_t i = 0; i < state.nodes.size(); ++i) granted |= call.round().may_have_granted(i) ? 1U << i : 0;
-    if (outcome == AcquireRound::Outcome::acquired) {
-      grant.fence = call.round().fence();
-      grant.granted_at = LeaseClock::now();
-      grant.until = deadline_in(request.ttl);
-      grant.unsettled = grant.connections != lanes.serial();
-      grant.servers = granted;
-      state.grants.put(request.token, std::move(grant));
-      call.raise_others(lanes);
-      wait_briefly({std::min(limits.deadline, call.fence_reached_at()), limits.stop});
-      return Granted{.fence = call.round().fence(),
-                     .counted_from = counted_from,
-                     .partial = call.round().ballot().count(Ballot::Vote::yes) < state.nodes.size()};
+    const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
+    AcquireAttempt attempt(servers_, request, limits);
+    co_await attempt.run();
+    const AcquireRound& votes = attempt.round.votes;
+    const Outcome outcome = votes.outcome();
+    const Deadline now = loop().now();
+
+    if (outcome == Outcome::acquired) {
+      grants_.put(request.token,
+                  {.who = who_asks(request),
+                   .fence = votes.fence(),
+                   .until = now + request.ttl,
+                   .ordered_since = connected,
+                   .servers = attempt.round.maybe_granted(),
+                   .granted_at = now},
+                  now);
+      if (now < attempt.fence_reached_at()) co_await loop().sleep_until(attempt.fence_reached_at(), limits);
+      co_return Granted{votes.fence(), counted_from, votes.ballot().count(Ballot::Vote::yes) < servers_.size()};
     }
-    const Deadline now = LeaseClock::now();
-    const bool contended = call.round().ballot().count(Ballot::Vote::no) > 0;
-    const std::uint64_t found = call.round().main_holder();
-    times_found = contended && found == holder ? times_found + 1 : 1;
-    holder = found;
-    const bool over = now >= limits.deadline || limits.stop.stop_requested() || times_found == holds_after;
-    if (outcome == AcquireRound::Outcome::unknown && (over || !contended)) {
-      Error error = call.error();
-      error.code = Errc::unknown_outcome;
-      error.detail += ". A majority may have granted the lease: retry or withdraw";
-      return Doubtful{nullptr, std::move(error)};
+
+    const bool contended = votes.ballot().count(Ballot::Vote::no) > 0;
+    times_found = std::exchange(holder, votes.main_holder()) == votes.main_holder() && contended ? times_found + 1 : 1;
+    const bool over = loop().expired(limits) || times_found == holds_after;
+    if (outcome == Outcome::unknown && (over || !contended)) {
+      doubt.refused_after = attempt.round.requests.refused_after();
+      grants_.put(request.token, {.until = now + request.ttl + Millis(60'000)}, now);
+      co_return Doubtful{doubt,
+                         {Errc::unknown_outcome,
+                          attempt.error().detail + ". A majority may have granted the lease: retry or withdraw"}};
     }
-    const bool again = outcome == AcquireRound::Outcome::contested || outcome == AcquireRound::Outcome::unknown;
-    const bool moved = grant.connections != lanes.serial();
-    // A server that is much slower than the others is not waited for: the caller asks again with another token.
-    const auto patience = std::max<LeaseClock::duration>(now - begun, Millis(10));
-    const Limits soon{std::min(limits.deadline, now + patience), limits.stop};
-    if (again && !over && !moved && state.take_back(lanes, request.key, request.token, granted, soon)) {
-      nap({std::min(limits.deadline, now + random_below(pause)), limits.stop});
-      pause = std::min(pause * 2, longest_pause);
-      continue;
+
+    if (!over && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
+      // A server that is much slower than the others is not waited for: the caller tries again with another token.
+      const Limits soon{std::min(limits.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
+                        limits.stop};
+      const bool reusable = co_await take_back(request, attempt.round, soon);
+      if (reusable) {
+        co_await loop().sleep_until(now + loop().random_below(backoff.next()), limits);
+        if (!loop().expired(limits)) continue;
+      }
     }
+
     // Waiters are not told: they would get the same minority, give it back, and wake each other without end.
-    state.withdraw(lanes, request.key, request.token, moved || grant.connections != lanes.serial(), granted,
-                   Waiters::not_told);
-    (void)state.grants.take(request.token);
-    if (outcome == AcquireRound::Outcome::unavailable) return call.error();
-    return call.busy();
+    post_release({std::string(request.key), std::string(request.token), connected, false},
+                 attempt.round.maybe_granted());
+    if (outcome == Outcome::unavailable) co_return attempt.error();
+    co_return attempt.busy();
   }
+}
+
+// Releases what the round may have got. True: every release has followed its acquire and has a reply, so nothing of the
+// token is on its way. Only then may it be used again: a late release would free the lease under its next holder.
+Task<bool> QuorumBackend::take_back(const AcquireRequest& request, const FencedRound& round, const Limits& limits) {
+  const QuorumRelease release{std::string(request.key), std::string(request.token), Deadline::max(), false};
+  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_release(out, retention_, release); };
+  ServerSet open = round.maybe_granted();
+  FanOut requests(servers_, {}, limits);
+  requests.send_all(encode, open);
+  while (open != 0) {
+    FanOut::Result* const result = co_await requests.next();
+    if (result == nullptr || result->connection != round.requests.connection(result->index)) co_return false;
+    if (decode_release(*result, ReleaseKind::release).error.code) co_return false;
+    open &= ~only(result->index);
+  }
+  co_return true;
 }
 
 }  // namespace redlease::inline v0::detail

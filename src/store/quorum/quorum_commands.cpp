@@ -1,78 +1,52 @@
 #include "quorum_commands.hpp"
 
 #include <algorithm>
+#include <chrono>
 
+#include "../redis/key_names.hpp"
 #include "../redis/queue_entry.hpp"
 #include "../redis/scripts.hpp"
 
 namespace redlease::inline v0::detail {
 
-namespace {
-
-Millis millis_between(Deadline from, Deadline to) noexcept {
-  return std::chrono::floor<Millis>(std::max(from, to) - from);
+void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
+                           std::int64_t proposed_time) {
+  const HelperNames names(request.key);
+  out.script(
+      Scripts::quorum_acquire, 2,
+      {request.key, names.meta(), request.token, Decimal(request.ttl), out.not_after(deadline),
+       Decimal(request.floor.value_or(FencingToken{})), who_asks(request), Decimal(proposed_time), Decimal(retention)});
 }
 
-}  // namespace
-
-QuorumAcquireCommand::QuorumAcquireCommand(Millis retention, const AcquireRequest& request, std::int64_t server_time)
-    : names_(request.key),
-      retention_(retention.count()),
-      ttl_(request.ttl.count()),
-      floor_(request.floor ? static_cast<std::int64_t>(*request.floor) : 0),
-      server_time_(server_time),
-      who_(who_asks(request)),
-      words_{request.key, names_.meta(), request.token, ttl_, {}, floor_, who_, server_time_, retention_},
-      call_{Scripts::quorum_acquire, 2, words_} {}
-
-const ScriptCall& QuorumAcquireCommand::at(const NotAfter& not_after) noexcept {
-  words_[4] = not_after_.emplace(not_after.server_time);
-  return call_;
+void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {
+  const HelperNames names(key);
+  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence)});
 }
 
-QuorumRaiseCommand::QuorumRaiseCommand(std::string_view key, std::string_view token)
-    : names_(key), words_{key, names_.meta(), token, {}}, call_{Scripts::quorum_raise, 2, words_} {}
-
-const ScriptCall& QuorumRaiseCommand::to(FencingToken fence) noexcept {
-  words_[3] = fence_.emplace(static_cast<std::int64_t>(fence));
-  return call_;
+void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
+                         Repair repair, Deadline now) {
+  const HelperNames names(request.key);
+  // A key that is repaired must last for the rest of its min_hold too.
+  const Millis ttl =
+      request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
+  const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
+  out.script(Scripts::quorum_renew, 2,
+             {request.key, names.meta(), request.token, Decimal(ttl), Decimal(repair.fence),
+              out.not_after(repair.until), grant.who, Decimal(age), request.adopt ? "1" : "0", Decimal(retention)});
 }
 
-QuorumRenewCommand::QuorumRenewCommand(Millis retention, std::string_view key, std::string_view token, Millis ttl,
-                                       const QuorumGrants::Grant& grant, bool min_hold)
-    : names_(key),
-      retention_(retention.count()),
-      // A key that is put back must last for the rest of its min_hold too.
-      ttl_((min_hold ? std::max(ttl, millis_between(LeaseClock::now(), grant.until)) : ttl).count()),
-      age_(millis_between(grant.granted_at, LeaseClock::now()).count()),
-      its_fence_(grant.fence),
-      words_{key, names_.meta(), token, ttl_, {}, {}, grant.who, age_, min_hold ? "1" : "0", retention_},
-      call_{Scripts::quorum_renew, 2, words_} {}
-
-const ScriptCall& QuorumRenewCommand::at(const NotAfter& not_after, FencingToken fence) noexcept {
-  words_[4] = fence_.emplace(static_cast<std::int64_t>(fence));
-  words_[5] = not_after_.emplace(not_after.server_time);
-  return call_;
+void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& release) {
+  const HelperNames names(release.key);
+  const bool may_overtake = out.connection.opened_at > release.ordered_since;
+  const Decimal min_hold(release.min_hold.value_or(Millis(0)));
+  out.script(Scripts::quorum_release, 2,
+             {release.key, names.meta(), release.token, may_overtake ? "1" : "0", release.notifies ? "1" : "0",
+              Decimal(retention), release.min_hold ? std::string_view(min_hold) : ""});
 }
 
-QuorumReleaseCommand::QuorumReleaseCommand(Millis retention, std::string_view key, std::string_view token,
-                                           bool unsettled, Waiters waiters, std::optional<Millis> min_hold)
-    : names_(key),
-      retention_(retention.count()),
-      min_hold_(min_hold.value_or(Millis(0)).count()),
-      words_{key,
-             names_.meta(),
-             token,
-             unsettled ? "1" : "0",
-             waiters == Waiters::told ? "1" : "0",
-             retention_,
-             min_hold ? std::string_view(min_hold_) : ""},
-      call_{Scripts::quorum_release, 2, words_} {}
-
-QuorumBreakCommand::QuorumBreakCommand(Millis retention, std::string_view key)
-    : names_(key),
-      retention_(retention.count()),
-      words_{key, names_.meta(), retention_},
-      call_{Scripts::quorum_break, 2, words_} {}
+void encode_quorum_break(Encoder& out, Millis retention, std::string_view key) {
+  const HelperNames names(key);
+  out.script(Scripts::quorum_break, 2, {key, names.meta(), Decimal(retention)});
+}
 
 }  // namespace redlease::inline v0::detail

@@ -5,10 +5,10 @@
 
 namespace redlease::inline v0::detail {
 
-void QuorumGrants::put(std::string_view token, Grant grant) {
+void QuorumGrants::put(std::string_view token, Grant grant, Deadline now) {
   const MutexLock lock(mutex_);
   if (grants_.size() >= sweep_at_) {
-    std::erase_if(grants_, [now = LeaseClock::now()](const auto& each) { return each.second.until <= now; });
+    std::erase_if(grants_, [now](const auto& each) { return each.second.until <= now; });
     sweep_at_ = std::max<std::size_t>(64, 2 * grants_.size());
   }
   const auto found = grants_.find(token);
@@ -19,30 +19,17 @@ void QuorumGrants::put(std::string_view token, Grant grant) {
   }
 }
 
-QuorumGrants::Grant QuorumGrants::renewing(std::string_view token, Millis ttl) {
-  const Deadline now = LeaseClock::now();
+QuorumGrants::Grant QuorumGrants::renewing(std::string_view token, Millis ttl, Deadline now) {
   const MutexLock lock(mutex_);
   const auto found = grants_.find(token);
   if (found == grants_.end() || found->second.until <= now) return {};
   Grant before = found->second;
   found->second.until = std::max(found->second.until, deadline_after(now, ttl));
-  found->second.unsettled = true;
+  found->second.ordered_since = Deadline::min();
   return before;
 }
 
-bool QuorumGrants::has_fence(std::string_view token) noexcept {
-  const MutexLock lock(mutex_);
-  const auto found = grants_.find(token);
-  return found != grants_.end() && found->second.fence != FencingToken{0} && found->second.until > LeaseClock::now();
-}
-
-std::uint64_t QuorumGrants::connections(std::string_view token) noexcept {
-  const MutexLock lock(mutex_);
-  const auto found = grants_.find(token);
-  return found == grants_.end() ? 0 : found->second.connections;
-}
-
-void QuorumGrants::asked(std::string_view token, std::uint32_t servers) noexcept {
+void QuorumGrants::on_sent(std::string_view token, std::uint32_t servers) noexcept {
   const MutexLock lock(mutex_);
   const auto found = grants_.find(token);
   if (found != grants_.end()) found->second.servers |= servers;

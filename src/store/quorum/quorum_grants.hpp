@@ -18,30 +18,27 @@ namespace redlease::inline v0::detail {
 class QuorumGrants {
  public:
   struct Grant {
-    std::string who{};                     // "host:pid label"
-    FencingToken fence{0};                 // 0: not granted yet
-    Deadline until{};                      // when the lease ends at the latest, by LeaseClock
-    std::uint64_t connections{0};          // identifies the connections of the acquire: see Lanes::serial()
-    bool unsettled{false};                 // requests were sent over other connections, or their answers are missing
+    std::string who{};      // "host:pid label"
+    FencingToken fence{0};  // 0: not granted yet
+    Deadline until{};       // when the lease ends at the latest, by LeaseClock
+    // All requests of the token went over the call loop's connections of this time, so a release over one that was
+    // opened by then follows them. Deadline::min(): a release may overtake one.
+    Deadline ordered_since{Deadline::min()};
     std::uint32_t servers{~0U};            // those that may have the lease, as a bit mask
     Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the store's clock
     Deadline granted_at{Deadline::max()};  // at the latest, by LeaseClock
   };
 
   // Adds a token or replaces what is known of it. Throws std::bad_alloc.
-  void put(std::string_view token, Grant);
+  void put(std::string_view token, Grant, Deadline now);
   // A renewal is about to be sent. Returns the grant as it was; without a fence if the lease is unknown or has ended.
-  Grant renewing(std::string_view token, Millis ttl);
+  Grant renewing(std::string_view token, Millis ttl, Deadline now);
   // These servers, a bit mask, may have got it by a renewal.
-  void asked(std::string_view token, std::uint32_t servers) noexcept;
+  void on_sent(std::string_view token, std::uint32_t servers) noexcept;
   // A majority has renewed it, by a request that was sent at this time.
   void renewed(std::string_view token, Deadline sent) noexcept;
   // Whether a majority may have renewed it by a later request. Also true if the lease is unknown.
   bool may_be_renewed_after(std::string_view token, Deadline sent) noexcept;
-  // Whether the lease was granted or adopted here, and may still be held.
-  bool has_fence(std::string_view token) noexcept;
-  // Grant::connections; 0: the lease is unknown.
-  std::uint64_t connections(std::string_view token) noexcept;
   // Forgets the token, and returns what was known.
   Grant take(std::string_view token) noexcept;
 

@@ -1,9 +1,8 @@
 #pragma once
-// The servers of a quorum: how to reach them, and whose answers count.
+// The servers of a quorum: who they are, and whose replies count. No I/O.
 #include <atomic>
 #include <cstddef>
 #include <deque>
-#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -11,8 +10,6 @@
 #include <vector>
 
 #include "../../base/mutex.hpp"
-#include "../../wire/connection.hpp"
-#include "../../wire/dialer.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
@@ -36,66 +33,47 @@ struct NodeIdentity {
 class QuorumNodes {
  public:
   // `quarantine`: how long a server that has restarted grants nothing. 0: off, and INFO is not needed.
-  QuorumNodes(std::vector<Endpoint>, Millis quarantine, Millis retention);
+  QuorumNodes(std::vector<Endpoint>, Millis quarantine);
 
   std::size_t size() const noexcept { return nodes_.size(); }
   Millis quarantine() const noexcept { return quarantine_; }
-  Millis retention() const noexcept { return retention_; }
-  // For messages: "quorum:redis://a:6379/0,redis://b:6379/0,…".
-  const std::string& name() const noexcept { return name_; }
-  const std::string& server(std::size_t node) const noexcept { return nodes_[node].dialer.server(); }
-  Dialer& dialer(std::size_t node) noexcept { return nodes_[node].dialer; }
+  const Endpoint& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
+  const std::string& server(std::size_t node) const noexcept { return endpoint(node).display; }
 
-  // Connects and asks the server who it is. A replica is refused. Two URLs that lead to one server have no vote. When a
-  // URL leads to another server than before, the connections to the former one are closed: its answers would count as
-  // those of the new one.
-  Result<std::unique_ptr<Connection>> open(std::size_t node, const Limits&);
-  // Closes the connections of the URLs without a vote, at most once a second. They may lead to two servers by now, and
-  // only a new connection shows that.
-  void look_again();
+  // A new connection has reached this server. A replica is refused. Two URLs that lead to one server (twins) have no
+  // vote. The token must close the connection: it stops when the URL leads to another server, whose vote the replies of
+  // this one would count as.
+  Result<std::stop_token> admit(std::size_t node, const NodeIdentity&, Deadline now);
+  void on_unreachable(std::size_t node);
+  // Closes the connections of twins, at most once a second. They may lead to two servers by now, and only a new
+  // connection shows that.
+  void recheck_twins(Deadline now);
   // Notes that this server was running at that time. If its run_id changes, it has restarted since.
-  void heard(std::size_t node, Deadline at) noexcept;
+  void on_alive(std::size_t node, Deadline at) noexcept;
 
-  // Why this server's answers do not count, or why it grants nothing now. Empty: they count.
+  // Why this server's replies do not count, or why it grants nothing now. Empty: they count.
   std::optional<Error> no_vote(std::size_t node) const;
-  std::optional<Error> quarantined(std::size_t node) const;
-
-  // Leases to be given back at a server later. take_owed() returns those that are due and have not expired.
-  struct Owed {
-    std::string key, token;
-    Deadline due, over;
-  };
-  void owe(std::size_t node, Owed) noexcept;
-  bool owes(std::size_t node, Deadline now) const noexcept { return nodes_[node].owes_at.load() <= now; }
-  std::deque<Owed> take_owed(std::size_t node, Deadline now);
+  std::optional<Error> quarantined(std::size_t node, Deadline now) const;
 
  private:
   struct Node {
-    explicit Node(Endpoint endpoint) : dialer(std::move(endpoint)) {}
-
-    Dialer dialer;
+    explicit Node(Endpoint at) : endpoint(std::move(at)) {}
+    const Endpoint endpoint;
     std::string run_id{};
     bool forgets{false};             // whether a restart after this run may lose leases
-    std::atomic<Deadline> seen{};    // when this run was last connected to, or answered
+    std::atomic<Deadline> seen{};    // when this run was last connected to, or replied
     std::stop_source connections{};  // closes them
     std::atomic<Deadline> quarantined_until{Deadline::min()};
-    std::atomic<std::size_t> same_as;                // the number of another node that is the same server; size(): none
-    std::atomic<Deadline> owes_at{Deadline::max()};  // when the first of `owed` is due
-    std::deque<Owed> owed{};
+    std::atomic<std::size_t> same_as;  // the number of its twin; size(): none
   };
 
-  // The run_id is empty if the server does not report it and the quarantine is 0.
-  Result<NodeIdentity> identify(std::size_t node, Connection&, const Limits&);
-  std::optional<Error> admit(std::size_t node, const NodeIdentity&, Connection&);
   // Notes which run of a server the URL leads to (empty: nobody knows), and which URLs have a vote.
   void leads_to(Node&, const std::string& run_id) REDLEASE_REQUIRES(mutex_);
-  void free_twin(std::size_t node);
 
-  const Millis quarantine_, retention_;
-  std::string name_;
-  std::deque<Node> nodes_;  // never moved. The mutex guards run_id, forgets, connections and owed
-  mutable Mutex mutex_;
-  Deadline looks_at_ REDLEASE_GUARDED_BY(mutex_){Deadline::min()};
+  const Millis quarantine_;
+  std::deque<Node> nodes_;  // never moved. The mutex guards run_id, forgets and connections
+  Mutex mutex_;
+  Deadline next_recheck_ REDLEASE_GUARDED_BY(mutex_){Deadline::min()};
 };
 
 }  // namespace redlease::inline v0::detail

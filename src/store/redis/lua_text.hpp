@@ -665,13 +665,14 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 local channel='redlease:inbox:free:'..key
 local waiting=call('PUBSUB','NUMSUB',channel)
 if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
+if not waiting.err and waiting[2]>0 then return 2 end
 else
 local deleted=call('DEL',key)
 if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_release_sha = "6ea7557807bc489c7b68f48e9a9083d3c849a3f9";
+inline constexpr std::string_view quorum_release_sha = "1f8116272e9c359f5e8a1bc079f1256bb79a1f53";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall

@@ -8,20 +8,14 @@
 
 namespace redlease::inline v0::detail {
 
-enum class MetaRefresh : bool { no, yes };
-
-// Yes in the last `ttl` of each hour. A lease that stays held is renewed within any span of that length, so this needs
+// True in the last `ttl` of each hour. A lease that stays held is renewed within any span of that length, so this needs
 // no state per lease.
-constexpr MetaRefresh meta_refresh(Millis ttl, LeaseClock::duration uptime) noexcept {
+constexpr bool refreshes_meta(Millis ttl, LeaseClock::duration uptime) noexcept {
   constexpr std::chrono::hours period{1};
-  return MetaRefresh{std::chrono::floor<Millis>(period - uptime % period) <= ttl};
+  return std::chrono::floor<Millis>(period - uptime % period) <= ttl;
 }
 
 // Of the process, since a lease may pass from Client to Client. Another process begins with adopt, which refreshes.
 inline const Deadline meta_refresh_epoch = LeaseClock::now();
-
-inline MetaRefresh meta_refresh(Millis ttl) noexcept {
-  return meta_refresh(ttl, LeaseClock::now() - meta_refresh_epoch);
-}
 
 }  // namespace redlease::inline v0::detail

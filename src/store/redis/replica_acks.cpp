@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 #include "../../wire/decimal.hpp"
 #include "../../wire/server_errors.hpp"
-#include "lua_text.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -33,21 +32,17 @@ LeaseClock::duration time_for_replicas(LeaseClock::duration left) noexcept {
   return std::max<LeaseClock::duration>(left / 4 * 3 - wait_overrun, left / 4);
 }
 
-void append_touch(std::string& frame, std::string_view key, std::string_view token) {
-  append_command(frame, {"EVAL", lua::touch_script, "1", key, token});
-}
-
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept {
   constexpr Millis rounding{5};  // of times that a server tells in milliseconds
   const auto drift = passed / 100;
   return left == -1 || (left >= 0 && Millis(left) + passed + drift + rounding >= ttl);
 }
 
-void append_wait(std::string& frame, const Acks& acks, LeaseClock::duration limit) {
+void encode_wait(Encoder& out, const Acks& acks, LeaseClock::duration limit) {
   const Decimal time(std::max(std::chrono::duration_cast<Millis>(limit), Millis(1)).count());  // 0 would be for ever
   const Decimal replicas(acks.replicas);
-  if (acks.on_disk) return append_command(frame, {"WAITAOF", "1", replicas, time});
-  append_command(frame, {"WAIT", replicas, time});
+  if (acks.on_disk) return out.command({"WAITAOF", "1", replicas, time});
+  out.command({"WAIT", replicas, time});
 }
 
 std::optional<Error> too_few_acks(const Reply& reply, const Acks& acks, std::string_view server) {

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "../../wire/resp.hpp"
+#include "../../wire/encoder.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/error.hpp"
 
@@ -29,20 +29,16 @@ struct AckedLease {
   std::string_view key, token;
   Millis ttl{};
   Deadline counted_from{};  // when the request left that made it last for ttl
+  bool asking{false};       // see Encoder
 };
 
-// Appends a command that writes the lease's expiry again, unchanged. The reply is the time that is left in ms, -1 if it
-// never expires, or -2 if the server does not have this lease. WAIT and WAITAOF count only what their own connection
-// has written, so this must go before them.
-void append_touch(std::string& frame, std::string_view key, std::string_view token);
-
-// Whether the server still has the lease with the ttl that was granted or renewed. `left`: the reply to a touch.
+// Whether the server still has the lease with the ttl that was granted or renewed. `left`: from lua/touch.lua.
 // `passed`: the time since the request left.
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 
 // Appends the command that waits, for at most `limit`, until everything that the server had executed when this
 // connection last wrote something is where `acks` wants it.
-void append_wait(std::string& frame, const Acks&, LeaseClock::duration limit);
+void encode_wait(Encoder&, const Acks&, LeaseClock::duration limit);
 
 // What the reply means. Empty: there are enough.
 std::optional<Error> too_few_acks(const Reply&, const Acks&, std::string_view server);

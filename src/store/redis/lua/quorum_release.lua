@@ -3,7 +3,8 @@
 -- KEYS: lease, meta
 -- ARGV: token; "1" if an earlier request of this token may still be on its way; "1" to tell those who wait;
 --   retention in ms; min_hold in ms ("": none)
--- Answers: 1 released; 3 released before, and stands only for its min_hold; 0 gone; -1 taken;
+-- Answers: 1 released; 2 released, and announced to waiters;
+--   3 released before, and stands only for its min_hold; 0 gone; -1 taken;
 --   {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
@@ -36,6 +37,7 @@ if not holder then return 0 end
 if hold_for > 0 then return 1 end
 if ARGV[3] == '1' then
   -- insert free_key
+  if not waiting.err and waiting[2] > 0 then return 2 end
 else
   local deleted = call('DEL', key)
   if type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end

@@ -1,0 +1,30 @@
+#pragma once
+#include <type_traits>
+#include <utility>
+
+namespace redlease::inline v0::detail {
+
+template <class Signature>
+class FunctionRef;
+
+// Refers to a callable without owning it, so it never allocates. It binds only to lvalues: a coroutine would outlive a
+// temporary.
+template <class Result, class... Args>
+class FunctionRef<Result(Args...)> {
+ public:
+  FunctionRef() noexcept = default;
+  template <class Callable, class = std::enable_if_t<!std::is_same_v<std::remove_const_t<Callable>, FunctionRef>>>
+  FunctionRef(Callable& callable) noexcept
+      : callable_(&callable), invoke_([](const void* target, Args... args) -> Result {
+          return (*static_cast<const Callable*>(target))(std::forward<Args>(args)...);
+        }) {}
+
+  explicit operator bool() const noexcept { return invoke_ != nullptr; }
+  Result operator()(Args... args) const { return invoke_(callable_, std::forward<Args>(args)...); }
+
+ private:
+  const void* callable_{nullptr};
+  Result (*invoke_)(const void*, Args...){nullptr};
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,63 @@
+#pragma once
+#include <utility>
+
+namespace redlease::inline v0::detail {
+
+// Lets an object be in one IntrusiveList per Tag. The destructor removes it.
+template <class Tag = void>
+class ListHook {
+ public:
+  ListHook() noexcept = default;
+  ListHook(const ListHook&) = delete;
+  ListHook& operator=(const ListHook&) = delete;
+  ~ListHook() { unlink(); }
+
+  bool is_linked() const noexcept { return next_ != this; }
+  void unlink() noexcept {
+    previous_->next_ = next_;
+    next_->previous_ = previous_;
+    previous_ = next_ = this;
+  }
+
+ private:
+  template <class, class>
+  friend class IntrusiveList;
+  ListHook* previous_{this};
+  ListHook* next_{this};
+};
+
+// A queue of objects that derive from ListHook<Tag>. It owns nothing and never allocates.
+template <class T, class Tag = void>
+class IntrusiveList {
+ public:
+  bool empty() const noexcept { return !head_.is_linked(); }
+  bool has_several() const noexcept { return head_.next_ != head_.previous_; }
+  // Null if the list is empty.
+  T* front() const noexcept { return empty() ? nullptr : static_cast<T*>(head_.next_); }
+  T* pop_front() noexcept {
+    T* const first = front();
+    head_.next_->unlink();
+    return first;
+  }
+
+  // Removes the item from its former list.
+  void push_back(T& item) noexcept {
+    ListHook<Tag>& hook = item;
+    hook.unlink();
+    hook.previous_ = head_.previous_;
+    hook.next_ = &head_;
+    head_.previous_->next_ = &hook;
+    head_.previous_ = &hook;
+  }
+
+  // `visit` may remove the item that it is called with, but no other.
+  template <class Visit>
+  void for_each(Visit visit) const {
+    for (ListHook<Tag>* hook = head_.next_; hook != &head_;) visit(static_cast<T&>(*std::exchange(hook, hook->next_)));
+  }
+
+ private:
+  ListHook<Tag> head_;
+};
+
+}  // namespace redlease::inline v0::detail

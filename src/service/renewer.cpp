@@ -1,0 +1,248 @@
+#include "renewer.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+#include <new>
+#include <utility>
+
+#include "../base/helper_names.hpp"
+#include "../base/out_of_memory.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr Millis linger{1'000};          // without work, before the thread ends
+constexpr Millis longest_wait{1'000};    // the kernel's timers stop while the machine is suspended; leases run on
+constexpr Millis fake_clock_step{5};     // a test's clock wakes no thread, so it is polled
+constexpr Millis until_next_thread{20};  // if none could be started for the program's functions
+constexpr Millis stall{100};
+
+}  // namespace
+
+Renewer::Renewer(Backend& backend, std::shared_ptr<LeaseStore> store, std::shared_ptr<Observer> observer,
+                 const Clock& clock, std::string prefix, std::stop_token stopped)
+    : backend_(backend),
+      loop_(backend.loop()),
+      store_(std::move(store)),
+      observer_(std::move(observer)),
+      clock_(clock),
+      real_clock_(&clock == &Clock::real()),
+      prefix_(std::move(prefix)),
+      stopped_(std::move(stopped)),
+      notifier_(observer_, store_->server()) {}
+
+void Renewer::keep(Kept& kept) {
+  const std::scoped_lock lock(loop_);
+  if (closed_) return;
+  start();
+  timers_.make_room(std::max(timers_.size(), kept_) + 1);
+  take_slot(kept);
+  try {
+    if (has_to_tell(kept)) stand_by();
+  } catch (...) {
+    free_slot(kept);
+    throw;
+  }
+  schedule(kept);
+  // let_go() leaves the lease's node behind.
+  if (timers_.size() > 2 * kept_ + 64) {
+    timers_.sweep([this](const TimerHeap::Node& node) { return awake(node, Where::timers) == nullptr; });
+  }
+  longest_op_timeout_ = std::max(longest_op_timeout_, kept.plan.op_timeout());
+  if (slots_[kept.slot].alarm < wake_at_ || out_of_step_) wakeup_->post();
+}
+
+// One more lease has a loss to report. A thread stands by for that, since it may be impossible to start one then.
+void Renewer::stand_by() {
+  ++to_tell_;
+  if (!stands_by_) notifier_.stand_by(true);
+  stands_by_ = true;
+}
+
+bool Renewer::open() noexcept {
+  const std::scoped_lock lock(loop_);
+  return !closed_;
+}
+
+void Renewer::let_go(Kept& kept) noexcept {
+  {
+    const std::scoped_lock lock(loop_);
+    free_slot(kept);
+    busy_until_ = loop_.cached_now();
+    kept.plan.end();
+    if (kept.loss.load()) orphans_.forget(kept.token());
+  }
+  if (kept.notice) kept.notice->withdraw();
+}
+
+std::stop_token Renewer::stop_token(Kept& kept) noexcept {
+  const std::scoped_lock lock(loop_);
+  const bool counted = has_to_tell(kept);
+  std::stop_token token;
+  try {
+    if (!kept.notice) kept.notice = std::make_shared<Notice>();
+    token = kept.notice->stop_token(kept.stopped);
+  } catch (const std::bad_alloc&) {
+    return stopped_;  // better than a token that is never stopped
+  }
+  try {
+    if (!counted && has_to_tell(kept)) stand_by();
+  } catch (...) {
+    // Then a thread is started when there is something to report.
+  }
+  return token;
+}
+
+bool Renewer::withdraw(Orphan orphan) noexcept {
+  Outbox out;
+  try {
+    const std::scoped_lock lock(loop_);
+    if (closed_) return false;
+    start();
+    longest_op_timeout_ = std::max(longest_op_timeout_, orphan.op_timeout);
+    adopt(std::move(orphan), loop_.cached_now(), out);
+    wakeup_->post();
+  } catch (...) {
+    return false;
+  }
+  call_here(out);
+  return true;
+}
+
+bool Renewer::notice(Kept& kept) noexcept {
+  Outbox out;
+  {
+    const std::scoped_lock lock(loop_);
+    if (!closed_) return true;
+    while (kept.plan.signal().at <= clock_.now()) signal(kept, out);  // first to stop the work, then the loss
+  }
+  call_here(out);
+  return false;
+}
+
+void Renewer::close() noexcept {
+  std::unique_lock lock(loop_);
+  if (std::exchange(closed_, true)) return;
+  close_by_ = loop_.now() + longest_op_timeout_;
+  orphans_.hurry(loop_.now());
+  for (const Slot& slot : slots_) {
+    if (slot.kept != nullptr) free_slot(*slot.kept);
+  }
+  if (wakeup_ != nullptr) {
+    wakeup_->post();
+    lock.unlock();
+    finished_.wait();
+    lock.lock();  // now the task's frame is gone too
+  }
+  lock.unlock();
+  notifier_.close(close_by_);
+}
+
+void Renewer::take_slot(Kept& kept) {
+  if (free_slot_ == Kept::no_slot) {
+    if (slots_.size() == slots_.capacity()) slots_.reserve(slots_.size() + slots_.size() / 8 + 64);
+    slots_.emplace_back();
+    free_slot_ = static_cast<std::uint32_t>(slots_.size() - 1);
+  }
+  kept.slot = free_slot_ & Kept::no_slot;
+  free_slot_ = slots_[kept.slot].next_free;
+  Slot& slot = slots_[kept.slot];
+  slot.kept = &kept;
+  slot.alarm = Deadline::max();
+  slot.where = Where::timers;
+  ++kept_;
+}
+
+void Renewer::free_slot(Kept& kept) {
+  if (kept.slot == Kept::no_slot) return;
+  if (has_to_tell(kept)) --to_tell_;
+  kept.renewals.cancel();
+  Slot& slot = slots_[kept.slot];
+  slot.kept = nullptr;
+  ++slot.generation;
+  slot.next_free = free_slot_ & Kept::no_slot;
+  free_slot_ = kept.slot;
+  kept.slot = Kept::no_slot;
+  --kept_;
+}
+
+void Renewer::start() {
+  busy_until_ = loop_.cached_now();
+  if (wakeup_ != nullptr) return;
+  loop_.ensure_thread();
+  task_.spawn(run());
+  if (wakeup_ == nullptr) throw std::bad_alloc();
+}
+
+// The program's threads wake it with post(), because set() would make them run it.
+Task<void> Renewer::run() {
+  Signal wakeup(loop_);
+  wakeup_ = &wakeup;
+  wake_at_ = Deadline::min();
+  Deadline until = loop_.now();
+  do {
+    co_await wakeup.wait(until);
+    // All losses were handed to the Notifier in the last round.
+    if (to_tell_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
+      notifier_.stand_by(false);
+    if (const auto late = loop_.now() - until; late > stall) tell(outbox_, &Observer::stalled, {}, {.elapsed = late});
+    wake_at_ = step();
+
+    EventQueue unobserved;
+    loop_.take_events(observer_ ? outbox_.events : unobserved);
+    const bool served = notifier_.post(outbox_.stops, outbox_.losses, outbox_.events);
+    const Deadline now = loop_.now();
+    if (!served) busy_until_ = now;
+    until = real_clock_ ? std::min<Deadline>(wake_at_, now + (served ? longest_wait : until_next_thread))
+                        : now + fake_clock_step;
+    until = std::max(now, closed_ ? std::min(until, close_by_) : until);
+  } while (!is_finished());
+  withdrawals_.cancel();
+  wakeup_ = nullptr;
+  if (closed_) finished_.post();
+}
+
+// There is no work left, or no time left for it after close().
+bool Renewer::is_finished() noexcept {
+  const Deadline now = loop_.cached_now();
+  if (closed_) return orphans_.empty() || now >= close_by_;
+  if (!orphans_.empty() || kept_ > 0) busy_until_ = now;
+  return now - busy_until_ >= linger;
+}
+
+void Renewer::call_here(Outbox& out) const noexcept {
+  const std::shared_ptr<LeaseStore> store = store_;
+  const std::shared_ptr<Observer> observer = observer_;
+  while (!out.stops.empty()) out.stops.pop()->stop();
+  while (!out.losses.empty()) out.losses.pop()->lose();
+  if (observer) out.events.tell(*observer, store->server(), Deadline::max());
+}
+
+void Renewer::tell(Outbox& out, EventQueue::Method method, std::string_view key, const Event& event,
+                   std::shared_ptr<const Error> error) noexcept {
+  if (observer_) out.events.add(method, name_under(prefix_, key), event, std::move(error));
+}
+
+void Renewer::tell_renewal(EventQueue::Method method, const Kept& kept, const Event& event) noexcept {
+  if (!observer_) return;
+  auto error = event.error != nullptr ? shared_error([&] { return *event.error; }) : nullptr;
+  outbox_.events.add(method, name_under(prefix_, kept.key()), event, std::move(error), true);
+}
+
+void Renewer::adopt(Orphan orphan, Deadline first, Outbox& out) {
+  const auto dropped = orphans_.add(std::move(orphan), first);
+  if (dropped) give_up(*dropped, Errc::unknown_outcome, "too many others were to be withdrawn", out);
+}
+
+void Renewer::give_up(const Orphan& orphan, Errc code, std::string_view why, Outbox& out) noexcept {
+  if (!observer_) return;
+  tell(out, &Observer::orphan_withdrawn, orphan.key, {}, shared_error([&] {
+         return Error{code, fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: "
+                                        "{}. It ends with its ttl at the latest",
+                                        in_quotes(orphan.key), store_->server(), why)};
+       }));
+}
+
+}  // namespace redlease::inline v0::detail

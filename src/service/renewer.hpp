@@ -1,0 +1,165 @@
+#pragma once
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "../plan/orphans.hpp"
+#include "../store/backend.hpp"
+#include "kept_lease.hpp"
+#include "notifier.hpp"
+#include "timer_heap.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Renews the leases of one Client, signals their loss, and withdraws leases that nobody wants any more. It is a task on
+// the store's renewal loop, and ends after a second without work. Thread-safe: the loop's lock guards it.
+//
+// Renewals that are due are sent together, those with the earliest deadline first. The program's functions and its
+// Observer are called on the Notifier's threads. What the program handed in is destroyed there too.
+class Renewer {
+ public:
+  // The backend must outlive it. `prefix`: see name_under(). `stopped`: a token that has stopped, for when there is no
+  // memory for another.
+  Renewer(Backend&, std::shared_ptr<LeaseStore>, std::shared_ptr<Observer>, const Clock&, std::string prefix,
+          std::stop_token stopped);
+  Renewer(const Renewer&) = delete;
+  Renewer& operator=(const Renewer&) = delete;
+  ~Renewer() { close(); }
+
+  // Renews and watches this lease from now on. Does nothing after close(). Throws std::bad_alloc, and std::system_error
+  // if no thread can be started.
+  void keep(Kept&);
+
+  // Ends renewing and watching: no renewal is sent, no loss is noticed and on_lost is not called after this. A loss
+  // that was noticed before may still stop the work. Waits for the lease's on_lost if that is running, unless called
+  // from inside it.
+  void let_go(Kept&) noexcept;
+
+  // A token that is stopped when the lease is lost or about to be lost. If there is no memory for one, the token
+  // returned is stopped already.
+  std::stop_token stop_token(Kept&) noexcept;
+
+  // Called by a holder that has seen the deadline pass. After this call that deadline does not change, even if a
+  // renewal was answered at the same moment. False: the Renewer is closed. Then this thread has signalled what was due,
+  // and the functions that it called may have destroyed the lease.
+  bool notice(Kept&) noexcept;
+
+  // The same for a holder that only looks: it signals nothing.
+  void settle() noexcept { const std::scoped_lock lock(loop_); }
+
+  // Withdraws the orphan in the background. False if that is not possible.
+  bool withdraw(Orphan) noexcept;
+  // Whether withdraw() still takes something: the Client is there.
+  bool open() noexcept;
+
+  // Ends keeping all leases. Gives the orphans one op_timeout, and waits for the program's functions that are running.
+  void close() noexcept;
+
+ private:
+  // Calls to be made without the lock.
+  struct Outbox {
+    StopQueue stops;
+    LossQueue losses;
+    EventQueue events;
+  };
+  // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or an answer (no
+  // node).
+  enum class Where : std::uint8_t { timers, due, in_flight };
+  // What a round reads for each node. Slots lie close together; the leases themselves are far apart.
+  struct Slot {
+    Kept* kept{nullptr};
+    Deadline alarm{Deadline::max()};  // time of the only valid node; if in flight: of the next signal
+    std::uint32_t generation : 31 {0};
+    std::uint32_t next_free : 30 {Kept::no_slot};
+    Where where : 2 {Where::timers};
+  };
+
+  struct InFlight;
+
+  void start();
+  void stand_by();
+  static bool has_to_tell(const Kept& kept) noexcept {
+    return kept.notice && kept.slot != Kept::no_slot && !kept.loss.load();
+  }
+  Task<void> run();
+  bool is_finished() noexcept;
+  // Makes the calls on this thread, which must be one of the program's. They may destroy the lease, and this object
+  // with it.
+  void call_here(Outbox&) const noexcept;
+  // `key` includes the prefix.
+  void tell(Outbox&, EventQueue::Method, std::string_view key, const Event&,
+            std::shared_ptr<const Error> = {}) noexcept;
+  void tell_renewal(EventQueue::Method, const Kept&, const Event&) noexcept;
+  void adopt(Orphan, Deadline first, Outbox&);
+  void give_up(const Orphan&, Errc, std::string_view why, Outbox&) noexcept;
+  void take_slot(Kept&);
+  void free_slot(Kept&);
+
+  // Requests and their results: renewer_requests.cpp.
+  bool has_room() noexcept;
+  Deadline window_ends() const noexcept;
+  bool send(Kept&, Deadline now);
+  Task<void> renew(Kept&, Deadline now);
+  void on_renewal(Kept&, std::uint32_t number, const Renewal&) noexcept;
+  void on_overdue(Kept&, std::uint32_t number) noexcept;
+  void expire_in_flight(Deadline now) noexcept;
+  void send_withdrawals();
+  Task<void> withdraw_orphan(Orphan, std::uint64_t id, std::uint32_t number);
+
+  // Timers and signals: renewer_step.cpp. If memory is short for one part, the rest is done, and the next step comes
+  // soon.
+  Deadline step() noexcept;
+  void fire(Deadline now);
+  std::span<const TimerHeap::Node> take_turn(std::span<TimerHeap::Node> room, Deadline until);
+  void signal(Kept&, Outbox&);
+  void ask_to_stop(Kept&, Outbox&);
+  void lose(Kept&, LossCause, Outbox&);
+  void schedule(const Kept&);
+  void push(TimerHeap&, const TimerHeap::Node&) noexcept;
+  void schedule_all();
+  Kept* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
+
+  Backend& backend_;
+  Loop& loop_;
+  const std::shared_ptr<LeaseStore> store_;
+  const std::shared_ptr<Observer> observer_;
+  const Clock& clock_;
+  const bool real_clock_;
+  const std::string prefix_;
+  const std::stop_token stopped_;
+
+  std::vector<Slot> slots_;
+  std::uint32_t free_slot_{Kept::no_slot};
+  std::size_t kept_{0};
+  TimerHeap timers_;         // by the time of the next step
+  TimerHeap due_;            // renewals that wait for room, by the time of their next signal
+  bool out_of_step_{false};  // memory was short: a lease may have no node
+  bool stepping_{false};
+  std::size_t work_done_{0};  // in this step
+  Outbox outbox_;
+
+  IntrusiveList<InFlight> in_flight_;
+  Deadline in_flight_alarm_{Deadline::max()};  // at or before their first timeout or signal
+  std::size_t window_used_{0};
+  Deadline window_began_{};
+
+  Orphans orphans_;
+  Millis longest_op_timeout_{1};
+  Signal* wakeup_{nullptr};            // of run(), while it runs
+  Deadline wake_at_{Deadline::min()};  // when its current wait ends
+  Deadline busy_until_{};              // when there was work last
+  Deadline close_by_{};
+  bool closed_{false};
+  Semaphore finished_;      // run() has ended, after close()
+  std::size_t to_tell_{0};  // kept leases with a Notice that are not lost
+  bool stands_by_{false};   // the Notifier keeps a thread ready
+  Notifier notifier_;
+  TaskGroup task_, withdrawals_;
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,165 @@
+// The Renewer's requests, and what follows from their results.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <exception>
+#include <new>
+
+#include "../base/out_of_memory.hpp"
+#include "renewer.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// How many renewals may be in flight, so that the urgent ones among very many can still go first. Those that have had
+// no reply for `window_time` no longer count: a hung node must not delay the others.
+constexpr std::size_t window_size = 256;
+constexpr Millis window_time{5};
+// A request's own timeout comes first, since it has the better error.
+constexpr Millis timeout_grace{1};
+constexpr Millis near_the_end{50};
+
+}  // namespace
+
+// A renewal that is not overdue. Its lease has no timer meanwhile, since nearly all get their reply in time.
+struct Renewer::InFlight : ListHook<> {
+  InFlight(Renewer& by, Kept& of, std::uint32_t sent, Deadline limit) noexcept
+      : renewer(by), kept(of), number(sent), overdue_at(limit + timeout_grace), window(by.window_began_) {
+    renewer.in_flight_.push_back(*this);
+    ++renewer.window_used_;
+    renewer.in_flight_alarm_ = std::min({renewer.in_flight_alarm_, overdue_at, kept.plan.signal().at});
+  }
+  ~InFlight() { end(); }
+
+  void end() noexcept {
+    if (is_linked() && window == renewer.window_began_) --renewer.window_used_;
+    unlink();
+  }
+
+  Renewer& renewer;
+  Kept& kept;
+  const std::uint32_t number;
+  const Deadline overdue_at, window;
+};
+
+bool Renewer::has_room() noexcept {
+  if (window_used_ == 0 || loop_.cached_now() >= window_ends()) {
+    window_began_ = loop_.cached_now();
+    window_used_ = 0;
+  }
+  return window_used_ < window_size && !out_of_step_;
+}
+
+Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
+
+// False: there is no room now. The lease waits in due_.
+bool Renewer::send(Kept& kept, Deadline now) {
+  Slot& slot = slots_[kept.slot];
+  slot.alarm = kept.plan.signal().at;
+  try {
+    if (has_room()) {
+      slot.where = Where::in_flight;
+      kept.renewals.spawn(renew(kept, now));
+      if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
+      return true;
+    }
+  } catch (const std::bad_alloc&) {
+    out_of_step_ = true;
+  }
+  slot.where = Where::due;
+  push(due_, {slot.alarm, kept.slot, slot.generation});
+  return false;
+}
+
+// A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
+Task<void> Renewer::renew(Kept& kept, Deadline now) {
+  const auto left = kept.plan.deadline() - now;
+  const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(kept.plan.op_timeout(), left), {}};
+  InFlight in_flight(*this, kept, kept.plan.sent(now), limits.deadline);
+  const auto on_result = [&](const Renewal& renewal) {
+    in_flight.end();
+    on_renewal(kept, in_flight.number, renewal);
+  };
+  // With a min_hold the key outlives its release, and this renewal may arrive after that: see Lease::State::extend.
+  const RenewRequest request{kept.key(), kept.token(), kept.plan.ttl(), kept.has_min_hold, loop_.cached_now() + left,
+                             on_result};
+  try {
+    const Renewal renewal = co_await backend_.renew(request, limits);
+    on_result(renewal);
+  } catch (const std::exception&) {  // no memory, or no thread for the program's store
+    kept.plan.saw_unsent(in_flight.number, now);
+    out_of_step_ = true;
+    if (!stepping_) wakeup_->set();
+  }
+}
+
+// The plan ignores a result that it has had before.
+void Renewer::on_renewal(Kept& kept, std::uint32_t number, const Renewal& renewal) noexcept {
+  const Deadline before = kept.plan.deadline();
+  // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
+  const Deadline now = real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : clock_.now();
+  if (renewal.outcome == RenewOutcome::renewed) {
+    if (kept.plan.saw_renewed(number, renewal.counted_from, now)) {
+      kept.deadline = kept.plan.deadline();
+      tell_renewal(&Observer::renewed, kept, {.elapsed = now - renewal.counted_from, .slack = before - now});
+    }
+    if (renewal.partial) kept.plan.repair(now);
+  } else if (renewal.outcome == RenewOutcome::lost) {
+    const LossCause cause = renewal.cause.value_or(LossCause::gone);
+    if (kept.plan.saw_not_ours(number, cause, now)) lose(kept, cause, outbox_);
+  } else if (kept.plan.saw_failed(number, now)) {
+    tell_renewal(&Observer::renew_failed, kept, {.elapsed = kept.plan.op_timeout(), .error = &renewal.error});
+  }
+  schedule(kept);
+  if (!stepping_) wakeup_->set();
+}
+
+void Renewer::expire_in_flight(Deadline now) noexcept {
+  if (real_clock_ && now < in_flight_alarm_ && !in_flight_.empty()) return;
+  in_flight_alarm_ = Deadline::max();
+  in_flight_.for_each([&](InFlight& each) {
+    if (each.overdue_at <= loop_.cached_now()) {
+      each.end();
+      return on_overdue(each.kept, each.number);
+    }
+    const Deadline signal_at = each.kept.plan.signal().at;
+    if (signal_at <= now) schedule(each.kept);
+    in_flight_alarm_ = std::min({in_flight_alarm_, each.overdue_at, signal_at});
+  });
+}
+
+void Renewer::on_overdue(Kept& kept, std::uint32_t number) noexcept {
+  const auto late = [this] {
+    return Error{Errc::unknown_outcome,
+                 fmt::format("{} did not answer within the limit, and may yet", backend_.server())};
+  };
+  on_renewal(kept, number, {.outcome = RenewOutcome::unknown, .error = error_or(Errc::unknown_outcome, late)});
+}
+
+void Renewer::send_withdrawals() {
+  const Deadline now = loop_.cached_now();
+  for (const Orphan& orphan : orphans_.over(now))
+    give_up(orphan, Errc::timed_out, "the server did not answer until then", outbox_);
+  orphans_.send_due(now, [this](std::uint64_t id, const Orphan& orphan, std::uint32_t number) {
+    withdrawals_.spawn(withdraw_orphan(orphan, id, number));
+    return true;
+  });
+}
+
+// After an exception, Orphans has it sent again at its timeout.
+Task<void> Renewer::withdraw_orphan(Orphan orphan, std::uint64_t id, std::uint32_t number) {
+  co_await loop_.sleep_until(Deadline::min());  // a result must not come while send_due() runs
+  const ReleaseRequest request{orphan.key, orphan.token, ReleaseKind::withdraw, orphan.min_hold, orphan.queue_entry};
+  const Limits limits{loop_.now() + orphan.op_timeout, {}};
+  const Released released = co_await backend_.release(request, limits);
+  if (!nothing_left(released.outcome)) {
+    orphans_.saw_failed(id, loop_.now());
+  } else if (orphans_.saw_gone(id, number, released.outcome == ReleaseOutcome::released, loop_.now())) {
+    tell(outbox_, &Observer::orphan_withdrawn, orphan.key, {});
+  }
+  wakeup_->set();
+}
+
+}  // namespace redlease::inline v0::detail

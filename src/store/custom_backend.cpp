@@ -1,0 +1,144 @@
+#include "custom_backend.hpp"
+
+#include <algorithm>
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <utility>
+#include <variant>
+
+#include "../io/future.hpp"
+#include "../os/thread.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Runs jobs one after the other, on a thread that ends after a second without any.
+class Worker {
+ public:
+  using Job = std::function<void(const std::stop_token&)>;
+
+  // Throws std::system_error if no thread can be started.
+  void submit(Job job) {
+    const std::scoped_lock lock(mutex_);
+    if (!running_) {
+      // The new thread joins the former one, which may still be destroying the program's thread_local objects.
+      thread_ = start_thread("redlease-store",
+                             [this, former = std::move(thread_)](const std::stop_token& stop) { run(stop); });
+      running_ = true;
+    }
+    jobs_.push_back(std::move(job));
+    submitted_.notify_one();
+  }
+
+ private:
+  void run(const std::stop_token& stop) noexcept {
+    std::unique_lock lock(mutex_);
+    while (submitted_.wait_for(lock, stop, Millis(1'000), [this] { return !jobs_.empty(); })) {
+      const Job job = std::move(jobs_.front());
+      jobs_.pop_front();
+      lock.unlock();
+      job(stop);
+      lock.lock();
+    }
+    running_ = false;
+  }
+
+  std::mutex mutex_;
+  std::condition_variable_any submitted_;
+  std::deque<Job> jobs_;
+  bool running_{false};
+  std::jthread thread_;  // the last member: it uses the others
+};
+
+class CustomBackend final : public Backend {
+ public:
+  // Without a worker, the store is called on the caller's thread.
+  CustomBackend(Loop& loop, LeaseStore& store, std::unique_ptr<Worker> worker)
+      : Backend(loop, store.server()), store_(store), worker_(std::move(worker)) {}
+
+  Task<Acquisition> acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) override {
+    Acquisition outcome;
+    const auto job = [&] { outcome = store_.acquire(request, limits); };
+    co_await loop().on_caller(job);
+    if (const auto* doubtful = std::get_if<Doubtful>(&outcome)) doubt = doubtful->doubt;
+    co_return std::move(outcome);
+  }
+
+  Task<Renewal> renew(const RenewRequest& request, const Limits& limits) override {
+    return call<Renewal>(request, limits, std::max(limits.deadline, request.late_until));
+  }
+
+  Task<Released> release(const ReleaseRequest& request, const Limits& limits) override {
+    return call<Released>(request, limits, limits.deadline);
+  }
+
+ private:
+  template <class Outcome>
+  static Outcome unknown(const char* why) {
+    return {.outcome = decltype(Outcome::outcome)::unknown, .error = {Errc::unknown_outcome, why}};
+  }
+
+  // The job has copies of the texts, since the task may end before it.
+  template <class Outcome, class Call>
+  std::shared_ptr<Future<Outcome>> submit(Call request, Deadline deadline) {
+    auto future = std::make_shared<Future<Outcome>>();
+    worker_->submit([&store = store_, wanted = std::weak_ptr(future), request, deadline, key = std::string(request.key),
+                     token = std::string(request.token)](const std::stop_token& stop) mutable {
+      const auto result = wanted.lock();
+      if (!result || LeaseClock::now() >= deadline) return;
+      request.key = key, request.token = token;
+      result->fulfil([&] {
+        try {
+          return call_store(store, request, {deadline, stop});
+        } catch (...) {
+          return unknown<Outcome>("the store threw an exception, so it may have been done");
+        }
+      });
+    });
+    return future;
+  }
+
+  template <class Outcome, class Call>
+  Task<Outcome> call(const Call& request, const Limits& limits, Deadline wait_until) {
+    std::optional<Outcome> outcome;
+    if (worker_) {
+      const auto future = submit<Outcome>(request, limits.deadline);
+      const Limits late{wait_until, {}};
+      outcome = co_await future->get(loop(), late);
+    } else {
+      const auto job = [&] { outcome = call_store(store_, request, limits); };
+      co_await loop().on_caller(job);
+    }
+    if (!outcome) co_return unknown<Outcome>("the store did not answer within the limit, and may yet");
+    co_return *std::move(outcome);
+  }
+
+  LeaseStore& store_;
+  const std::unique_ptr<Worker> worker_;
+};
+
+}  // namespace
+
+Renewal call_store(LeaseStore& store, const RenewRequest& request, const Limits& limits) {
+  return request.adopt ? store.adopt(request.key, request.token, request.ttl, limits)
+                       : store.renew(request.key, request.token, request.ttl, limits);
+}
+
+Released call_store(LeaseStore& store, const ReleaseRequest& request, const Limits& limits) {
+  return request.min_hold ? store.release_after(request.key, request.token, *request.min_hold, limits)
+                          : store.release(request.key, request.token, limits);
+}
+
+void set_up_custom_store(Engine& engine, LeaseStore& store) {
+  engine.calls = std::make_unique<CustomBackend>(engine.call_loop, store, nullptr);
+  engine.renewals = std::make_unique<CustomBackend>(engine.renewal_loop, store, std::make_unique<Worker>());
+}
+
+}  // namespace redlease::inline v0::detail

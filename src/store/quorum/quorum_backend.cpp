@@ -1,0 +1,121 @@
+#include "quorum_backend.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "../redis/scripts.hpp"
+#include "merged_info.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+template <class T>
+Ballot::Vote vote_of_result(const Result<T>& result, Error& why) {
+  if (result.has_value()) return Ballot::Vote::yes;
+  why = result.error();
+  return why.code == Errc::unknown_outcome ? Ballot::Vote::unknown : Ballot::Vote::unavailable;
+}
+
+}  // namespace
+
+QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const NodeConfig& config,
+                             std::string_view name)
+    : ServerBackend(loop, name),
+      quorum_(std::move(quorum)),
+      nodes_(quorum_->nodes),
+      grants_(quorum_->grants),
+      retention_(config.retention),
+      servers_(loop, nodes_, config),
+      queues_(servers_),
+      deferred_(nodes_.size()) {}
+
+std::optional<Error> QuorumBackend::refusal(const Limits& limits, Millis ttl) const {
+  const bool stopped = limits.stop.stop_requested();
+  if (stopped || loop().cached_now() >= limits.deadline) return not_sent(server(), stopped);
+  const Millis quarantine = nodes_.quarantine();
+  if (quarantine == Millis(0) || ttl <= quarantine) return std::nullopt;
+  return Error{
+      Errc::unsupported,
+      fmt::format(
+          "the lease would last {} ms, longer than ClientOptions::quarantine ({} ms), so a server that restarts could "
+          "grant it again. Choose a shorter ttl and min_hold, or a longer quarantine on all clients; nothing was sent",
+          ttl.count(), quarantine.count())};
+}
+
+Task<void> QuorumBackend::vote(VoteCount& votes, FanOut::Encode encode, VoteCount::Judge judge, VoteCount::Until until,
+                               const Limits& limits) {
+  co_await servers_.connect(limits);
+  FanOut requests(servers_, {.priority = Link::Priority::normal}, limits);
+  requests.send_all(encode);
+  co_await votes.count(requests, judge, until);
+}
+
+Task<std::vector<Result<LeaseInfo>>> QuorumBackend::inspect_each(std::string_view key, const Limits& limits,
+                                                                 VoteCount::Until until) {
+  std::vector<Result<LeaseInfo>> each;
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not answer in time", nodes_.server(i))});
+  const auto encode = [&](Encoder& out, std::size_t) { encode_inspect(out, key); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    return vote_of_result(each[result.index] = decode_inspect(result), why);
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, encode, judge, until, limits);
+  co_return std::move(each);
+}
+
+Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("inspect", key, *std::move(error));
+  auto each = co_await inspect_each(key, limits, VoteCount::Until::most);
+  co_return merged(std::move(each), nodes_, key);
+}
+
+Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
+  bool removed = false;
+  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    const Result<bool> broken = decode_break(result);
+    removed = removed || (broken.has_value() && broken.value());
+    return vote_of_result(broken, why);
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, encode, judge, VoteCount::Until::most, limits);
+  if (votes.ballot().carried()) co_return Result<bool>(removed);
+  co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
+}
+
+Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                               const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("write", key, *std::move(error));
+  FencingToken highest = fence;
+  const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    const Result<Fenced> written = decode_fenced_set(result);
+    if (!written.has_value()) return vote_of_result(written, why);
+    highest = std::max(highest, written.value().highest_seen);
+    return written.value().accepted ? Ballot::Vote::yes : Ballot::Vote::no;
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
+  if (votes.ballot().carried()) co_return Fenced{true, fence};
+  if (votes.ballot().refused()) co_return Fenced{false, highest};
+  co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
+}
+
+Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
+  if (auto error = refusal(limits)) co_return *std::move(error);
+  // Without a key, which a user may be refused.
+  const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, 0, {}); };
+  const auto judge = [](FanOut::Result& result, Error& why) {
+    why = std::move(result.error);
+    return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
+  if (votes.ballot().carried()) co_return Unit{};
+  co_return votes.error("answered");
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,142 @@
+#include "ack_group.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "../../wire/server_errors.hpp"
+#include "scripts.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::size_t max_ack_connections = 8;
+constexpr Millis max_ack_wait{60'000};
+
+}  // namespace
+
+struct AckGroup::Member : ListHook<> {
+  Member(Loop& loop, const AckedLease& of, Deadline limit) : lease(of), deadline(limit), done(loop) {}
+  void finish(std::optional<Error> result) noexcept {
+    unlink();
+    error = std::move(result);
+    done.set();
+  }
+
+  const AckedLease& lease;
+  const Deadline deadline;
+  Deadline wait_until{};   // for replicas
+  std::uint32_t reply{0};  // the number of its touch's reply; 0: it is pending
+  Signal done;
+  std::optional<Error> error;
+};
+
+Task<std::optional<Error>> AckGroup::wait(const AckedLease& lease, const Limits& limits) {
+  Loop& loop = dialer_.loop();
+  const Deadline begun = loop.now();
+  const auto time = std::min<LeaseClock::duration>(time_left(limits.deadline, begun), max_ack_wait);
+  Member self(loop, lease, begun + time);
+  self.wait_until = begun + time_for_replicas(time);
+  pending_.push_back(self);
+  if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
+
+  // A lease that has just missed a slow WAIT would wait twice as long, so it gets another connection.
+  bool done = co_await self.done.wait(begun + time / 16, limits.stop);
+  if (!done && self.reply == 0 && !limits.stop.stop_requested()) start_channel();
+  if (!done) done = co_await self.done.wait(begun + time / 4 * 3, limits.stop);
+  if (!done && self.reply != 0) done = co_await self.done.wait(self.deadline, limits.stop);
+  if (!done) co_return no_reply(dialer_.server(), limits.stop.stop_requested());
+  co_return std::move(self.error);
+}
+
+void AckGroup::start_channel() {
+  if (collecting_) return;
+  auto idle = std::ranges::find_if(channels_, [](const Channel& each) { return each.task.empty(); });
+  if (idle == channels_.end()) {
+    if (channels_.size() >= std::min(max_connections_, max_ack_connections)) return;
+    idle = channels_.emplace(idle, dialer_);
+  }
+  idle->task.spawn(serve(idle->link));
+}
+
+Task<void> AckGroup::serve(Link& link) {
+  Signal next_turn(link.loop());
+  collecting_ = true;
+  co_await next_turn.wait(Deadline::min());
+  collecting_ = false;
+  while (!pending_.empty()) co_await commit(link);
+}
+
+// One WAIT, as long as the member with the least time allows. Those with more time join the next one.
+Task<void> AckGroup::commit(Link& link) {
+  Loop& loop = link.loop();
+  Members untouched, touched;
+  Deadline wait_until = Deadline::max(), deadline = Deadline::min();
+  while (Member* const member = pending_.front()) {
+    wait_until = std::min(wait_until, member->wait_until);
+    deadline = std::max(deadline, member->deadline);
+    member->reply = 1;
+    untouched.push_back(*member);
+  }
+
+  // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
+  const auto encode = [&](Encoder& out) {
+    out.connection.missing_scripts |= Scripts::touch.bit();
+    untouched.for_each([&](Member& member) {
+      out.asking = member.lease.asking;
+      out.script(Scripts::touch, 1, {member.lease.key, member.lease.token});
+      member.reply = out.replies;
+    });
+    encode_wait(out, acks_, time_left(wait_until, loop.now()));
+  };
+  std::uint32_t replies = 0;
+  bool demoted = false;
+  const auto on_reply = [&](const Reply& reply) {
+    ++replies;
+    demoted = demoted || (reply.is_error() && is_from_replica(reply.text));
+    Member* const member = untouched.front();
+    if (member == nullptr || member->reply != replies) return;
+    touched.push_back(*member);
+    on_touched(*member, reply);
+  };
+  const Limits limits{deadline, {}};
+  const Response response = co_await link.call(encode, limits, on_reply);
+
+  Connection* const connection = link.find(response.connection);
+  if (demoted && connection != nullptr) connection->on_demoted();
+  const std::optional<Error> error =
+      response.has_reply() ? too_few_acks(response.reply, acks_, link.server()) : response.error;
+  while (Member* const member = untouched.front()) member->finish(response.error);
+  while (Member* const member = touched.front()) {
+    if (error && error->code == Errc::too_few_acks && member->wait_until > std::max(wait_until, loop.cached_now())) {
+      member->reply = 0;
+      pending_.push_back(*member);
+    } else {
+      member->finish(error);
+    }
+  }
+}
+
+void AckGroup::on_touched(Member& member, const Reply& reply) const {
+  const std::string& server = dialer_.server();
+  if (reply.is_error()) {
+    const std::string_view text = quotable(reply.text);
+    Error error{classify(text).code, fmt::format("{} answered {}", server, text)};
+    // The slot has moved since the grant, maybe that of the lease whose touch had the script's text.
+    const std::string_view word = reply.first_word();
+    if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT")
+      return member.finish(Error{Errc::not_ready, error.detail});
+    return member.finish(advised(std::move(error), text));
+  }
+  // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
+  if (!has_its_ttl(reply.integer, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
+    member.finish(Error{Errc::too_few_acks,
+                        fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+  }
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,207 @@
+#include "redis_backend.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "../../wire/server_errors.hpp"
+#include "meta_refresh.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr int max_late_acquires = 3;
+// How long a release tries to hand the lease over while its slot is moving. Most slots need less.
+constexpr Millis max_hand_over_delay{500};
+
+// A reply on their connection proves that the requests before it are over.
+void settle_doubt(Doubt& doubt, const Response& response) noexcept {
+  if (!response.was_received() || response.delivery == Delivery::in_doubt || response.connection != doubt.connection)
+    return;
+  doubt.connection = 0;
+  doubt.refused_after = doubt.unordered_until;
+}
+
+void add_doubt(Doubt& doubt, const Response& response) noexcept {
+  doubt.several = doubt.refused_after != Deadline::min() || !doubt.queue_entry.empty();
+  if (std::exchange(doubt.connection, response.connection) != response.connection)
+    doubt.unordered_until = doubt.refused_after;
+  doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
+}
+
+template <class T>
+Result<T> named_result(std::string_view verb, std::string_view key, Result<T> result) {
+  if (result.has_value()) return result;
+  return named(verb, key, result.error());
+}
+
+}  // namespace
+
+// One request for the lease, by a waiter or not. A grant counts once enough replicas have it.
+Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& request, const WaiterWords* waiter,
+                                                      Doubt& doubt, std::uint64_t behind, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
+  const Command command{
+      .key = request.key, .encode = encode, .priority = Link::Priority::normal, .expires = true, .behind = behind};
+  for (int count = 1;; ++count) {
+    Execution execution = co_await execute(*router_, command, limits);
+    Attempt attempt{decode_acquire(execution), execution.node};
+    AcquireReply& reply = attempt.reply;
+    execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
+    if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
+    if (reply.too_late && count < max_late_acquires && !loop().expired(limits)) continue;  // its clock was set forward
+
+    if (config_.acks && std::holds_alternative<Granted>(reply.outcome)) {
+      const AckedLease lease{request.key, request.token, request.ttl, execution.counted_from};
+      std::optional<Error> error = co_await attempt.node->acks.wait(lease, limits);
+      attempt.unacknowledged = error.has_value();
+      if (error) reply.outcome = *std::move(error);
+    }
+    if (Error* const error = error_in(reply.outcome)) *error = named("acquire", request.key, std::move(*error));
+    co_return std::move(attempt);
+  }
+}
+
+Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
+  const bool is_retry = doubt.connection != 0;
+  const WaiterWords leaving{"l", doubt.queue_entry};  // the retry of a waiter also leaves the queue
+  const WaiterWords* const waiter = doubt.queue_entry.empty() ? nullptr : &leaving;
+  Attempt attempt = co_await try_acquire(request, waiter, doubt, doubt.connection, limits);
+  Acquisition& outcome = attempt.reply.outcome;
+  Error* const error = error_in(outcome);
+  if (error == nullptr) co_return std::move(outcome);
+
+  if (attempt.unacknowledged) {
+    doubt.several = true;
+    const Released withdrawn = co_await withdraw(request.key, request.token, doubt, limits);
+    if (nothing_left(withdrawn.outcome)) {
+      error->detail += "; the lease was given back";
+      if (is_passing(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
+      co_return std::move(outcome);
+    }
+    error->detail += fmt::format("; and giving the lease back failed: {}", withdrawn.error.detail);
+  } else if (is_retry) {
+    error->detail += ". This was a retry, and the first request may have been executed";
+  } else if (std::holds_alternative<Error>(outcome)) {
+    co_return std::move(outcome);
+  }
+  co_return Doubtful{doubt, {Errc::unknown_outcome, std::move(error->detail)}};
+}
+
+Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& limits) {
+  const auto encode = [&](Encoder& out) {
+    if (request.adopt) return encode_adopt(out, config_.retention, request);
+    encode_renew(out, config_.retention, request,
+                 refreshes_meta(request.ttl, loop().cached_now() - meta_refresh_epoch));
+  };
+  const Command command{.key = request.key,
+                        .encode = encode,
+                        .idempotent = true,
+                        .late_until = request.late_until,
+                        .single_key_from = Deadline::min()};
+  Execution execution = co_await execute(*router_, command, limits);
+  Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
+
+  // Without acknowledgements it is unknown, and the old deadline still holds.
+  if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
+    const AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
+    std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
+    if (error) renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
+  }
+  if (renewal.error.code)
+    renewal.error = named(request.adopt ? "adopt" : "renew", request.key, std::move(renewal.error));
+  co_return std::move(renewal);
+}
+
+Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits& limits) {
+  const bool withdrawal = request.kind == ReleaseKind::withdraw;
+  const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, request); };
+  Command command{.key = request.key, .encode = encode, .idempotent = true, .must_arrive = !withdrawal};
+  if (request.doubt != nullptr) command.behind = request.doubt->connection;
+  if (!request.min_hold && request.queue_entry.empty()) {
+    const Deadline now = loop().cached_now();
+    command.single_key_from =
+        now + std::min<LeaseClock::duration>(time_left(limits.deadline, now) / 2, max_hand_over_delay);
+  }
+  Execution execution = co_await execute(*router_, command, limits);
+  Released released = decode_release(execution, request.kind);
+
+  if (request.doubt != nullptr) {
+    settle_doubt(*request.doubt, execution);
+    request.doubt->withdrawn = true;
+  }
+  if (released.error.code)
+    released.error = named(withdrawal ? "withdraw" : "release", request.key, std::move(released.error));
+  if (released.unheard) {
+    report_polling(
+        *execution.node,
+        named("release", request.key,
+              {Errc::denied, fmt::format("{} refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the "
+                                         "next in the queue is not told; its turn is kept until it asks",
+                                         execution.server)}));
+  }
+  co_return std::move(released);
+}
+
+Connection* RedisBackend::connection_of(std::string_view key, const Doubt& doubt) {
+  Node* const node = router_->node_for(key);
+  Connection* const connection = node != nullptr ? node->commands.find(doubt.connection) : nullptr;
+  if (connection == nullptr) return nullptr;
+  connection->catch_up();
+  return connection->is_open() ? connection : nullptr;
+}
+
+void RedisBackend::post_withdrawal(const AcquireRequest& request, const Doubt& doubt) {
+  Connection* const connection = connection_of(request.key, doubt);
+  if (connection == nullptr) return;
+  const ReleaseRequest withdrawal{request.key, request.token, ReleaseKind::withdraw, {}, doubt.queue_entry};
+  const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, withdrawal); };
+  (void)connection->post(encode, loop().now() + request.op_timeout);
+}
+
+Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_inspect(out, key); };
+  const Command command{.key = key, .encode = encode, .priority = Link::Priority::normal, .idempotent = true};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("inspect", key, decode_inspect(execution));
+}
+
+Task<Result<bool>> RedisBackend::break_lease(std::string_view key, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key); };
+  const Command command{.key = key, .encode = encode};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("break", key, decode_break(execution));
+}
+
+Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                              const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence); };
+  const Command command{.key = key,
+                        .encode = encode,
+                        .priority = Link::Priority::normal,
+                        .is_lease = false,
+                        .single_key_from = Deadline::min()};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("fenced_set", key, decode_fenced_set(execution));
+}
+
+Task<Result<Unit>> RedisBackend::ping(const Limits& limits) {
+  std::optional<Error> unknown = co_await router_->discover(limits);
+  if (unknown) co_return *std::move(unknown);
+  const auto encode = [](Encoder& out) { out.command({"PING"}); };
+  const std::vector<Node*> nodes = router_->nodes();
+  for (Node* const node : nodes) {
+    const Command command{.encode = encode, .is_lease = false, .node = node};
+    const Execution execution = co_await execute(*router_, command, limits);
+    const std::string& text = execution.reply.text;
+    if (execution.reply.is_error())
+      co_return advised({classify(text).code, fmt::format("{} answered PING with {}", execution.server, text)}, text);
+    if (!execution.has_reply()) co_return execution.error;
+  }
+  co_return Unit{};
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,218 @@
+#include "replies.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <string>
+#include <utility>
+
+#include "queue_entry.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+void read_place(AcquireReply& busy, const Reply& reply, Deadline sent) {
+  const auto& items = reply.items;
+  busy.server_time = to_number(items[3].text);
+  busy.place = QueuePlace{.remaining = std::get<Busy>(busy.outcome).remaining,
+                          .ahead = static_cast<std::size_t>(std::max(items[4].integer, 0LL)),
+                          .foreign = items[2].text.empty(),
+                          .heard = items[6].integer != 0,
+                          .sent = sent,
+                          .server_time = busy.server_time,
+                          .must_poll = items[6].integer == -2};
+  busy.arrival = to_number(items[5].text);
+  busy.subscribers_unknown = items[6].integer == -1;
+}
+
+bool is_acquire_reply(const Reply& reply) noexcept {
+  if (reply.kind == Reply::Kind::text) return GrantText(reply.text).valid();
+  using Form = std::pair<int, std::string_view>;
+  static constexpr std::array forms{Form{0, "iit"}, Form{0, "iittiti"}, Form{-1, "it"}, Form{-3, "i"}};
+  return std::ranges::any_of(
+      forms, [&](const Form& form) { return has_shape(reply, form.second) && reply.items[0].integer == form.first; });
+}
+
+AcquireReply not_acquired(const Response& response) {
+  if (response.delivery == Delivery::not_executed) {
+    const bool lasting = response.error.code != Errc::not_ready && response.error.code != Errc::connection_closed;
+    return {.outcome = response.error, .queue_refused = lasting && refused_command(response.reply) == "ZADD"};
+  }
+  return {
+      Doubtful{{},
+               {Errc::unknown_outcome,
+                fmt::format("{}. {} lease may be ours on the server: retry or withdraw", response.error.detail,
+                            response.was_received() ? "The" : "The whole request left and no answer came, so the")}}};
+}
+
+// 1 renewed, 0 gone, -1 taken.
+Renewal renewal_of(long long code, Deadline counted_from) {
+  if (code == 1) return {.outcome = RenewOutcome::renewed, .counted_from = counted_from};
+  return {RenewOutcome::lost, code == 0 ? LossCause::gone : LossCause::taken};
+}
+
+Renewal not_renewed(const Response& response) {
+  if (response.error.code == Errc::not_a_lease) return {RenewOutcome::lost, LossCause::taken};
+  return {.outcome = response.delivery == Delivery::in_doubt ? RenewOutcome::unknown : RenewOutcome::unavailable,
+          .error = failure_of(response)};
+}
+
+constexpr bool is_code(long long code) noexcept { return code >= -1 && code <= 1; }
+
+// The release was sent twice, since the first got no reply, and then found no lease.
+Released gone_after_doubt(std::string_view server) {
+  return {ReleaseOutcome::unknown,
+          {},
+          {Errc::unknown_outcome,
+           fmt::format("the connection to {} broke behind the first release; the second found the lease no longer "
+                       "there, so either the first gave it back or it was lost before",
+                       server)}};
+}
+
+Error no_owner_token(std::string_view server, std::size_t size) {
+  return {Errc::not_a_lease,
+          fmt::format("the key at {} holds a value of {} bytes, and an owner token has 1 to 256; it was left alone",
+                      server, size)};
+}
+
+}  // namespace
+
+Busy busy_of(const Reply& reply) {
+  Busy busy;
+  if (reply.items[1].integer >= 0) busy.remaining = Millis(reply.items[1].integer);
+  const HolderText holder(reply.items[2].text);
+  busy.holder = holder.who;
+  busy.given_back = holder.given_back;
+  return busy;
+}
+
+Error no_higher_fence(std::string_view server) {
+  return {Errc::server_error,
+          fmt::format("{} has no fencing token above the last one (2^53 - 2); nothing was granted. Choose another name",
+                      server)};
+}
+
+AcquireReply decode_acquire(Response& response) {
+  if (!understood(response, is_acquire_reply)) return not_acquired(response);
+  const Reply& reply = response.reply;
+  if (reply.kind == Reply::Kind::text) {
+    const GrantText grant(reply.text);
+    return {Granted{static_cast<FencingToken>(grant.fence), response.counted_from}, grant.server_time};
+  }
+  switch (reply.items[0].integer) {
+    case 0: {
+      AcquireReply busy{busy_of(reply)};
+      if (reply.elements == 7) read_place(busy, reply, response.counted_from);
+      return busy;
+    }
+    case -1:
+      return {.outcome = Error{Errc::timed_out,
+                               fmt::format("the request reached {} too late and was refused; nothing was executed",
+                                           response.server)},
+              .server_time = to_number(reply.items[1].text),
+              .too_late = true};
+    default: return {no_higher_fence(response.server)};
+  }
+}
+
+Renewal decode_renew(Response& response) {
+  const auto fits = [](const Reply& reply) { return reply.kind == Reply::Kind::integer && is_code(reply.integer); };
+  if (!understood(response, fits)) return not_renewed(response);
+  return renewal_of(response.reply.integer, response.counted_from);
+}
+
+Renewal decode_adopt(Response& response) {
+  constexpr long long no_fence_left = -3;
+  const auto fits = [](const Reply& reply) {
+    if (has_shape(reply, "it")) return reply.items[0].integer == 1 && to_number(reply.items[1].text) > 0;
+    if (!has_shape(reply, "i")) return false;
+    const long long code = reply.items[0].integer;
+    return code == 0 || code == -1 || code == no_fence_left;
+  };
+  if (!understood(response, fits)) return not_renewed(response);
+  const auto& items = response.reply.items;
+  if (items[0].integer == no_fence_left) {
+    Renewal renewal;
+    renewal.error = {Errc::server_error, fmt::format("{} has no fencing token left (2^53 - 2)", response.server)};
+    return renewal;
+  }
+  Renewal renewal = renewal_of(items[0].integer, response.counted_from);
+  if (renewal.outcome == RenewOutcome::renewed) {
+    renewal.fence = static_cast<FencingToken>(to_number(items[1].text));
+  }
+  return renewal;
+}
+
+Released decode_release(Response& response, ReleaseKind kind) {
+  const auto fits = [](const Reply& reply) {
+    return reply.kind == Reply::Kind::integer && reply.integer >= -1 && reply.integer <= 3;
+  };
+  if (!understood(response, fits)) {
+    if (response.error.code == Errc::not_a_lease) return {ReleaseOutcome::not_held, LossCause::taken, {}};
+    const bool doubt = response.delivery == Delivery::in_doubt;
+    return {doubt ? ReleaseOutcome::unknown : ReleaseOutcome::unavailable, {}, failure_of(response)};
+  }
+  const long long code = response.reply.integer;
+  const bool given_back_before = code == 3;
+  // If the lease was given back before, an earlier attempt or another withdrawal did it.
+  const bool by_us = response.resent || kind == ReleaseKind::withdraw;
+  if (code >= 1 && (!given_back_before || by_us)) return {ReleaseOutcome::released, {}, {}, code == 2};
+  if (response.resent && kind != ReleaseKind::withdraw) return gone_after_doubt(response.server);
+  return {ReleaseOutcome::not_held, code == -1 ? LossCause::taken : LossCause::gone, {}};
+}
+
+Result<bool> decode_break(Response& response) {
+  const auto fits = [](const Reply& reply) {
+    return has_shape(reply, "ii") || (reply.kind == Reply::Kind::integer && reply.integer >= 0 && reply.integer <= 2);
+  };
+  if (!understood(response, fits)) return failure_of(response);
+  if (response.reply.kind == Reply::Kind::integer) return response.reply.integer >= 1;
+  return no_owner_token(response.server, static_cast<std::size_t>(response.reply.items[1].integer));
+}
+
+Result<LeaseInfo> decode_inspect(Response& response) {
+  if (!understood(response, [](const Reply& reply) { return has_shape(reply, "iittttia"); })) {
+    return failure_of(response);
+  }
+  const auto& items = response.reply.items;
+  const std::int64_t now = to_number(items[4].text);
+  LeaseInfo info;
+  info.held = items[0].integer == 1;
+  if (items[1].integer >= 0) info.remaining = Millis(items[1].integer);
+  info.fence = static_cast<FencingToken>(to_number(items[2].text));
+  info.waiters = static_cast<std::size_t>(std::max(items[6].integer, 0LL));
+  const Reply& entries = items[7];  // each entry is followed by its arrival
+  for (std::size_t i = 0; i + 1 < entries.elements; i += 2) {
+    std::string_view who = QueueEntry::holder(entries.items[i].text);
+    info.queue.emplace_back(who);
+    const std::string_view holder = take_word(who);
+    const auto arrival = score_to_number(entries.items[i + 1].text);
+    info.waiting.push_back({std::string(holder), std::string(who), elapsed(arrival, now)});
+  }
+  if (items[3].text.empty()) return info;  // the server knows nothing about the holder
+  info.held_for = elapsed(to_number(items[3].text), now);
+  const HolderText holder(items[5].text);
+  std::string_view who = holder.who;
+  info.holder = take_word(who);
+  info.label = who;
+  info.given_back = holder.given_back;
+  return info;
+}
+
+Result<Fenced> decode_fenced_set(Response& response) {
+  const auto fits = [](const Reply& reply) {
+    return has_shape(reply, "it") || (has_shape(reply, "i") && reply.items[0].integer == -4);
+  };
+  if (!understood(response, fits)) return failure_of(response);
+  const auto& items = response.reply.items;
+  if (response.reply.elements == 2) {
+    return Fenced{items[0].integer == 1, static_cast<FencingToken>(to_number(items[1].text))};
+  }
+  return Error{
+      Errc::not_a_lease,
+      fmt::format("the key at {} holds something that fenced_set did not write; it was left alone", response.server)};
+}
+
+}  // namespace redlease::inline v0::detail

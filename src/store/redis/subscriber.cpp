@@ -1,0 +1,126 @@
+#include "subscriber.hpp"
+
+#include <fmt/format.h>
+
+#include <new>
+
+#include "../../wire/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::string_view channel_prefix = "redlease:inbox:";
+constexpr Millis channel_linger{500};
+constexpr Millis unsubscribe_timeout{1'000};
+
+}  // namespace
+
+void Subscription::attach(Subscriber& subscriber) {
+  if (subscriber_ == &subscriber) return;
+  close(false);
+  subscriber.subscriptions_.emplace(name_, this);
+  subscriber_ = &subscriber;
+}
+
+void Subscription::reuse(Subscriber& subscriber) {
+  name_ = subscriber.idle_.back().name;
+  attach(subscriber);
+  subscriber.idle_.pop_back();
+  active_ = true;
+}
+
+Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits) {
+  attach(subscriber);
+  message_.reset();
+  const std::string channel = fmt::format("{}{}", channel_prefix, name_);
+  const auto encode = [&](Encoder& out) {
+    out.command({"SUBSCRIBE", channel});
+    active_ = true;  // it must be undone from now on, even if no reply comes
+  };
+  const Response response = co_await subscriber.link_.call(encode, limits);
+
+  error_ = response.error;
+  const bool closed = response.delivery == Delivery::in_doubt && error_.code == Errc::connection_closed;
+  // Once: the server may be restarting. Twice in a row: it is a proxy that does not know SUBSCRIBE.
+  if (std::exchange(closed_on_subscribe_, closed) && closed) {
+    error_.detail += " on SUBSCRIBE; waiters take their turns by asking";
+    co_return Subscribed::refused;
+  }
+  if (!response.reply.is_error()) co_return response.has_reply() && active_ ? Subscribed::yes : Subscribed::no;
+
+  active_ = false;
+  const std::string_view text = quotable(response.reply.text);
+  const Errc code = classify(text).code;
+  error_ = advised({code, fmt::format("{} refused SUBSCRIBE {} ({}); waiters take their turns by asking",
+                                      response.server, channel, text)},
+                   text);
+  co_return code == Errc::not_ready ? Subscribed::no : Subscribed::refused;
+}
+
+void Subscription::close(bool reusable) noexcept {
+  if (subscriber_ != nullptr) std::exchange(subscriber_, nullptr)->release(*this, reusable);
+  active_ = false;
+}
+
+Subscriber::Subscriber(Dialer& dialer)
+    : link_(dialer,
+            {.max_connections = 1,
+             .on_message = [this](std::string_view channel, std::string_view text) { on_message(channel, text); },
+             .on_disconnect = [this] { on_disconnect(); }}) {}
+
+void Subscriber::on_message(std::string_view channel, std::string_view message) {
+  if (!channel.starts_with(channel_prefix)) return;
+  const auto found = subscriptions_.find(channel.substr(channel_prefix.size()));
+  if (found == subscriptions_.end()) return;
+  found->second->message_ = message;
+  found->second->wakeup_.set();
+}
+
+void Subscriber::on_disconnect() noexcept {
+  idle_.clear();
+  for (const auto& [name, subscription] : subscriptions_) {
+    if (std::exchange(subscription->active_, false)) subscription->wakeup_.set();
+  }
+}
+
+void Subscriber::release(const Subscription& subscription, bool reusable) noexcept {
+  subscriptions_.erase(subscription.name_);
+  try {
+    if (subscription.active_ && reusable) {
+      idle_.push_back({subscription.name_, link_.loop().cached_now() + channel_linger});
+    } else if (subscription.active_) {
+      unsubscribe(subscription.name_);
+    }
+    if (expiry_.empty()) expiry_.spawn(expire_idle());
+  } catch (const std::bad_alloc&) {
+    disconnect();
+  }
+}
+
+void Subscriber::unsubscribe(std::string_view name) {
+  Connection* const connection = link_.connection();
+  if (connection == nullptr) return disconnect();  // a stalled one may recover, and would keep the channel
+  const std::string channel = fmt::format("{}{}", channel_prefix, name);
+  const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", channel}); };
+  if (!connection->post(encode, link_.loop().cached_now() + unsubscribe_timeout)) disconnect();
+}
+
+Task<void> Subscriber::expire_idle() {
+  Loop& loop = link_.loop();
+  co_await loop.sleep_until(loop.now() + channel_linger);
+  while (!idle_.empty()) {
+    const Deadline next = idle_.front().until;
+    if (next > loop.now()) {
+      co_await loop.sleep_until(next);
+    } else if (subscriptions_.empty() && idle_.back().until <= loop.now()) {
+      break;
+    } else {
+      const std::string name = std::move(idle_.front().name);
+      idle_.pop_front();
+      unsubscribe(name);
+    }
+  }
+  if (subscriptions_.empty()) disconnect();
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,66 @@
+#pragma once
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "../io/signal.hpp"
+#include "../wire/round_trip.hpp"
+#include "redlease/queue_place.hpp"
+#include "redlease/store/lease_store.hpp"
+
+namespace redlease::inline v0::detail {
+
+// What wakes a waiter.
+struct Notification {
+  enum class Kind : std::uint8_t {
+    grant,              // the store has granted the lease to this waiter
+    hint,               // it may be free, or reserved: send a request
+    subscription_lost,  // no further notification will come
+  };
+  Kind kind{};
+  FencingToken fence{};          // of a grant
+  std::int64_t server_time{0};   // of a grant, in microseconds
+  LeaseClock::duration delay{};  // of a hint: before the request
+};
+
+// What a backend keeps for a waiter in order to wake it.
+class Mailbox {
+ public:
+  virtual ~Mailbox() = default;
+  virtual std::optional<Notification> take() = 0;
+};
+
+// One acquire that may wait, from its first request until it holds the lease or gives up.
+struct Waiter {
+  // The last two belong to the caller, who withdraws what is in doubt even after an exception.
+  Waiter(Loop& loop, const AcquireRequest& wanted, OwnerToken& owner, Doubt& unanswered)
+      : request(wanted), token(owner), doubt(unanswered), wakeup(loop) {
+    request.token = token.str();
+  }
+
+  AcquireRequest request;
+  OwnerToken& token;  // without a queue, each request has a new one
+  Doubt& doubt;
+  Signal wakeup;  // the mailbox may have something
+
+  RoundTrip round_trip;
+  std::int64_t arrival{0};  // in the queue, by the server's clock
+  bool has_requested{false};
+  bool in_doubt{false};  // a request may have been executed since the latest reply
+  bool in_queue{false};
+  bool queue_refused{false};  // this user may not use the queue, or its key has another type
+  std::unique_ptr<Mailbox> mailbox;
+};
+
+struct WaitReply {
+  Acquisition outcome;
+  std::optional<QueuePlace> place{};  // if it is busy and the waiter is in the queue
+};
+
+enum class Subscribed : std::uint8_t {
+  yes,
+  no,       // it did not work this time
+  refused,  // the server does not allow it
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,30 @@
+#include "encoder.hpp"
+
+#include <array>
+
+namespace redlease::inline v0::detail {
+
+void Encoder::command(std::initializer_list<std::string_view> words) {
+  append_command(output, words);
+  ++replies;
+}
+
+void Encoder::script(const Script& which, std::size_t keys, std::span<const std::string_view> words) {
+  if (asking) command({"ASKING"});
+  const Decimal count(static_cast<std::int64_t>(keys));
+  std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
+  if (by_text || (connection.missing_scripts & which.bit()) != 0) head = {"EVAL", which.source(), count};
+  append_command(output, head, words);
+  ++replies;
+  scripts |= which.bit();
+  connection.missing_scripts &= ~which.bit();
+}
+
+Decimal Encoder::not_after(Deadline deadline) noexcept {
+  constexpr Millis clock_tolerance{50};
+  const Deadline end = deadline_after(deadline, clock_tolerance);
+  refused_after = deadline_after(end, connection.clock.error(end));
+  return Decimal(connection.clock.upper_bound(end).value_or(0));
+}
+
+}  // namespace redlease::inline v0::detail

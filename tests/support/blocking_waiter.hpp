@@ -1,0 +1,55 @@
+#pragma once
+#include <mutex>
+#include <optional>
+
+#include "store/engine.hpp"
+
+namespace redlease::testing_support {
+
+// The steps of one waiter at a built-in store, as blocking calls. The store and the request's texts must outlive it.
+class BlockingWaiter {
+ public:
+  BlockingWaiter(LeaseStore& store, const AcquireRequest& request) : backend_(*detail::Engine::of(store)->calls) {
+    const std::scoped_lock lock(backend_.loop());
+    subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, doubt_));
+  }
+  ~BlockingWaiter() {
+    const std::scoped_lock lock(backend_.loop());
+    waiter_.reset();
+  }
+
+  const OwnerToken& token() const noexcept { return token_; }
+  const Doubt& doubt() const noexcept { return doubt_; }
+  bool subscribed_at_once() const noexcept { return subscribed_at_once_; }
+
+  detail::WaitReply request(Ask how, Millis lifetime, const Limits& limits) {
+    return backend_.loop().run([&] { return backend_.request(*waiter_, how, lifetime, limits); });
+  }
+  detail::Subscribed subscribe(const Limits& limits) {
+    return backend_.loop().run([&] { return backend_.subscribe(*waiter_, limits); });
+  }
+  // Empty: the limits were reached.
+  std::optional<detail::Notification> listen(const Limits& limits) {
+    return backend_.loop().run([&] { return next_notification(limits); });
+  }
+  Released leave(const Limits& limits) {
+    return backend_.loop().run([&] { return backend_.leave(*waiter_, limits); });
+  }
+
+ private:
+  detail::Task<std::optional<detail::Notification>> next_notification(const Limits& limits) {
+    for (bool woken = true; woken && !limits.stop.stop_requested();) {
+      if (const auto notification = waiter_->mailbox ? waiter_->mailbox->take() : std::nullopt) co_return notification;
+      woken = co_await waiter_->wakeup.wait(limits);
+    }
+    co_return std::nullopt;
+  }
+
+  detail::Backend& backend_;
+  OwnerToken token_{OwnerToken::generate()};
+  Doubt doubt_;
+  std::optional<detail::Waiter> waiter_;
+  bool subscribed_at_once_{false};
+};
+
+}  // namespace redlease::testing_support
