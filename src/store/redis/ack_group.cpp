@@ -17,6 +17,12 @@ namespace {
 constexpr std::size_t max_ack_connections = 8;
 constexpr Millis max_ack_wait{60'000};
 
+Error unconfirmed(const Acks& acks, std::string_view server) {
+  return {Errc::too_few_acks, fmt::format("{} has not confirmed in time that it is {} asks for", server,
+                                          acks.on_disk ? "on disk, as ClientOptions::on_disk"
+                                                       : "on as many replicas as ClientOptions::acks")};
+}
+
 }  // namespace
 
 struct AckGroup::Member : ListHook<> {
@@ -29,8 +35,9 @@ struct AckGroup::Member : ListHook<> {
 
   const AckedLease& lease;
   const Deadline deadline;
-  Deadline wait_until{};   // for replicas
-  std::uint32_t reply{0};  // the number of its touch's reply; 0: it is pending
+  Deadline wait_until{};      // for replicas
+  std::uint32_t reply{0};     // the number of its touch's reply; 0: it is pending
+  bool outlasts_wait{false};  // its WAIT ends by wait_until
   Signal done;
   std::optional<Error> error;
 };
@@ -48,9 +55,10 @@ Task<std::optional<Error>> AckGroup::wait(const AckedLease& lease, const Limits&
   bool done = co_await self.done.wait(begun + time / 16, limits.stop);
   if (!done && self.reply == 0 && !limits.stop.stop_requested()) start_channel();
   if (!done) done = co_await self.done.wait(begun + time / 4 * 3, limits.stop);
-  if (!done && self.reply != 0) done = co_await self.done.wait(self.deadline, limits.stop);
-  if (!done) co_return no_reply(dialer_.server(), limits.stop.stop_requested());
-  co_return std::move(self.error);
+  if (!done && self.outlasts_wait) done = co_await self.done.wait(self.deadline, limits.stop);
+  if (done) co_return std::move(self.error);
+  const bool stopped = limits.stop.stop_requested();
+  co_return stopped || self.outlasts_wait ? no_reply(dialer_.server(), stopped) : unconfirmed(acks_, dialer_.server());
 }
 
 void AckGroup::start_channel() {
@@ -71,17 +79,19 @@ Task<void> AckGroup::serve(Link& link) {
   while (!pending_.empty()) co_await commit(link);
 }
 
-// One WAIT, as long as the member with the least time allows. Those with more time join the next one.
+// One WAIT, as long as the member with the most time allows. The others leave when their time is up. Shorter WAITs
+// would not add up, since each waits for new writes: slow replicas would confirm none of them.
 Task<void> AckGroup::commit(Link& link) {
   Loop& loop = link.loop();
   Members untouched, touched;
-  Deadline wait_until = Deadline::max(), deadline = Deadline::min();
+  Deadline wait_until = Deadline::min(), deadline = Deadline::min();
   while (Member* const member = pending_.front()) {
-    wait_until = std::min(wait_until, member->wait_until);
+    wait_until = std::max(wait_until, member->wait_until);
     deadline = std::max(deadline, member->deadline);
     member->reply = 1;
     untouched.push_back(*member);
   }
+  untouched.for_each([&](Member& member) { member.outlasts_wait = member.wait_until == wait_until; });
 
   // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
   const auto encode = [&](Encoder& out) {
@@ -94,7 +104,7 @@ Task<void> AckGroup::commit(Link& link) {
     encode_wait(out, acks_, time_left(wait_until, loop.now()));
   };
   std::uint32_t replies = 0;
-  bool demoted = false;
+  bool demoted = false, any_missing = false;
   const auto on_reply = [&](const Reply& reply) {
     ++replies;
     demoted = demoted || (reply.is_error() && is_from_replica(reply.text));
@@ -102,23 +112,18 @@ Task<void> AckGroup::commit(Link& link) {
     if (member == nullptr || member->reply != replies) return;
     touched.push_back(*member);
     on_touched(*member, reply);
+    any_missing = any_missing || (member->error && member->error->code == Errc::too_few_acks);
   };
   const Limits limits{deadline, {}};
   const Response response = co_await link.call(encode, limits, on_reply);
 
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();
+  if (any_missing) link.disconnect();  // the address may lead to another server by now, which gets the commands
   const std::optional<Error> error =
       response.has_reply() ? too_few_acks(response.reply, acks_, link.server()) : response.error;
   while (Member* const member = untouched.front()) member->finish(response.error);
-  while (Member* const member = touched.front()) {
-    if (error && error->code == Errc::too_few_acks && member->wait_until > std::max(wait_until, loop.cached_now())) {
-      member->reply = 0;
-      pending_.push_back(*member);
-    } else {
-      member->finish(error);
-    }
-  }
+  while (Member* const member = touched.front()) member->finish(error);
 }
 
 void AckGroup::on_touched(Member& member, const Reply& reply) const {
