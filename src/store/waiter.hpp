@@ -44,7 +44,8 @@ struct Waiter {
   Signal wakeup;  // the mailbox may have something
 
   RoundTrip round_trip;
-  std::int64_t arrival{0};  // in the queue, by the server's clock
+  std::int64_t arrival{0};    // in the queue, by the server's clock
+  std::uint64_t followed{0};  // Doubt::connection at the latest request
   bool has_requested{false};
   bool in_doubt{false};  // a request may have been executed since the latest reply
   bool in_queue{false};

@@ -26,7 +26,6 @@ void settle_doubt(Doubt& doubt, const Response& response) noexcept {
 }
 
 void add_doubt(Doubt& doubt, const Response& response) noexcept {
-  doubt.several = doubt.refused_after != Deadline::min() || !doubt.queue_entry.empty();
   if (std::exchange(doubt.connection, response.connection) != response.connection)
     doubt.unordered_until = doubt.refused_after;
   doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
@@ -46,6 +45,8 @@ Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& requ
   const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
   const Command command{
       .key = request.key, .encode = encode, .priority = Link::Priority::normal, .expires = true, .behind = behind};
+  // Whatever becomes of this request, a withdrawal that finds the lease cannot tell which one has got it.
+  if (doubt.refused_after != Deadline::min() || !doubt.queue_entry.empty()) doubt.several = true;
   for (int count = 1;; ++count) {
     Execution execution = co_await execute(*router_, command, limits);
     Attempt attempt{decode_acquire(execution), execution.node};
@@ -75,7 +76,6 @@ Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& do
   if (error == nullptr) co_return std::move(outcome);
 
   if (attempt.unacknowledged) {
-    doubt.several = true;
     const Released withdrawn = co_await withdraw(request.key, request.token, doubt, limits);
     if (nothing_left(withdrawn.outcome)) {
       error->detail += "; the lease was given back";
@@ -120,7 +120,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
   const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .must_arrive = !withdrawal};
-  if (request.doubt != nullptr) command.behind = request.doubt->connection;
+  // One withdrawal behind the requests is enough, and their connection may be dead.
+  if (request.doubt != nullptr && !request.doubt->withdrawn) command.behind = request.doubt->connection;
   if (!request.min_hold && request.queue_entry.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =

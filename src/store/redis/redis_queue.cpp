@@ -106,7 +106,10 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, Ask how, Millis lifetime, 
                           doubt.queue_entry, waiter.arrival, lifetime, how == Ask::queue ? channel : "-"};
   const WaiterWords* const as_waiter = how == Ask::once ? nullptr : &words;
 
-  Attempt attempt = co_await try_acquire(waiter.request, as_waiter, doubt, 0, limits);
+  // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
+  const std::uint64_t behind = doubt.connection != waiter.followed ? doubt.connection : 0;
+  waiter.followed = doubt.connection;
+  Attempt attempt = co_await try_acquire(waiter.request, as_waiter, doubt, behind, limits);
   Acquisition& outcome = attempt.reply.outcome;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
