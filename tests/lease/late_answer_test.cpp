@@ -9,7 +9,6 @@
 #include "promise_support.hpp"
 #include "redlease/metrics.hpp"
 #include "redlease/store/memory_store.hpp"
-#include "redlease/store/wait_session.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {
@@ -143,50 +142,17 @@ TEST_F(LateAnswer, OfAnAcquireIsWithdrawnWithinTheLimitOfTheCall) {
   EXPECT_EQ(slow->withdrawn, slow->asked);
 }
 
-// Each waiter is granted the lease at once, and an earlier request of it may be executed until `refused_after`.
-class StoreWithLateComers final : public SpyStore {
- public:
-  explicit StoreWithLateComers(std::shared_ptr<LeaseStore> store) : SpyStore(std::move(store)) {}
-  std::unique_ptr<WaitSession> wait_session(const AcquireRequest& request) override {
-    return std::make_unique<Session>(*this, request);
-  }
-  const Deadline refused_after{deadline_in(1'500ms)};
-
- private:
-  class Session final : public WaitSession {
-   public:
-    Session(StoreWithLateComers& store, const AcquireRequest& request) : store_(store), request_(request) {
-      request_.token = token_.str();
-    }
-    const OwnerToken& token() const noexcept override { return token_; }
-    bool has_queue() const noexcept override { return false; }
-    bool has_inbox() const noexcept override { return false; }
-    Answer ask(Ask, Millis, const Limits& limits) override {
-      return std::get<Granted>(store_.acquire(request_, limits));
-    }
-    Subscribed subscribe(const Limits&) override { return Subscribed::refused; }
-    Heard listen(const Limits&) override { return Silence::time_is_up; }
-    Released leave(const Limits& limits) override { return store_.release(request_.key, request_.token, limits); }
-    Deadline refused_after() const noexcept override { return store_.refused_after; }
-    std::unique_ptr<Doubt> doubt() override { return nullptr; }
-
-   private:
-    StoreWithLateComers& store_;
-    AcquireRequest request_;
-    const OwnerToken token_{OwnerToken::generate()};
-  };
-};
-
 TEST(LateRequest, ThatIsExecutedAfterTheReleaseIsWithdrawn) {
-  const auto store = std::make_shared<StoreWithLateComers>(std::make_shared<MemoryStore>());
-  Client client(store);
-  Lease lease = lease_of(client.acquire("key", {.ttl = 30s, .wait = 5s}));
+  FaultProxy proxy(shared_server().url());
+  RawClient truth(shared_server().url());
+  Client client(proxy.url());
+  ASSERT_TRUE(reachable(client));
+  proxy.cut_after(1, 0);  // for all that the waiter knows, its first request may arrive within the op_timeout
+  Lease lease = lease_of(client.acquire("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
   const std::string token = lease.token().str();
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
-  ASSERT_LT(LeaseClock::now(), store->refused_after);
-  const AcquireRequest late{.key = "key", .token = token, .ttl = 30s, .holder = "host:1"};
-  ASSERT_TRUE(std::holds_alternative<Granted>(store->acquire(late, {})));
-  EXPECT_TRUE(eventually([&] { return !client.inspect("key").value().held; }));
+  truth.set("late", token);
+  EXPECT_TRUE(eventually([&] { return !truth.exists("late"); }, 20s));
 }
 
 }  // namespace

@@ -4,56 +4,36 @@
 #include <memory>
 #include <string>
 
+#include "lease/promise_support.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/store/redis_store.hpp"
+#include "store/engine.hpp"
 
 namespace redlease::testing_support {
 
-class Foreground final : public LeaseStore {
+class Foreground final : public SpyStore {
  public:
   explicit Foreground(const std::string& url, std::size_t max_connections = 16)
-      : store_(parse_endpoint(url), max_connections) {}
-
-  Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
-    return store_.acquire(request, limits);
-  }
-  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-    return store_.renew(key, token, ttl, limits);
-  }
-  Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-    return store_.adopt(key, token, ttl, limits);
-  }
-  Released release(std::string_view key, std::string_view token, const Limits& limits) override {
-    return store_.release(key, token, limits);
-  }
-  Result<LeaseInfo> inspect(std::string_view key, const Limits& limits) override { return store_.inspect(key, limits); }
-  Result<bool> break_lease(std::string_view key, const Limits& limits) override {
-    return store_.break_lease(key, limits);
-  }
-  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                            const Limits& limits) override {
-    return store_.fenced_set(key, value, fence, limits);
-  }
-  Result<Unit> ping(const Limits& limits) override { return store_.ping(limits); }
-  std::string_view server() const noexcept override { return store_.server(); }
-  std::unique_ptr<BatchExecutor> batch_executor() override { return std::make_unique<Idle>(*this); }
+      : Foreground(std::make_shared<RedisStore>(parse_endpoint(url), max_connections)) {}
 
  private:
-  // Never ready. What waits and wakes is the plain one's.
-  class Idle final : public BatchExecutor {
-   public:
-    explicit Idle(LeaseStore& store) : plain_(inline_batch_executor(store)) {}
-    bool ready(LeaseClock::duration) override { return false; }
-    void add(const Task&) override {}
-    void flush(const Limits&) override {}
-    void wait(Deadline until, News& news) override { plain_->wait(until, news); }
-    void wake() noexcept override { plain_->wake(); }
-
-   private:
-    std::unique_ptr<BatchExecutor> plain_;
+  struct Idle final : detail::Backend {
+    using Backend::Backend;
+    detail::Task<Acquisition> acquire(const AcquireRequest&, Doubt&, const Limits&) override { co_return Error(); }
+    detail::Task<Renewal> renew(const detail::RenewRequest&, const Limits&) override {
+      co_return Renewal{.outcome = RenewOutcome::unavailable};
+    }
+    detail::Task<Released> release(const detail::ReleaseRequest&, const Limits&) override {
+      co_return Released{ReleaseOutcome::released, {}, {}};
+    }
   };
 
-  RedisStore store_;
+  explicit Foreground(const std::shared_ptr<RedisStore>& store) : SpyStore(store), engine_(detail::Engine::of(*store)) {
+    engine_->renewals = std::make_unique<Idle>(engine_->renewal_loop, store->server());
+  }
+  detail::Engine* engine() override { return engine_; }
+
+  detail::Engine* const engine_;
 };
 
 }  // namespace redlease::testing_support
