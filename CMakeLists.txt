@@ -208,6 +208,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
     src/lease/lease_state.cpp
     src/plan/quorum_round.cpp
     src/plan/renewal_plan.cpp
+    src/service/renewer.cpp
     src/service/renewer_requests.cpp
     src/service/renewer_step.cpp
     src/store/quorum/fan_out.cpp

@@ -103,7 +103,7 @@ class Renewer {
   // Requests and their results: renewer_requests.cpp.
   bool has_room() noexcept;
   Deadline window_ends() const noexcept;
-  bool send(Kept&, Deadline now);
+  void send(Kept&, Deadline now);
   Task<void> renew(Kept&, Deadline now);
   void on_renewal(Kept&, std::uint32_t number, const Renewal&) noexcept;
   void on_overdue(Kept&, std::uint32_t number) noexcept;
@@ -145,6 +145,7 @@ class Renewer {
 
   IntrusiveList<InFlight> in_flight_;
   Deadline in_flight_alarm_{Deadline::max()};  // at or before their first timeout or signal
+  LeaseClock::duration early_{};  // once one lease is renewed, those that are due within this time go with it
   std::size_t window_used_{0};
   Deadline window_began_{};
 

@@ -15,8 +15,8 @@ namespace {
 
 // How many renewals may be in flight, so that the urgent ones among very many can still go first. Those that have had
 // no reply for `window_time` no longer count: a hung node must not delay the others.
-constexpr std::size_t window_size = 256;
-constexpr Millis window_time{5};
+constexpr std::size_t window_size = 128;
+constexpr Millis window_time{2};
 // A request's own timeout comes first, since it has the better error.
 constexpr Millis timeout_grace{1};
 constexpr Millis near_the_end{50};
@@ -54,8 +54,8 @@ bool Renewer::has_room() noexcept {
 
 Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
 
-// False: there is no room now. The lease waits in due_.
-bool Renewer::send(Kept& kept, Deadline now) {
+// Without room, the lease waits in due_.
+void Renewer::send(Kept& kept, Deadline now) {
   Slot& slot = slots_[kept.slot];
   slot.alarm = kept.plan.signal().at;
   try {
@@ -63,14 +63,13 @@ bool Renewer::send(Kept& kept, Deadline now) {
       slot.where = Where::in_flight;
       kept.renewals.spawn(renew(kept, now));
       if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
-      return true;
+      return;
     }
   } catch (const std::bad_alloc&) {
     out_of_step_ = true;
   }
   slot.where = Where::due;
   push(due_, {slot.alarm, kept.slot, slot.generation});
-  return false;
 }
 
 // A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.

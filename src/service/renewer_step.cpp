@@ -38,7 +38,7 @@ Deadline Renewer::step() noexcept {
   while (work_done_ < max_work_per_step && !due_.empty() && has_room()) {
     Kept* const kept = awake(due_.top(), Where::due);
     due_.pop();
-    if (kept != nullptr) (void)send(*kept, now);
+    if (kept != nullptr) send(*kept, now);
   }
   try {
     send_withdrawals();
@@ -59,18 +59,20 @@ void Renewer::fire(Deadline now) {
     due_.pop();
     if (kept != nullptr) signal(*kept, outbox_);
   }
-  LeaseClock::duration early{0};  // once one lease is renewed, those that are due soon go with it
   std::array<TimerHeap::Node, 32> room;
-  for (bool more = true; more && timers_.next() <= deadline_after(now, early) && work_done_ < max_work_per_step;) {
-    for (const TimerHeap::Node& node : take_turn(room, deadline_after(now, early))) {
+  for (bool more = true; more && work_done_ < max_work_per_step;) {
+    const Deadline until = has_room() ? deadline_after(now, early_) : now;
+    if (timers_.next() > until) break;
+    for (const TimerHeap::Node& node : take_turn(room, until)) {
       Kept* kept = awake(node, Where::timers);
       if (kept == nullptr) continue;
       slots_[kept->slot].alarm = Deadline::max();
       const RenewalPlan::Next next = kept->plan.next();
       if (kept->plan.signal().at <= now) {
         signal(*kept, outbox_);
-      } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early, kept->plan.early()) <= now) {
-        early = send(*kept, now) ? kept->plan.early() : LeaseClock::duration{0};
+      } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, kept->plan.early()) <= now) {
+        early_ = kept->plan.early();
+        send(*kept, now);
       } else {
         if (next.step == RenewalPlan::Step::give_up && next.at <= now) kept->plan.gave_up(now);
         schedule(*kept);  // its time was moved
@@ -78,6 +80,7 @@ void Renewer::fire(Deadline now) {
       }
     }
   }
+  if (has_room()) early_ = {};  // otherwise the batch goes on when replies have made room
 }
 
 // Takes the nodes that are due by `until`, as many as fit into `room`, and prefetches their leases.

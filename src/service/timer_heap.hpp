@@ -79,9 +79,12 @@ class TimerHeap {
 
   // Fills the heap with the next sixteenth of the time span that `later_` covers.
   void move_on() noexcept {
-    const auto [first, last] = std::minmax_element(
-        later_.begin(), later_.end(), [](const Node& one, const Node& other) { return one.at < other.at; });
-    soon_until_ = deadline_after(first->at, (last->at - first->at) / 16 + LeaseClock::duration(1));
+    Deadline first = Deadline::max(), last = Deadline::min();
+    for (const Node& node : later_) {
+      first = std::min(first, node.at);
+      last = std::max(last, node.at);
+    }
+    soon_until_ = deadline_after(first, (last - first) / 16 + LeaseClock::duration(1));
     const auto moved =
         std::partition(later_.begin(), later_.end(), [this](const Node& node) { return node.at >= soon_until_; });
     std::for_each(moved, later_.end(), [this](const Node& node) { push_soon(node); });
