@@ -116,6 +116,7 @@ target_sources(redlease PRIVATE
   src/service/renewer_step.cpp
   src/service/waits_for.cpp
   src/store/backend.cpp
+  src/store/blocking.cpp
   src/store/cluster/cluster_router.cpp
   src/store/cluster/cluster_store.cpp
   src/store/cluster/cluster_topology.cpp

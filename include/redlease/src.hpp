@@ -45,6 +45,7 @@
 #include "../../src/service/renewer_step.cpp"
 #include "../../src/service/waits_for.cpp"
 #include "../../src/store/backend.cpp"
+#include "../../src/store/blocking.cpp"
 #include "../../src/store/cluster/cluster_router.cpp"
 #include "../../src/store/cluster/cluster_store.cpp"
 #include "../../src/store/cluster/cluster_topology.cpp"

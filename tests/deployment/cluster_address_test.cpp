@@ -14,7 +14,7 @@ const LeaseOptions patient = limited(20s, 300s);
 // The rules of docs/acl.md, without and with those for a cluster.
 const std::string rules =
     "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank +zrem +zscore "
-    "+hget +hset +hdel +publish +subscribe +pubsub +ping +client|setname";
+    "+hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping +client|setname";
 const std::vector<std::string> users{"user minimal " + rules + " +hello",
                                      "user documented " + rules + " +cluster|slots +asking"};
 

@@ -85,7 +85,7 @@ Words words(const std::string& text) {
 const Words& lease_rules() {
   static const Words rules = words(
       "&redlease:inbox:* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank +zrem "
-      "+zscore +hget +hset +hdel +publish +subscribe +pubsub +ping");
+      "+zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");
   return rules;
 }
 

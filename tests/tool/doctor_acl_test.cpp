@@ -27,7 +27,7 @@ std::vector<Missing> missing_rules() {
   };
   add("+eval +evalsha +get +set +del +pttl +pexpire +time", "acl.lease", "fail");
   add("+zadd +zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +ping", "acl.queue", "warn");
-  add("+publish +subscribe +pubsub &redlease:inbox:*", "acl.wake", "warn");
+  add("+publish +subscribe +unsubscribe +pubsub &redlease:inbox:*", "acl.wake", "warn");
   add("+info", "memory.evictions", "unknown");
   add("+scan", "keys.expiry", "unknown");
   add("+config|get", "durability.persistence", "unknown");

@@ -76,10 +76,11 @@ TEST_F(Doctor, WritesToTheScratchKeyAloneAndChangesNoSetting) {
                 line.argv.at(1).starts_with("billing:tried:{billing:tried}lease:"))
         << line.line;
   }
-  const std::set<std::string> known{"CLIENT SETNAME", "CONFIG GET",    "DEL",    "EVAL",  "EVALSHA",   "EXISTS", "GET",
-                                    "HDEL",           "HGET",          "HSET",   "INFO",  "PEXPIRE",   "PING",   "PTTL",
-                                    "PUBLISH",        "PUBSUB NUMSUB", "SCAN",   "SET",   "SUBSCRIBE", "TIME",   "ZADD",
-                                    "ZCARD",          "ZPOPMIN",       "ZRANGE", "ZRANK", "ZREM",      "ZSCORE"};
+  const std::set<std::string> known{
+      "CLIENT SETNAME", "CONFIG GET",    "DEL",     "EVAL",   "EVALSHA",   "EXISTS", "GET",
+      "HDEL",           "HGET",          "HSET",    "INFO",   "PEXPIRE",   "PING",   "PTTL",
+      "PUBLISH",        "PUBSUB NUMSUB", "SCAN",    "SET",    "SUBSCRIBE", "TIME",   "UNSUBSCRIBE",
+      "ZADD",           "ZCARD",         "ZPOPMIN", "ZRANGE", "ZRANK",     "ZREM",   "ZSCORE"};
   for (const std::string& name : asked) EXPECT_TRUE(known.contains(name)) << name;
   EXPECT_TRUE(asked.contains("SCAN"));
   EXPECT_EQ(raw_.keys(), Words{});

@@ -13,18 +13,18 @@
 #include <utility>
 
 #include "base/mutex.hpp"
-#include "base/nap.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/lease_options.hpp"
 #include "cli/input/quantity.hpp"
 #include "cli/leases/latencies.hpp"
+#include "cli/process/sleep.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/table.hpp"
+#include "store/blocking.hpp"
 #include "store/redis/key_names.hpp"
-#include "wire/dialer.hpp"
 
 namespace redlease::cli {
 using namespace detail;
@@ -45,14 +45,12 @@ struct Figures {
 
 void clean_up(const Endpoint& server, const std::string& key, Millis timeout) {
   const HelperNames names(key);
-  const Limits limits{deadline_in(timeout)};
-  auto connection = Dialer(server).open(limits);
-  if (!connection.has_value()) return;
-  std::string frame;
   // With a script, as the library writes leases: some servers refuse plain writes but allow scripts.
-  append_command(
-      frame, {"EVAL", "return redis.call('DEL', unpack(KEYS))", "4", key, names.meta(), names.queue(), names.seen()});
-  (void)connection.value()->call(frame, limits);
+  const auto encode = [&](Encoder& out) {
+    out.command(
+        {"EVAL", "return redis.call('DEL', unpack(KEYS))", "4", key, names.meta(), names.queue(), names.seen()});
+  };
+  (void)BlockingConnection(server).call(encode, {deadline_in(timeout)});
 }
 
 // Deletes the scratch key and its helper keys. The scratch key would expire soon, but its fence would stay for a
@@ -139,7 +137,7 @@ class Bench {
         std::this_thread::yield();
       }
       // So much time is enough for it to ask, and to be told of the release.
-      return nap({deadline_in(to_begin_waiting), enough.get_token()}), !done();
+      return sleep_until(deadline_in(to_begin_waiting), enough.get_token()), !done();
     };
     const auto take_turns = [&] {
       try {

@@ -7,12 +7,12 @@
 #include <optional>
 #include <utility>
 
-#include "base/nap.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/quantity.hpp"
 #include "cli/leases/follower.hpp"
+#include "cli/process/sleep.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/out_file.hpp"
 #include "cli/terminal/output.hpp"
@@ -20,7 +20,6 @@
 #include "cli/terminal/timeline_svg.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
@@ -98,7 +97,7 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
     const auto steps = (std::max(now, round + 1ms) - begun) / given.interval + 1;
     // If a look takes long, pause for as long, to limit the load on the server.
     const Deadline next = std::max(begun + steps * LeaseClock::duration(given.interval), now + (now - round));
-    nap({std::min(end, next), signals.token()});
+    sleep_until(std::min(end, next), signals.token());
   }
   return builder.finish(time(LeaseClock::now()));
 }

@@ -6,17 +6,16 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "base/nap.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
+#include "cli/process/sleep.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/progress.hpp"
 #include "lease/wait.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
@@ -40,7 +39,7 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
       if (!info.has_value()) throw failure(info.error());
       throw Failure(Exit::busy, "busy", wait_line("waited in vain", key, info.value(), this_process()));
     }
-    nap({std::min(end, deadline_after(now, pause)), signals.token()});
+    sleep_until(std::min(end, deadline_after(now, pause)), signals.token());
   }
   if (context.json()) Context::print_json({{"key", key.str()}, {"held", false}});
   return number(Exit::ok);

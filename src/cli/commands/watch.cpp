@@ -6,17 +6,16 @@
 #include <memory>
 #include <utility>
 
-#include "base/nap.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/leases/follower.hpp"
+#include "cli/process/sleep.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/watch_view.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
@@ -85,7 +84,7 @@ int follow_leases(const Context& context, const WatchInput& given) {
     const Deadline now = LeaseClock::now();
     const Deadline next = std::min(end, std::max(deadline_after(begun, given.interval), now + (now - begun)));
     while (LeaseClock::now() < next && signals.signal() == 0) {
-      nap({std::min(next, LeaseClock::now() + 100ms), signals.token()});
+      sleep_until(std::min(next, LeaseClock::now() + 100ms), signals.token());
       if (!view->idle()) return number(Exit::ok);
     }
     if (signals.signal() != 0) return 128 + signals.signal();

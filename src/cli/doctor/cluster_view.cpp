@@ -9,8 +9,7 @@
 
 #include "base/address_text.hpp"
 #include "cli/doctor/exam.hpp"
-#include "wire/connection.hpp"
-#include "wire/dialer.hpp"
+#include "store/blocking.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
@@ -27,23 +26,12 @@ Error refusal(const std::string& node, const Reply& reply) {
 
 NodeView ask(const Endpoint& at, const Limits& limits) {
   NodeView view{at};
-  auto opened = Dialer(at).open(limits);
-  if (!opened.has_value()) return view.error = opened.error(), view;
-  Connection& node = *opened.value();
-  std::string& frame = node.frame();
-  node.raise_reply_limits();
-  for (const auto* what : {"INFO", "NODES", "SLOTS"}) append_command(frame, {"CLUSTER", what});
-  Reply info, nodes, slots;
-  bool answered = node.send(frame, limits, 3);
-  for (Reply* into : {&info, &nodes, &slots}) {
-    const Reply* const reply = answered ? node.next_owed(limits) : nullptr;
-    answered = reply != nullptr;
-    if (answered) *into = *reply;
-  }
-  if (!answered) {
-    view.error = node.dead() ? node.error() : Error{Errc::timed_out, at.display + " did not answer in time"};
-    return view;
-  }
+  const auto encode = [](Encoder& out) {
+    for (const auto* what : {"INFO", "NODES", "SLOTS"}) out.command({"CLUSTER", what});
+  };
+  const auto replies = BlockingConnection(at, BlockingConnection::ReplySize::large).call(encode, limits);
+  if (!replies.has_value()) return view.error = replies.error(), view;
+  const Reply &info = replies.value()[0], &nodes = replies.value()[1], &slots = replies.value()[2];
   auto map = slot_map(slots);
   if (!map) return view.error = refusal(at.display, slots), view;
   view.slots = std::move(map->ranges);

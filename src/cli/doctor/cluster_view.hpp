@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "store/cluster/slots.hpp"
-#include "wire/connection.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

@@ -36,18 +36,18 @@ std::string rule_for(const std::string& command) {
 Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
     : context_(context),
       options_(std::move(options)),
-      dialer_(context.endpoint()),
+      endpoint_(context.endpoint()),
       stop_(std::move(stop)),
-      end_(deadline_in(options_.limit)) {
+      end_(deadline_in(options_.limit)),
+      connection_(endpoint_) {
   if (options_.scratch_key.empty()) {
     options_.scratch_key = random_scratch_key();
     options_.scratch_is_free = true;
   }
   const LeaseKey fits(scratch_key()), alone(options_.scratch_key);  // else std::invalid_argument
-  auto opened = dialer_.open({std::min(deadline_in(context_.timeout(to_connect)), end_), stop_});
+  const auto opened = connection_.open({std::min(deadline_in(context_.timeout(to_connect)), end_), stop_});
   if (!opened.has_value()) throw failure(opened.error());
-  connection_ = std::move(opened).value();
-  server_ = endpoint().sentinels.empty() ? endpoint() : parse_endpoint(connection_->server());
+  server_ = endpoint().sentinels.empty() ? endpoint() : parse_endpoint(opened.value());
   if (!options_.scratch_is_free) insist_on_free_scratch();
   first_time_ = best_time(9);
 }
@@ -87,17 +87,15 @@ Millis Exam::patience() const {
 Limits Exam::limits() const { return {std::min(deadline_in(patience()), end_), stop_}; }
 
 // A server that is silent again and again is not waited for at every question.
-Connection* Exam::connection() {
-  if (connection_ && !connection_->broken()) return connection_.get();
-  connection_.reset();
+bool Exam::connect() {
+  if (connection_.is_open()) return true;
   if (left() == Millis(0)) {
-    return set_trouble(fmt::format("the --limit of {} was over", show(options_.limit))), nullptr;
+    return set_trouble(fmt::format("the --limit of {} was over", show(options_.limit))), false;
   }
-  if (silences_ >= enough_silences) return set_trouble("the server no longer answers"), nullptr;
-  auto opened = dialer_.open(limits());
-  if (!opened.has_value()) return ++silences_, set_trouble(user_message(opened.error())), nullptr;
-  connection_ = std::move(opened).value();
-  return connection_.get();
+  if (silences_ >= enough_silences) return set_trouble("the server no longer answers"), false;
+  const auto opened = connection_.open(limits());
+  if (!opened.has_value()) return ++silences_, set_trouble(user_message(opened.error())), false;
+  return true;
 }
 
 void Exam::count(const Reply& reply) {
@@ -108,30 +106,27 @@ std::vector<Answer> Exam::ask_all(const std::vector<Words>& commands) {
   std::vector<Answer> answers(commands.size());
   bool one_by_one = commands.size() == 1;
   for (std::size_t next = 0; next < commands.size();) {
-    Connection* const server = connection();
-    if (server == nullptr) break;
+    if (!connect()) break;
     const std::size_t end = one_by_one ? next + 1 : commands.size();
-    std::string& frame = server->frame();
-    for (std::size_t i = next; i < end; ++i) {
-      append_command(frame, std::vector<std::string_view>(commands[i].begin(), commands[i].end()));
-    }
-    const Limits limits = this->limits();
-    if (server->send(frame, limits, end - next)) {
-      while (next < end) {
-        const Reply* const reply = server->next_owed(limits);
-        if (reply == nullptr) break;
-        count(*reply);
-        answers[next++].reply = *reply;
+    const auto encode = [&](Encoder& out) {
+      for (std::size_t i = next; i < end; ++i) {
+        append_command(out.output, std::vector<std::string_view>(commands[i].begin(), commands[i].end()));
+        ++out.replies;
       }
-    }
-    if (next == end) {
+    };
+    const auto replies = connection_.call(encode, limits());
+    if (replies.has_value()) {
       silences_ = 0;
-    } else if (!server->dead()) {
+      for (const Reply& reply : replies.value()) {
+        count(reply);
+        answers[next++].reply = reply;
+      }
+    } else if (replies.error().code == Errc::timed_out || replies.error().code == Errc::cancelled) {
       ++silences_;
       set_trouble("the server did not answer in time");
       break;
     } else if (!one_by_one) {
-      one_by_one = true;  // the answers to what stood before the offending command may be lost with it
+      one_by_one = true;  // the answers to what stood before the offending command are lost with it
     } else {
       set_trouble(fmt::format("the connection was closed in answer to {}", commands[next].front()));
       trouble_.hung_up = true;
@@ -143,10 +138,9 @@ std::vector<Answer> Exam::ask_all(const std::vector<Words>& commands) {
 
 std::optional<Reply> Exam::ask(Words words) { return ask_all({std::move(words)}).front().reply; }
 
-Answer Exam::ask_apart(Words words) {
-  auto usual = std::move(connection_);
+Answer Exam::ask_and_close(Words words) {
   Answer answer = ask_all({std::move(words)}).front();
-  connection_ = std::move(usual);
+  connection_.close();
   return answer;
 }
 

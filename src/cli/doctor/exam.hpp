@@ -3,7 +3,6 @@
 #include <cstdint>
 #include <initializer_list>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -17,7 +16,7 @@
 #include "cli/doctor/sentinels.hpp"
 #include "cli/input/context.hpp"
 #include "redlease/clock.hpp"
-#include "wire/dialer.hpp"
+#include "store/blocking.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;
@@ -67,7 +66,7 @@ class Exam {
 
   const Context& context() const { return context_; }
   const DoctorOptions& options() const { return options_; }
-  const Endpoint& endpoint() const { return dialer_.endpoint(); }
+  const Endpoint& endpoint() const { return endpoint_; }
   /// A client as programs use it: of the whole cluster, if the server is one of its nodes.
   Client client(ClientOptions options = {}) const {
     return (options_.cluster != nullptr ? *options_.cluster : context_).client(std::move(options));
@@ -85,8 +84,8 @@ class Exam {
 
   /// The reply, an error reply too; nothing if none came.
   std::optional<Reply> ask(Words);
-  /// The same on a connection of its own, closed behind it.
-  Answer ask_apart(Words);
+  /// The same for a command after which the connection is of no use.
+  Answer ask_and_close(Words);
   /// One answer for each command, in one round trip. The commands must bear being repeated: after a hang-up they are
   /// sent again, one by one, to find the one that it answered.
   std::vector<Answer> ask_all(const std::vector<Words>&);
@@ -156,18 +155,18 @@ class Exam {
   void insist_on_free_scratch();
   Words scratch_names() const;
   std::optional<Reply> on_scratch(const std::string& script);
-  Connection* connection();
+  bool connect();
   Limits limits() const;
   void learn_info();
   void count(const Reply&);
 
   const Context& context_;
   DoctorOptions options_;
-  Dialer dialer_;
+  const Endpoint endpoint_;
   Endpoint server_;
   std::stop_token stop_;
   Deadline end_;
-  std::unique_ptr<Connection> connection_;
+  BlockingConnection connection_;
   int silences_{0};
   bool asked_info_{false}, asked_config_{false};
   std::map<std::string, std::string> info_, config_;

@@ -9,8 +9,7 @@
 #include "cli/doctor/exam.hpp"
 #include "cli/input/flags.hpp"
 #include "redlease/endpoint.hpp"
-#include "wire/dialer.hpp"
-#include "wire/resolve.hpp"
+#include "store/blocking.hpp"
 
 namespace redlease::cli::doctor {
 
@@ -50,11 +49,9 @@ namespace {
 std::string host_of(const Endpoint& server) {
   constexpr std::string_view here = "this host";
   if (server.kind == Endpoint::Kind::unix_socket) return std::string(here);
-  const auto found = resolve(server.host, server.port, {deadline_in(Millis(1'000)), {}});
+  const auto found = resolve_endpoint(server, {deadline_in(Millis(1'000)), {}});
   if (!found.has_value()) return server.host;
-  std::vector<std::string> addresses;
-  for (const SocketAddress& address : found.value()) addresses.push_back(numeric_host(address));
-  const std::string first = *std::ranges::min_element(addresses);
+  const std::string first = std::ranges::min_element(found.value(), {}, &Endpoint::host)->host;
   return first.starts_with("127.") || first == "::1" ? std::string(here) : first;
 }
 
@@ -79,14 +76,10 @@ std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, s
     endpoint.credential_cache = exam.endpoint().credential_cache;
   }
   const Limits limits{deadline_in(std::min(exam.left(), exam.patience())), exam.stop()};
-  auto connection = Dialer(endpoint).open(limits);
-  if (!connection.has_value()) return trouble = user_message(connection.error()), std::nullopt;
-  std::string& frame = connection.value()->frame();
-  append_command(frame, {"INFO"});
-  if (connection.value()->call(frame, limits) != Delivery::answered) {
-    return trouble = user_message(connection.value()->error()), std::nullopt;
-  }
-  const Reply& reply = connection.value()->reply();
+  const auto encode = [](Encoder& out) { out.command({"INFO"}); };
+  const auto replies = BlockingConnection(endpoint).call(encode, limits);
+  if (!replies.has_value()) return trouble = user_message(replies.error()), std::nullopt;
+  const Reply& reply = replies.value().front();
   auto found = identity(endpoint.display, reply.kind == Reply::Kind::text ? info_fields(reply.text)
                                                                           : std::map<std::string, std::string>{});
   if (!found) trouble = endpoint.display + " does not tell its run id";

@@ -48,9 +48,10 @@ constexpr std::array<Rule, 11> queue_rules{{
     {"+hset", "HSET W a b c", Kind::error},  // a field without a value: allowed, and refused as nonsense
     {"+hdel", "HDEL W x", Kind::integer},
 }};
-constexpr std::array<Rule, 2> wake_rules{{
+constexpr std::array<Rule, 3> wake_rules{{
     {"+publish", "PUBLISH C x", Kind::integer},
     {"+pubsub", "PUBSUB NUMSUB C", Kind::array},
+    {"+unsubscribe", "UNSUBSCRIBE C", Kind::array},
 }};
 // Behind it a connection takes no other commands.
 constexpr Rule subscribe_rule{"+subscribe", "SUBSCRIBE C", Kind::array};
@@ -201,8 +202,12 @@ Verdict queue(Exam& exam) {
 Verdict wake(Exam& exam) {
   if (exam.scripts_silent) return see_lease();
   Asked asked = ask(exam, wake_rules);
-  asked.add(subscribe_rule, exam.ask_apart(words_of(exam, subscribe_rule.command)));
+  asked.add(subscribe_rule, exam.ask_and_close(words_of(exam, subscribe_rule.command)));
   if (asked.all()) return ok("waiters can be woken");
+  if (asked.refused == Words{"+unsubscribe"}) {
+    return judged(exam, asked, Status::warn,
+                  "the connection that waiters share is closed to end a subscription, and the others subscribe again");
+  }
   // Command or channel: servers do not tell which. If one of the two commands passes, the channel is allowed. Redis 6.0
   // has no rules for channels, and refuses a rule with one.
   const auto version = exam.info("redis_version");

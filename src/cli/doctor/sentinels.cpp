@@ -14,32 +14,27 @@
 #include "cli/doctor/independence.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
-#include "wire/sentinel_query.hpp"
+#include "store/blocking.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
 
 Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits) {
   Sentinel sentinel{at};
-  auto opened = Dialer(at).open(limits);
-  if (!opened.has_value()) return sentinel.trouble = user_message(opened.error()), sentinel;
-  Connection& connection = *opened.value();
-  std::string& frame = connection.frame();
-  for (const auto* question : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
-    append_command(frame, {"SENTINEL", question, name});
+  const auto encode = [&](Encoder& out) {
+    for (const auto* what : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
+      out.command({"SENTINEL", what, name});
+    }
+    out.command({"SENTINEL", "MYID"});
+  };
+  const auto replies = BlockingConnection(at).call(encode, limits);
+  if (!replies.has_value()) return sentinel.trouble = user_message(replies.error()), sentinel;
+  auto next = replies.value().begin();
+  const Reply& primary = *next++;
+  for (Reply* into : {&sentinel.others, &sentinel.replicas, &sentinel.quorum, &sentinel.state, &sentinel.id}) {
+    *into = *next++;
   }
-  append_command(frame, {"SENTINEL", "MYID"});
-  Reply primary;
-  bool answered = connection.send(frame, limits, 6);
-  for (Reply* into :
-       {&primary, &sentinel.others, &sentinel.replicas, &sentinel.quorum, &sentinel.state, &sentinel.id}) {
-    const Reply* const reply = answered ? connection.next_owed(limits) : nullptr;
-    answered = reply != nullptr;
-    if (answered) *into = *reply;
-  }
-  if (!answered) {
-    sentinel.trouble = at.display + " did not answer in time";
-  } else if (primary.is_error()) {
+  if (primary.is_error()) {
     sentinel.trouble = fmt::format("{} answered {}", at.display, primary.text);
   } else if (primary.elements != 2) {
     sentinel.trouble = fmt::format("{} watches no primary named {}", at.display, name);
@@ -50,7 +45,7 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
 }
 
 std::vector<Sentinel> ask_each_address(const Endpoint& host, const std::string& name, const Limits& limits) {
-  const auto addresses = resolve_sentinels(host, limits);
+  const auto addresses = resolve_endpoint(host, limits);
   if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
   std::vector<std::future<Sentinel>> answers;
   for (const Endpoint& at : addresses.value()) {

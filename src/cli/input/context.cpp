@@ -14,7 +14,7 @@
 #include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
 #include "redlease/store/quorum_store.hpp"
-#include "store/cluster/cluster_nodes.hpp"
+#include "store/blocking.hpp"
 #include "wire/credential_cache.hpp"
 
 namespace redlease::cli {
@@ -242,13 +242,9 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
   insist_on_a_server();
   std::vector<std::unique_ptr<const Context>> servers;
   if (on_cluster()) {
-    detail::ClusterNodes nodes({endpoints().front(), 1, nullptr, &Clock::real(), 1, 0});
-    const auto owners = nodes.owners({deadline_in(timeout(patience_with_cluster)), {}});
-    if (!owners.has_value()) throw failure(owners.error());
-    for (const detail::ClusterNode* owner : owners.value()) {
-      if (owner->endpoint().port == 0) throw failure(detail::no_address(owner->endpoint().host));
-      servers.push_back(node(owner->endpoint()));
-    }
+    const auto primaries = detail::cluster_primaries(endpoint(), {deadline_in(timeout(patience_with_cluster)), {}});
+    if (!primaries.has_value()) throw failure(primaries.error());
+    for (const Endpoint& primary : primaries.value()) servers.push_back(node(primary));
     return servers;
   }
   const Access& all = access();

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <memory>
+#include <optional>
 #include <thread>
 #include <unordered_set>
 #include <utility>
@@ -13,11 +13,11 @@
 #include "cli/input/exit_code.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/terminal/output.hpp"
+#include "store/blocking.hpp"
 #include "store/cluster/slots.hpp"
-#include "store/redis/inspect_command.hpp"
+#include "store/redis/commands.hpp"
 #include "store/redis/key_names.hpp"
-#include "wire/connection.hpp"
-#include "wire/dialer.hpp"
+#include "store/redis/replies.hpp"
 #include "wire/server_errors.hpp"
 
 namespace redlease::cli {
@@ -30,8 +30,7 @@ constexpr auto reply_limit = 5'000ms;  // for one page
 constexpr int most_keys = 500, fewest_keys = 4;
 constexpr std::size_t looks_at_once = 8;
 
-Failure refused(const Connection& connection, const Context& context, std::string_view command) {
-  const Reply& reply = connection.reply();
+Failure refused(const Reply& reply, const Context& context, std::string_view command) {
   const std::string_view word = reply.first_word();
   const std::string said = fmt::format("looking for leases at {}: the server answered {} with {}", context.server(),
                                        command, reply.is_error() ? printable(reply.text) : "something else than keys");
@@ -51,28 +50,14 @@ Failure refused(const Connection& connection, const Context& context, std::strin
 class Pass {
  public:
   Pass(const Context& context, const std::string& match, std::stop_token stop)
-      : context_(context), match_(match), stop_(std::move(stop)) {
-    connect();
-  }
+      : context_(context), match_(match), stop_(std::move(stop)), connection_(context.endpoint()) {}
 
-  // Returns false after the last page. If the names of a page are too long for one reply, asks again for a smaller
-  // page.
+  // Returns false after the last page.
   bool page(std::vector<std::string>& keys) {
-    for (;;) {
-      if (!std::exchange(requested_, false)) {
-        std::string& frame = connection_->frame();
-        append_scan(frame);
-        if (!connection_->send(frame, limits())) throw failure(connection_->error());
-      }
-      if (connection_->next_owed(limits()) != nullptr) break;
-      if (!connection_->dead()) throw silent();
-      if (connection_->error().code != Errc::bad_reply || count_ <= fewest_keys) throw failure(connection_->error());
-      count_ = std::max(fewest_keys, count_ / 4);
-      connect();
-    }
-    const Reply& reply = connection_->reply();
+    const auto encode = [this](Encoder& out) { encode_scan(out); };
+    const Reply reply = next_page_ ? *std::exchange(next_page_, std::nullopt) : std::move(call(encode).front());
     if (reply.kind != Reply::Kind::array || reply.elements != 2 || reply.items[1].kind != Reply::Kind::array) {
-      throw refused(*connection_, context_, "SCAN");
+      throw refused(reply, context_, "SCAN");
     }
     cursor_ = reply.items[0].text;
     keys.clear();
@@ -83,16 +68,14 @@ class Pass {
   // Removes the keys that never expire.
   void drop_lasting(std::vector<std::string>& keys) {
     if (keys.empty()) return;
-    std::string& frame = connection_->frame();
-    for (const std::string& key : keys) append_command(frame, {"PTTL", key});
-    const Limits limit = limits();
-    if (!connection_->send(frame, limit, keys.size())) throw failure(connection_->error());
+    const auto encode = [&](Encoder& out) {
+      for (const std::string& key : keys) out.command({"PTTL", key});
+    };
+    const std::vector<Reply> replies = call(encode);
     std::size_t kept = 0;
-    for (std::string& key : keys) {
-      const Reply* const reply = connection_->next_owed(limit);
-      if (reply == nullptr) throw silent();
-      if (reply->is_error()) throw refused(*connection_, context_, "PTTL");
-      if (reply->integer >= 0) std::swap(keys[kept++], key);
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      if (replies[i].is_error()) throw refused(replies[i], context_, "PTTL");
+      if (replies[i].integer >= 0) std::swap(keys[kept++], keys[i]);
     }
     keys.resize(kept);
   }
@@ -102,51 +85,52 @@ class Pass {
   std::vector<Look> inspect(const std::vector<std::string>& names) {
     std::vector<Look> looks;
     if (names.empty()) return looks;
-    std::string& frame = connection_->frame();
-    for (const std::string& name : names) {
-      const std::string key = context_.prefix() + name;
-      const InspectCommand command(key);
-      frame.empty() ? append_eval(frame, command) : append_evalsha(frame, command);
-    }
-    requested_ = cursor_ != "0";
-    if (requested_) append_scan(frame);
-    const Limits limit = limits();
-    if (!connection_->send(frame, limit, names.size() + (requested_ ? 1 : 0))) throw failure(connection_->error());
-    for (const std::string& name : names) {
-      if (connection_->next_owed(limit) == nullptr) throw silent();
-      auto info = InspectCommand::decode(answer_of(*connection_, {}));
-      looks.push_back({name, LeaseClock::now(), {}});
+    const bool more = cursor_ != "0";
+    const auto encode = [&](Encoder& out) {
+      for (const std::string& name : names) {
+        out.by_text = out.replies == 0;  // the first one loads the script
+        encode_inspect(out, context_.prefix() + name);
+      }
+      if (more) encode_scan(out);
+    };
+    std::vector<Reply> replies = call(encode);
+    if (more) next_page_ = std::move(replies.back());
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      Response response{.delivery = Delivery::replied, .reply = std::move(replies[i])};
+      auto info = decode_inspect(response);
+      looks.push_back({names[i], LeaseClock::now(), {}});
       if (info.has_value()) looks.back().info = std::move(info).value();
     }
     return looks;
   }
 
  private:
-  void append_scan(std::string& frame) const {
-    append_command(frame, {"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
+  void encode_scan(Encoder& out) const {
+    out.command({"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
   }
 
   Limits limits() const { return {deadline_in(context_.timeout(reply_limit)), stop_}; }
 
-  void connect() {
-    auto opened = Dialer(context_.endpoint()).open(limits());
-    if (!opened.has_value()) throw failure(opened.error());
-    connection_ = std::move(opened).value();
-  }
-
-  Failure silent() const {
-    if (connection_->dead()) return failure(connection_->error());
-    return {Exit::unavailable, "timed_out",
-            fmt::format("looking for leases: {} did not answer in time", context_.server())};
+  // If the names of a page are too long for one reply, sends the commands again with a smaller page.
+  std::vector<Reply> call(FunctionRef<void(Encoder&)> encode) {
+    for (;; count_ = std::max(fewest_keys, count_ / 4)) {
+      if (const auto opened = connection_.open(limits()); !opened.has_value()) throw failure(opened.error());
+      auto replies = connection_.call(encode, limits());
+      if (replies.has_value()) return std::move(replies).value();
+      const Error& error = replies.error();
+      if (error.code != Errc::bad_reply || count_ <= fewest_keys) {
+        throw failure({error.code, fmt::format("looking for leases: {}", error.detail)});
+      }
+    }
   }
 
   const Context& context_;
   const std::string& match_;
   const std::stop_token stop_;
-  std::unique_ptr<Connection> connection_;
+  BlockingConnection connection_;
   std::string cursor_{"0"};
   int count_{most_keys};
-  bool requested_{false};  // the next page
+  std::optional<Reply> next_page_;
 };
 
 // The lease whose helper key is exactly `key`. There are two forms of helper keys, so try both.

@@ -7,13 +7,12 @@
 #include <array>
 #include <chrono>
 
-#include "base/nap.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/process/sleep.hpp"
 #include "cli/terminal/participant.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 
 using namespace std::chrono_literals;
 
@@ -62,7 +61,7 @@ Progress::Progress(const Context& context, Client& client, const LeaseKey& key) 
   teller_ = std::jthread([this](const std::stop_token& over) {
     auto pause = 1'000ms;
     for (int look = 1;; ++look) {
-      nap({deadline_in(pause), over});
+      sleep_until(deadline_in(pause), over);
       if (over.stop_requested()) return;
       tell(!line_.works() && look == 1);
       if (!line_.works()) pause = look == 1 ? 4'000ms : 60'000ms;
