@@ -234,7 +234,7 @@ waits 'a waiter polls if the server cannot publish' 's/ || place.must_poll//' Wa
 waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
   WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
-waits 'a waiter that gets a hint asks at once' '/::saw_hint/s/ask_at_ = now;//' AWaiterThatGetsAHintAsksAtOnce
+waits 'a waiter that gets a hint asks at once' '/::saw_hint/s/ask_at_ = at;//' AWaiterThatGetsAHintAsksAtOnce
 waits 'a grant counts from the earliest time at which the server can have made it' \
   's/const Deadline from = .*/const Deadline from = now;/' AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade \
   worlds

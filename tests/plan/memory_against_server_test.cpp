@@ -8,14 +8,11 @@
 
 #include "against_server.hpp"
 #include "redlease/store/memory_store.hpp"
-#include "redlease/store/wait_session.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "store/redis/acquire_command.hpp"
-#include "store/redis/fenced_set_command.hpp"
-#include "store/redis/inspect_command.hpp"
+#include "store/redis/commands.hpp"
 #include "store/redis/queue_entry.hpp"
-#include "store/redis/release_command.hpp"
-#include "store/redis/renew_command.hpp"
+#include "store/redis/replies.hpp"
+#include "support/blocking_waiter.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -88,7 +85,7 @@ class MemoryModel {
     Millis ttl{}, min_hold{};
     std::int64_t arrival{};
     bool served{false};  // its wait is over
-    std::unique_ptr<WaitSession> waits;
+    std::unique_ptr<BlockingWaiter> waits;
   };
 
   static constexpr Millis lifetime{1'000'000};
@@ -110,7 +107,7 @@ class MemoryModel {
   }
   // It waits again, with another token.
   void begin(Asker& asker) {
-    asker.waits = store_->wait_session(request_of(asker));
+    asker.waits = std::make_unique<BlockingWaiter>(*store_, request_of(asker));
     asker.token = asker.waits->token().str();
     asker.arrival = 0;
     asker.served = false;
@@ -121,38 +118,34 @@ class MemoryModel {
     if (std::holds_alternative<Granted>(answer)) return "granted";
     return std::holds_alternative<Busy>(answer) ? "busy" : "refused";
   }
-  static std::string text_of(const WaitSession::Answer& answer) {
-    if (std::holds_alternative<Granted>(answer)) return "granted";
-    if (const auto* queued = std::get_if<WaitSession::Queued>(&answer)) return text_of(queued->place);
-    return std::holds_alternative<Busy>(answer) ? "busy" : "refused";
+  static std::string text_of(const WaitReply& reply) {
+    return reply.place ? text_of(*reply.place) : text_of(reply.outcome);
   }
   static std::string text_of(const QueuePlace& place) {
     return "queued, behind " + std::to_string(place.ahead) + ", busy for " + ms(place.remaining);
   }
 
   void add_acquire(StillServer& server, const Asker& asker, const WaiterWords* waiter) {
-    server.add(
-        AcquireCommand(default_retention, NotAfter(server.connection(), Deadline::max()), request_of(asker), waiter));
+    encode_acquire(server.script(), default_retention, request_of(asker), StillServer::deadline, waiter);
   }
 
   Compared acquire(StillServer& server, Asker& asker) {
     add_acquire(server, asker, nullptr);
     return {asker.label + " tries", text_of(store_->acquire(request_of(asker), ample())),
-            [](StillServer& at) { return text_of(AcquireCommand::decode(at.answer(), {}).outcome); }};
+            [](StillServer& at) { return text_of(decode_acquire(at.answer()).outcome); }};
   }
 
   Compared ask(StillServer& server, Asker& asker, Ask how) {
     if (asker.served) begin(asker);
-    const WaitSession::Answer answer = asker.waits->ask(how, lifetime, ample());
+    const WaitReply answer = asker.waits->request(how, lifetime, ample());
     QueueEntry::write(asker.entry, asker.token, request_of(asker), lifetime, "all");
-    const Decimal lives(lifetime.count()), arrival(asker.arrival);
-    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, arrival, lives, "all"};
+    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, asker.arrival, lifetime, "all"};
     add_acquire(server, asker, &waiter);
-    asker.served = !std::holds_alternative<WaitSession::Queued>(answer);
+    asker.served = !answer.place;
     if (!asker.served && asker.arrival == 0) asker.arrival = now_;
     return {asker.label + (how == Ask::last ? " asks for the last time" : " asks for a place"), text_of(answer),
             [](StillServer& at) {
-              const AcquireAnswer real = AcquireCommand::decode(at.answer(), {});
+              const AcquireReply real = decode_acquire(at.answer());
               return real.place ? text_of(*real.place) : text_of(real.outcome);
             }};
   }
@@ -164,15 +157,15 @@ class MemoryModel {
   Compared release(StillServer& server, Asker& asker) {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
-    server.add(
-        ReleaseCommand(default_retention, names[asker.name], asker.token, Leaving::release, asker.entry, min_hold));
+    encode_release(server.script(), default_retention,
+                   {names[asker.name], asker.token, ReleaseKind::release, min_hold, asker.entry});
     const std::string_view name = names[asker.name];
     const Released answer = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
                             : min_hold ? store_->release_after(name, asker.token, *min_hold, ample())
                                        : store_->release(name, asker.token, ample());
     begin(asker);
     return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(answer),
-            [](StillServer& at) { return text_of(ReleaseCommand::decode(at.answer(), Leaving::release)); }};
+            [](StillServer& at) { return text_of(decode_release(at.answer(), ReleaseKind::release)); }};
   }
 
   static std::string text_of(const Renewal& answer) {
@@ -183,12 +176,12 @@ class MemoryModel {
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
     adopts = adopts || asker.min_hold > Millis(0);
     const std::string_view name = names[asker.name];
-    if (adopts) server.add(AdoptCommand(default_retention, name, asker.token, asker.ttl));
-    if (!adopts) server.add(RenewCommand(default_retention, name, asker.token, asker.ttl, MetaRefresh::yes));
+    if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
+    if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl}, true);
     const Renewal answer = adopts ? store_->adopt(name, asker.token, asker.ttl, ample())
                                   : store_->renew(name, asker.token, asker.ttl, ample());
     return {asker.label + (adopts ? " adopts" : " renews"), text_of(answer), [adopts](StillServer& at) {
-              return text_of(adopts ? AdoptCommand::decode(at.answer()) : RenewCommand::decode(at.answer()));
+              return text_of(adopts ? decode_adopt(at.answer()) : decode_renew(at.answer()));
             }};
   }
 
@@ -196,9 +189,9 @@ class MemoryModel {
     return !answer.has_value() ? "refused" : answer.value() ? "broken" : "nothing to break";
   }
   Compared take(StillServer& server, std::string_view name) {
-    server.add(BreakCommand(default_retention, name));
+    encode_break(server.script(), default_retention, name);
     return {"somebody breaks " + std::string(name), text_of(store_->break_lease(name, ample())),
-            [](StillServer& at) { return text_of(BreakCommand::decode(at.answer())); }};
+            [](StillServer& at) { return text_of(decode_break(at.answer())); }};
   }
 
   static std::string text_of(const Result<Fenced>& answer) {
@@ -208,10 +201,10 @@ class MemoryModel {
   }
   Compared write(StillServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
-    server.add(FencedSetCommand(names[1], "value", fence));
+    encode_fenced_set(server.script(), names[1], "value", fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
             text_of(store_->fenced_set(names[1], "value", fence, ample())),
-            [](StillServer& at) { return text_of(FencedSetCommand::decode(at.answer())); }};
+            [](StillServer& at) { return text_of(decode_fenced_set(at.answer())); }};
   }
 
   static std::string text_of(const Result<LeaseInfo>& answer, Fences& fences) {
@@ -225,11 +218,11 @@ class MemoryModel {
     return text;
   }
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {
-    server.add(InspectCommand(names[which]));
+    encode_inspect(server.script(), names[which]);
     compared.expected += text_of(store_->inspect(names[which], ample()), fences_[which]);
     compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](StillServer& at) {
       std::string real = answered(at);
-      return real + text_of(InspectCommand::decode(at.answer()), (*fences)[which]);
+      return real + text_of(decode_inspect(at.answer()), (*fences)[which]);
     };
     return compared;
   }

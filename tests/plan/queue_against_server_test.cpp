@@ -7,11 +7,9 @@
 
 #include "against_server.hpp"
 #include "queue_server.hpp"
-#include "store/redis/acquire_command.hpp"
-#include "store/redis/inspect_command.hpp"
+#include "store/redis/commands.hpp"
 #include "store/redis/queue_entry.hpp"
-#include "store/redis/release_command.hpp"
-#include "store/redis/renew_command.hpp"
+#include "store/redis/replies.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -118,17 +116,15 @@ class QueueModel {
     request.holder = "host:1";
     request.label = asker.token;
     if (how != Ask::once) QueueEntry::write(asker.entry, asker.token, request, asker.lifetime, asker.inbox);
-    const Decimal lives(asker.lifetime.count()), arrival(asker.arrival);
-    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, arrival, lives,
+    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, asker.arrival, asker.lifetime,
                              how == Ask::queue ? std::string_view(asker.inbox) : "-"};
-    NotAfter limit(server.connection(), Deadline::max());
-    limit.server_time = not_after;
-    server.add(AcquireCommand(retention, limit, request, how == Ask::once ? nullptr : &waiter));
+    encode_acquire(server.script(not_after), retention, request, StillServer::deadline,
+                   how == Ask::once ? nullptr : &waiter);
     const bool lost = dice.chance(10);  // on the way back
     if (answer.said == QueueServer::Said::queued && !lost) asker.arrival = answer.arrival;
     return {asker.token + " " + names[static_cast<std::size_t>(how)] + (not_after < now_ ? ", too late" : "") +
                 (lost ? ", and the answer is lost" : ""),
-            text_of(answer), [](StillServer& at) { return text_of(AcquireCommand::decode(at.answer(), {})); }};
+            text_of(answer), [](StillServer& at) { return text_of(decode_acquire(at.answer())); }};
   }
 
   static std::string text_of(const QueueServer::Answer& answer) {
@@ -140,8 +136,8 @@ class QueueModel {
     }
     return "";
   }
-  static std::string text_of(const AcquireAnswer& answer) {
-    if (answer.again) return "too late";
+  static std::string text_of(const AcquireReply& answer) {
+    if (answer.too_late) return "too late";
     if (const auto* granted = std::get_if<Granted>(&answer.outcome)) {
       return "granted, with fence " + std::to_string(static_cast<std::uint64_t>(granted->fence));
     }
@@ -159,10 +155,11 @@ class QueueModel {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = dice.chance(80) ? asker.min_hold : Millis(0);
     const bool released = leases_[asker.lease].release(token, now_, min_hold);
-    server.add(ReleaseCommand(retention, keys[asker.lease], asker.token, Leaving::withdraw, asker.entry, min_hold));
+    encode_release(server.script(), retention,
+                   {keys[asker.lease], asker.token, ReleaseKind::release, min_hold, asker.entry});
     return {asker.token + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""),
             released ? "released" : "not held", [](StillServer& at) {
-              const Released answer = ReleaseCommand::decode(at.answer(), Leaving::withdraw);
+              const Released answer = decode_release(at.answer(), ReleaseKind::withdraw);
               if (answer.outcome == ReleaseOutcome::released) return std::string("released");
               return answer.outcome == ReleaseOutcome::not_held ? "not held" : answer.error.detail;
             }};
@@ -173,10 +170,10 @@ class QueueModel {
     const std::string_view key = keys[asker.lease];
     const bool adopts = asker.min_hold > Millis(0);
     const bool renewed = leases_[asker.lease].renew(token, asker.ttl, now_);
-    if (adopts) server.add(AdoptCommand(retention, key, asker.token, asker.ttl));
-    if (!adopts) server.add(RenewCommand(retention, key, asker.token, asker.ttl, MetaRefresh::yes));
+    if (adopts) encode_adopt(server.script(), retention, {key, asker.token, asker.ttl});
+    if (!adopts) encode_renew(server.script(), retention, {key, asker.token, asker.ttl}, true);
     return {asker.token + " renews", renewed ? "renewed" : "lost", [adopts](StillServer& at) {
-              const Renewal answer = adopts ? AdoptCommand::decode(at.answer()) : RenewCommand::decode(at.answer());
+              const Renewal answer = adopts ? decode_adopt(at.answer()) : decode_renew(at.answer());
               if (answer.outcome == RenewOutcome::renewed) return std::string("renewed");
               return answer.outcome == RenewOutcome::lost ? "lost" : answer.error.detail;
             }};
@@ -192,7 +189,7 @@ class QueueModel {
 
   // The answer, what the server has then, and what it has told the waiters.
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {
-    server.add(InspectCommand(keys[which]));
+    encode_inspect(server.script(), keys[which]);
     server.mark();
     QueueServer& lease = leases_[which];
     const Token holder = lease.holder(now_);
@@ -214,7 +211,7 @@ class QueueModel {
     lease.turns.clear();
     compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
       std::string real = answered(at);
-      const Result<LeaseInfo> info = InspectCommand::decode(at.answer());
+      const Result<LeaseInfo> info = decode_inspect(at.answer());
       if (!info.has_value()) return real + info.error().detail;
       const LeaseInfo& now = info.value();
       real += now.held ? "\n    held by " + now.label + " for " + ms(now.remaining) : "\n    free";

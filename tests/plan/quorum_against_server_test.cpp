@@ -8,7 +8,8 @@
 #include "against_server.hpp"
 #include "quorum_server.hpp"
 #include "store/quorum/quorum_commands.hpp"
-#include "store/redis/inspect_command.hpp"
+#include "store/redis/commands.hpp"
+#include "store/redis/replies.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -27,11 +28,10 @@ class QuorumModel {
     now_ += some_time(dice, std::array{ttl.count() * 1'000});
     server.move_clock(now_);
     const Token token = 1 + dice.one_of(3);
-    NotAfter limit(server.connection(), Deadline::max());
-    limit.server_time = now_ + (dice.chance(15) ? static_cast<std::int64_t>(dice.one_of(3)) - 2 : 1'000'000);
+    const std::int64_t not_after = now_ + (dice.chance(15) ? static_cast<std::int64_t>(dice.one_of(3)) - 2 : 1'000'000);
     const std::uint64_t what = dice.one_of(100);
-    Compared compared = what < 45   ? acquire(server, token, limit, dice)
-                        : what < 65 ? renew(server, token, limit, dice)
+    Compared compared = what < 45   ? acquire(server, token, not_after, dice)
+                        : what < 65 ? renew(server, token, not_after, dice)
                         : what < 80 ? raise(server, token, dice)
                                     : release(server, token, dice);
     compared.asked = std::to_string(now_ - beginning) + " us: " + compared.asked;
@@ -45,21 +45,21 @@ class QuorumModel {
   static std::string name(Token token) { return "holder" + std::to_string(token); }
   static std::string numbered(const char* what, std::uint64_t number) { return what + std::to_string(number); }
 
-  Compared acquire(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
+  Compared acquire(StillServer& server, Token token, std::int64_t not_after, Dice& dice) {
     constexpr std::array<std::int64_t, 7> errors{-3'000'000, -10'001, -10'000, 0, 10'000, 10'001, 3'000'000};
     const std::int64_t proposed = dice.chance(10) ? 0 : now_ + errors[dice.one_of(errors.size())];
-    const QuorumServer::Answer answer = lease_.acquire(token, ttl, limit.server_time, now_, proposed);
+    const QuorumServer::Answer answer = lease_.acquire(token, ttl, not_after, now_, proposed);
     const std::string who = name(token);
-    server.add(QuorumAcquireCommand(lease_.retention,
-                                    {.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who}, proposed)
-                   .at(limit));
+    encode_quorum_acquire(server.script(not_after), lease_.retention,
+                          {.key = key, .token = who, .ttl = ttl, .holder = "host:1", .label = who},
+                          StillServer::deadline, proposed);
     if (answer.said == Said::yes) fence_ = answer.fence;
     const std::string expected =
         answer.said == Said::yes
             ? numbered("granted, with fence ", answer.fence) + " of " + std::to_string(answer.fence_time)
         : answer.said == Said::busy ? "busy, " + (answer.holder == 0 ? "" : name(answer.holder))
                                     : "too late";
-    return {who + " asks" + (limit.server_time < now_ ? ", too late" : ""), expected, [](StillServer& at) {
+    return {who + " asks" + (not_after < now_ ? ", too late" : ""), expected, [](StillServer& at) {
               const std::vector<Reply>& items = reply(at).items;
               if (items.at(0).integer == 1)
                 return "granted, with fence " + items.at(1).text + " of " + items.at(3).text;
@@ -68,13 +68,14 @@ class QuorumModel {
   }
 
   // Also with the fence of another, or with none.
-  Compared renew(StillServer& server, Token token, const NotAfter& limit, Dice& dice) {
+  Compared renew(StillServer& server, Token token, std::int64_t not_after, Dice& dice) {
     const std::uint64_t fence = dice.chance(20) ? 0 : fence_ - dice.one_of(2) * std::min<std::uint64_t>(fence_, 1);
     const bool min_hold = dice.chance(50);
-    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, limit.server_time, now_, min_hold);
+    const QuorumServer::Answer answer = lease_.renew(token, ttl, fence, not_after, now_, min_hold);
     const QuorumGrants::Grant grant{.who = "host:1 " + name(token), .fence = FencingToken{fence}};
-    server.add(QuorumRenewCommand(lease_.retention, key, name(token), ttl, grant, min_hold).at(limit));
-    return {name(token) + numbered(" renews, with fence ", fence) + (limit.server_time < now_ ? ", too late" : ""),
+    encode_quorum_renew(server.script(not_after), lease_.retention, {key, name(token), ttl, min_hold}, grant,
+                        {grant.fence, StillServer::deadline}, Deadline());
+    return {name(token) + numbered(" renews, with fence ", fence) + (not_after < now_ ? ", too late" : ""),
             answer.said == Said::yes        ? "renewed"
             : answer.said == Said::put_back ? "put back"
             : answer.fence != 0             ? numbered("granted since, with fence ", answer.fence)
@@ -90,7 +91,7 @@ class QuorumModel {
   Compared raise(StillServer& server, Token token, Dice& dice) {
     const std::uint64_t fence = fence_ + dice.one_of(4);
     const QuorumServer::Answer answer = lease_.raise(token, fence, now_);
-    server.add(QuorumRaiseCommand(key, name(token)).to(FencingToken{fence}));
+    encode_quorum_raise(server.script(), key, name(token), FencingToken{fence});
     return {name(token) + numbered(" raises to ", fence),
             answer.said == Said::yes ? numbered("raised, to ", answer.fence) : "not raised", [](StillServer& at) {
               const std::vector<Reply>& items = reply(at).items;
@@ -103,7 +104,9 @@ class QuorumModel {
     std::optional<Millis> min_hold;
     if (dice.chance(40)) min_hold = ttl * static_cast<int>(dice.one_of(4)) / 2;
     const QuorumServer::Answer answer = lease_.release(token, unsettled, now_, min_hold);
-    server.add(QuorumReleaseCommand(lease_.retention, key, name(token), unsettled, Waiters::told, min_hold));
+    const Deadline ordered_since = unsettled ? Deadline::min() : Deadline::max();
+    encode_quorum_release(server.script(), lease_.retention,
+                          {std::string(key), name(token), ordered_since, true, min_hold});
     return {name(token) + " releases" + (min_hold ? " after " + ms(*min_hold) : "") +
                 (unsettled ? ", and a request may be on its way" : ""),
             answer.said == Said::yes ? "released" : "not held",
@@ -111,20 +114,20 @@ class QuorumModel {
   }
 
   static const Reply& reply(StillServer& server) {
-    const ScriptAnswer answer = server.answer();
-    if (answer.reply == nullptr) throw std::runtime_error(answer.error.detail);
-    return *answer.reply;
+    const Response& answer = server.answer();
+    if (!answer.has_reply()) throw std::runtime_error(answer.error.detail);
+    return answer.reply;
   }
 
   Compared with_state(StillServer& server, Compared compared) {
-    server.add(InspectCommand(key));
+    encode_inspect(server.script(), key);
     const Token holder = lease_.holder(now_);
     compared.expected +=
         holder == 0 ? "\n    free" : "\n    held by " + name(holder) + " for " + ms(lease_.remaining(now_));
     compared.expected += numbered(", fence ", lease_.fence());
     compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
       std::string real = answered(at);
-      const LeaseInfo now = InspectCommand::decode(at.answer()).value();
+      const LeaseInfo now = decode_inspect(at.answer()).value();
       real += now.held ? "\n    held by " + now.label + " for " + ms(now.remaining) : "\n    free";
       return real + numbered(", fence ", static_cast<std::uint64_t>(now.fence));
     };

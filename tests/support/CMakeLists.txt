@@ -5,7 +5,7 @@ add_library(redlease_test_support STATIC
   raw_reply.cpp
   scripted_server.cpp
   shared_page.cpp
-)
+  still_server.cpp)
 target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE hiredis::hiredis)
 

@@ -1,13 +1,17 @@
 #include "support/still_server.hpp"
 
-#include <chrono>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cstddef>
 #include <cstdlib>
 #include <stdexcept>
+#include <utility>
 
-#include "redlease/endpoint.hpp"
+#include "store/redis/script_reply.hpp"
 #include "store/redis/scripts.hpp"
 #include "support/preload.hpp"
-#include "wire/dialer.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -15,8 +19,6 @@ using namespace detail;
 namespace {
 
 constexpr std::string_view marks = "mark";
-
-Limits ample() { return {deadline_in(std::chrono::seconds(60)), {}}; }
 
 std::unique_ptr<RedisServer> start() {
   const char* const named = std::getenv("REDLEASE_TEST_SERVER");
@@ -34,18 +36,17 @@ std::unique_ptr<RedisServer> start() {
 }  // namespace
 
 StillServer::StillServer(const std::vector<std::string>& channels)
-    : server_(start()), connection_(connect()), listener_(connect()) {
+    : server_(start()), connection_{connect_to(server_->unix_url())}, listener_{connect_to(server_->unix_url())} {
   std::string time;
   append_command(time, {"TIME"});
-  if (connection_->call(time, ample()) != Delivery::answered) throw std::runtime_error(connection_->error().detail);
-  const std::vector<Reply>& shown = connection_->reply().items;
+  send_all(connection_.fd, time);
+  const std::vector<Reply>& shown = connection_.receive().items;
   clock_ = std::stoll(shown.at(0).text) * 1'000'000 + std::stoll(shown.at(1).text);
   std::string subscribe;
   append_command(subscribe, {"SUBSCRIBE", marks});
   for (const std::string& channel : channels) append_command(subscribe, {"SUBSCRIBE", channel});
-  if (!listener_->send(subscribe, ample(), channels.size() + 1)) throw std::runtime_error(listener_->error().detail);
-  while (listener_->next_owed(ample()) != nullptr) {
-  }
+  send_all(listener_.fd, subscribe);
+  for (std::size_t i = 0; i <= channels.size(); ++i) listener_.receive();
   for (const Script* script : {&Scripts::acquire, &Scripts::renew, &Scripts::adopt, &Scripts::release,
                                &Scripts::inspect, &Scripts::break_lease, &Scripts::fenced_set, &Scripts::quorum_acquire,
                                &Scripts::quorum_raise, &Scripts::quorum_renew, &Scripts::quorum_release}) {
@@ -54,10 +55,15 @@ StillServer::StillServer(const std::vector<std::string>& channels)
   add({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});  // what has expired goes when it is next looked at, and at no other time
 }
 
-std::unique_ptr<Connection> StillServer::connect() {
-  auto connection = Dialer(parse_endpoint(server_->unix_url())).open(ample());
-  if (!connection.has_value()) throw std::runtime_error(connection.error().detail);
-  return std::move(connection).value();
+Reply& StillServer::Socket::receive() {
+  while (reader.next() != ReplyReader::State::ready) {
+    pollfd readable{fd.get(), POLLIN, 0};
+    std::array<char, 16'384> bytes;
+    const ssize_t size = ::poll(&readable, 1, 60'000) == 1 ? ::recv(fd.get(), bytes.data(), bytes.size(), 0) : 0;
+    if (size <= 0) throw std::runtime_error("no reply from the server");
+    reader.feed({bytes.data(), static_cast<std::size_t>(size)});
+  }
+  return reader.reply();
 }
 
 void StillServer::move_clock(std::int64_t micros) {
@@ -73,41 +79,42 @@ void StillServer::move_clock(std::int64_t micros) {
 void StillServer::add(std::initializer_list<std::string_view> command) {
   append_command(frame_, command);
   scripts_.push_back(false);
-  ++unsent_;
 }
 
-void StillServer::add(const ScriptCall& call) {
-  append_evalsha(frame_, call);
+Encoder& StillServer::script(std::int64_t not_after) {
+  // The encoder adds a tolerance, which is measured and taken off.
+  state_.clock.on_sample(deadline, deadline, 0);
+  state_.clock.on_sample(deadline, deadline, not_after - to_number(encoder_.not_after(deadline)));
+  encoder_.by_text = false;
   scripts_.push_back(true);
-  ++unsent_;
+  return encoder_;
 }
 
 void StillServer::mark() { add({"PUBLISH", marks, ""}); }
 
 void StillServer::send() {
-  if (!connection_->send(frame_, ample(), unsent_)) throw std::runtime_error(connection_->error().detail);
+  send_all(connection_.fd, frame_);
   frame_.clear();
-  unsent_ = 0;
 }
 
-ScriptAnswer StillServer::answer() {
-  for (bool script = false; !script;) {
-    const Reply* const reply = connection_->next_owed(ample());
-    if (reply == nullptr) throw std::runtime_error("no answer: " + connection_->error().detail);
-    script = scripts_.front();
-    scripts_.pop_front();
-    if (!script && reply->is_error()) throw std::runtime_error(reply->text);
+Response& StillServer::answer() {
+  for (; !scripts_.front(); scripts_.pop_front()) {
+    if (const Reply& reply = connection_.receive(); reply.is_error()) throw std::runtime_error(reply.text);
   }
-  return answer_of(*connection_, {});
+  scripts_.pop_front();
+  response_.delivery = Delivery::replied;
+  response_.error = {};
+  std::swap(response_.reply, connection_.receive());
+  interpret_error(response_);
+  return response_;
 }
 
 std::vector<std::string> StillServer::heard() {
-  std::vector<std::string> messages;
-  while (const Reply* const message = listener_->hear(ample())) {
-    if (message->items.at(1).text == marks) return messages;
-    messages.push_back(message->items.at(2).text);
+  for (std::vector<std::string> messages;;) {
+    const Reply& message = listener_.receive();
+    if (message.items.at(1).text == marks) return messages;
+    messages.push_back(message.items.at(2).text);
   }
-  throw std::runtime_error("no message: " + listener_->error().detail);
 }
 
 }  // namespace redlease::inline v0

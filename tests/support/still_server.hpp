@@ -1,5 +1,4 @@
 #pragma once
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <initializer_list>
@@ -9,7 +8,9 @@
 #include <vector>
 
 #include "redlease/testing/redis_server.hpp"
-#include "store/redis/script_call.hpp"
+#include "support/sockets.hpp"
+#include "wire/encoder.hpp"
+#include "wire/response.hpp"
 
 namespace redlease::inline v0 {
 
@@ -17,30 +18,37 @@ namespace redlease::inline v0 {
 /// at exactly its time, however busy the machine is. Every failure throws std::runtime_error. Not thread-safe.
 class StillServer {
  public:
+  static constexpr Deadline deadline{};  ///< see script()
+
   /// `channels`: somebody listens there.
   explicit StillServer(const std::vector<std::string>& channels = {});
 
   // What send() sends.
   void move_clock(std::int64_t micros);                       ///< to this time, forward or back
   void add(std::initializer_list<std::string_view> command);  ///< must succeed; its answer is skipped
-  void add(const detail::ScriptCall&);
+  /// Write one script to it. `not_after`: the server time that `deadline` stands for; 0: none.
+  detail::Encoder& script(std::int64_t not_after = 0);
   void mark();  ///< ends a group of published messages: see heard()
   void send();
 
-  detail::ScriptAnswer answer();     ///< of the next script; valid until the next call
+  detail::Response& answer();        ///< of the next script; valid until the next call
   std::vector<std::string> heard();  ///< what was published up to the next mark
 
-  detail::Connection& connection() noexcept { return *connection_; }
-
  private:
-  std::unique_ptr<detail::Connection> connect();
+  struct Socket {
+    detail::Reply& receive();
+    TestFd fd;
+    detail::ReplyReader reader{};
+  };
 
   const std::unique_ptr<RedisServer> server_;
-  const std::unique_ptr<detail::Connection> connection_, listener_;
+  Socket connection_, listener_;
   std::int64_t clock_{0};
   std::string frame_;
   std::deque<bool> scripts_;  // of all commands without an answer, which are scripts
-  std::size_t unsent_{0};
+  detail::ConnectionState state_;
+  detail::Encoder encoder_{frame_, state_};
+  detail::Response response_;
 };
 
 }  // namespace redlease::inline v0
