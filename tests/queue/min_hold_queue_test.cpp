@@ -22,11 +22,11 @@ class MinHoldQueue : public QueueTest {
   Released release_after(Millis min_hold, const std::string& token = "holder") {
     return store.release_after(key, token, min_hold, ample());
   }
-  void expect_hinted(Waiter& waiter, Millis at_most = minimum) {
+  void expect_hinted(TestWaiter& waiter, Millis at_most = minimum) {
     const auto heard = waiter.hears();
     ASSERT_TRUE(heard) << "not told to ask";
     EXPECT_EQ(heard->fence, FencingToken{}) << "granted";
-    const WaitSession::Queued queued = only<WaitSession::Queued>(waiter.ask());
+    const Queued queued = only<Queued>(waiter.ask());
     EXPECT_TRUE(queued.busy.given_back);
     EXPECT_FALSE(queued.place.foreign);
     EXPECT_LE(queued.place.remaining.value_or(1h), at_most);
@@ -36,11 +36,11 @@ class MinHoldQueue : public QueueTest {
 
 TEST_F(MinHoldQueue, TheFirstAreToldThatItEndsSoonerAndKeepTheirPlaces) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d");
-  for (Waiter* waiter : {&a, &b, &c, &d}) waiter->enqueue();
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d");
+  for (TestWaiter* waiter : {&a, &b, &c, &d}) waiter->enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), "holder");
-  for (Waiter* waiter : {&a, &b, &c}) expect_hinted(*waiter);
+  for (TestWaiter* waiter : {&a, &b, &c}) expect_hinted(*waiter);
   EXPECT_FALSE(d.hears(100ms));
   const Tokens in_order{a.token(), b.token(), c.token(), d.token()};
   EXPECT_EQ(queued_tokens(), in_order);
@@ -50,7 +50,7 @@ TEST_F(MinHoldQueue, TheDeadAreNotToldInPlaceOfTheLiving) {
   hold();
   for (int i = 0; i < 5; ++i) plant(RawAsk{.token = "dead" + std::to_string(i), .inbox = "nobody"}.member(), "1");
   plant(RawAsk{.token = "polls"}.member(), "2");
-  Waiter alive(store, key, "alive");
+  TestWaiter alive(store, key, "alive");
   alive.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   expect_hinted(alive);
@@ -80,7 +80,7 @@ TEST_F(MinHoldQueue, ItCostsTheSameForFourWaitersAndForTwoThousand) {
 
 TEST_F(MinHoldQueue, OnceItIsOverTheReleaseHandsOver) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   std::this_thread::sleep_for(50ms);
   EXPECT_EQ(release_after(20ms).outcome, ReleaseOutcome::released);
@@ -92,7 +92,7 @@ TEST_F(MinHoldQueue, OnceItIsOverTheReleaseHandsOver) {
 
 TEST_F(MinHoldQueue, BreakHandsOverAtOnce) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_TRUE(store.break_lease(key, ample()).value());

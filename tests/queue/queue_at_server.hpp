@@ -6,6 +6,7 @@
 #include <sstream>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -13,9 +14,9 @@
 #include "lease/promise_support.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/store/redis_store.hpp"
-#include "redlease/store/wait_session.hpp"
 #include "store/redis/key_names.hpp"
 #include "store/redis/scripts.hpp"
+#include "support/blocking_waiter.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease::testing_support {
@@ -26,59 +27,65 @@ inline constexpr Millis lifetime{60s};  // longer than any test
 // Far more than anything here takes.
 inline Limits ample() { return {deadline_in(10s), {}}; }
 
-inline std::string describe(const WaitSession::Answer& answer) {
-  if (std::holds_alternative<Granted>(answer)) return "granted";
-  if (std::holds_alternative<Busy>(answer)) return "busy";
-  if (std::holds_alternative<WaitSession::Queued>(answer)) return "queued";
-  if (const auto* doubt = std::get_if<WaitSession::InDoubt>(&answer)) return "in doubt: " + doubt->error.detail;
-  return "error: " + std::get<Error>(answer).detail;
+inline std::string describe(const WaitReply& reply) {
+  if (std::holds_alternative<Granted>(reply.outcome)) return "granted";
+  if (std::holds_alternative<Busy>(reply.outcome)) return reply.place ? "queued" : "busy";
+  if (const auto* doubt = std::get_if<Doubtful>(&reply.outcome)) return "in doubt: " + doubt->error.detail;
+  return "error: " + std::get<Error>(reply.outcome).detail;
 }
 
-// The one answer that must have come; anything else is std::runtime_error.
+struct Queued {
+  Busy busy;
+  QueuePlace place;
+};
+
+// The one reply that must have come; anything else is std::runtime_error.
 template <class Wanted>
-Wanted only(WaitSession::Answer answer) {
-  const std::string text = describe(answer);
-  if (auto* wanted = std::get_if<Wanted>(&answer)) return std::move(*wanted);
-  throw std::runtime_error("the answer was " + text);
+Wanted only(const WaitReply& reply) {
+  if constexpr (std::is_same_v<Wanted, Queued>) {
+    if (reply.place) return {std::get<Busy>(reply.outcome), *reply.place};
+  } else if (std::holds_alternative<Wanted>(reply.outcome) && !reply.place) {
+    return std::get<Wanted>(reply.outcome);
+  }
+  throw std::runtime_error("the reply was " + describe(reply));
 }
 
-// A WaitSession and what its request points to.
-class Waiter {
+// A BlockingWaiter and what its request points to.
+class TestWaiter {
  public:
-  Waiter(LeaseStore& store, std::string key, std::string label, Millis ttl = 30s, std::uint64_t floor = 0)
-      : key_(std::move(key)),
-        label_(std::move(label)),
-        session_(store.wait_session({.key = key_,
-                                     .token = {},
-                                     .ttl = ttl,
-                                     .floor = static_cast<FencingToken>(floor),
-                                     .holder = "host:1",
-                                     .label = label_})) {}
+  TestWaiter(LeaseStore& store, std::string key, std::string label, Millis ttl = 30s, std::uint64_t floor = 0)
+      : key_(std::move(key)), label_(std::move(label)) {
+    const AcquireRequest request{
+        .key = key_, .token = {}, .ttl = ttl, .floor = FencingToken{floor}, .holder = "host:1", .label = label_};
+    subscribed_ = steps_.emplace(store, request).subscribed_at_once();
+  }
 
-  const std::string& token() const { return session_->token().str(); }
-  WaitSession::Answer ask(Ask how = Ask::queue) { return session_->ask(how, lifetime, ample()); }
+  const std::string& token() const { return steps_->token().str(); }
+  WaitReply ask(Ask how = Ask::queue) { return steps_->request(how, lifetime, ample()); }
   void subscribe() {
-    if (session_->subscribe(ample()) != WaitSession::Subscribed::yes) throw std::runtime_error("no inbox");
+    subscribed_ = steps_->subscribe(ample()) == Subscribed::yes;
+    if (!subscribed_) throw std::runtime_error("no subscription");
   }
   // As a waiter does that has found the lease busy.
-  WaitSession::Queued enqueue() {
-    if (!session_->has_inbox()) subscribe();
-    return only<WaitSession::Queued>(ask());
+  Queued enqueue() {
+    if (!subscribed_) subscribe();
+    return only<Queued>(ask());
   }
-  std::optional<WaitSession::Grant> hears(Millis limit = 10s) {
-    const WaitSession::Heard heard = session_->listen({deadline_in(limit), {}});
-    if (const auto* grant = std::get_if<WaitSession::Grant>(&heard)) return *grant;
-    return std::nullopt;
+  // A grant or a hint.
+  std::optional<Notification> hears(Millis limit = 10s) {
+    const auto notification = steps_->listen({deadline_in(limit), {}});
+    return notification && notification->kind != Notification::Kind::subscription_lost ? notification : std::nullopt;
   }
-  WaitSession& session() { return *session_; }
-  void go_away() { session_.reset(); }
+  BlockingWaiter& steps() { return *steps_; }
+  void go_away() { steps_.reset(); }
 
  private:
   const std::string key_, label_;
-  std::unique_ptr<WaitSession> session_;
+  std::optional<BlockingWaiter> steps_;
+  bool subscribed_{false};
 };
 
-// One run of the acquire script, for what a WaitSession leaves to the clock.
+// One run of the acquire script, for what a waiter leaves to the clock.
 struct RawAsk {
   std::string token;
   std::string arrival{"0"};
@@ -153,7 +160,7 @@ class QueueTest : public ::testing::Test {
     for (const std::string& member : members()) tokens.push_back(word(member, 0));
     return tokens;
   }
-  std::string inbox_of(const Waiter& waiter) {
+  std::string inbox_of(const TestWaiter& waiter) {
     for (const std::string& member : members()) {
       if (member.starts_with(waiter.token())) return inbox_in(member);
     }

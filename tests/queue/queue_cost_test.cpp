@@ -95,16 +95,16 @@ TEST_F(QueueCost, AReleaseTakesNoMoreThanTwiceAsLongForTwoThousandWaitersAsForTw
 TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) {
   const auto commands = [&](std::size_t size) {
     fill(size);
-    Waiter late(store, key, "late");
+    TestWaiter late(store, key, "late");
     late.subscribe();
     Monitor monitor(server.url());
-    EXPECT_EQ(only<WaitSession::Queued>(late.ask()).place.ahead, size);
+    EXPECT_EQ(only<Queued>(late.ask()).place.ahead, size);
     std::vector<std::string> names;
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
     }
     EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
-    late.session().leave(ample());
+    late.steps().leave(ample());
     return names;
   };
   const auto behind_two = commands(2);
@@ -113,7 +113,7 @@ TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) 
 }
 
 TEST_F(QueueCost, InspectTellsTheWaitersInOrderByHolderAndLabel) {
-  Waiter a(store, key, "label of a"), b(store, key, "");
+  TestWaiter a(store, key, "label of a"), b(store, key, "");
   a.enqueue();
   b.enqueue();
   const LeaseInfo info = store.inspect(key, ample()).value();

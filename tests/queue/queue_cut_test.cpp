@@ -9,7 +9,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueCuts : public QueueFaults, public ::testing::WithParamInterface<std::size_t> {
+class QueueCuts : public QueueFaults {
  protected:
   enum Connection { command, inbox };  // in the order in which a waiter makes them
 
@@ -22,13 +22,6 @@ class QueueCuts : public QueueFaults, public ::testing::WithParamInterface<std::
     Deadline at{};
     bool stayed{false};
   };
-
-  ClientOptions options() const {
-    ClientOptions with;
-    with.max_inboxes = GetParam();
-    with.name = "waiter";
-    return with;
-  }
 
   End wait_once(Client& client, Millis wait, std::stop_token stop = {}) {
     End end;
@@ -48,7 +41,7 @@ class QueueCuts : public QueueFaults, public ::testing::WithParamInterface<std::
     if (which == inbox) proxy.on_next({});
     proxy.on_next(faults);
     Lease lease = taken(holder, key);
-    Client client(proxy.url(), options());
+    Client client(proxy.url(), {.name = "waiter"});
     End end;
     {
       std::jthread waiter([&] { end = wait_once(client, 20s); });
@@ -101,19 +94,18 @@ class QueueCuts : public QueueFaults, public ::testing::WithParamInterface<std::
   Deadline released_at{};
   int slow{0}, cuts{0};
 };
-INSTANTIATE_TEST_SUITE_P(WithInboxes, QueueCuts, ::testing::Values(64, 0));
 
-TEST_P(QueueCuts, OfTheCommandConnectionNeverLoseAGrant) { cut_everywhere(command); }
+TEST_F(QueueCuts, OfTheCommandConnectionNeverLoseAGrant) { cut_everywhere(command); }
 
-TEST_P(QueueCuts, OfTheInboxConnectionNeverLoseAGrant) { cut_everywhere(inbox); }
+TEST_F(QueueCuts, OfTheInboxConnectionNeverLoseAGrant) { cut_everywhere(inbox); }
 
 // Stopped while it waits, and its farewell is cut: it is out of the queue all the same, or passed over.
-TEST_P(QueueCuts, OfAFarewellNeverLoseAGrant) {
+TEST_F(QueueCuts, OfAFarewellNeverLoseAGrant) {
   Client of_b(server.unix_url());
   std::uint64_t size = 0;
   std::array<int, 4> seen{};
-  // Somebody who keeps a shared inbox alive.
-  Client client(proxy.url(), options());
+  // Somebody who keeps the subscriber connection open.
+  Client client(proxy.url(), {.name = "waiter"});
   raw.command({"SET", "another", "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   std::stop_source others;
   std::jthread companion([&] { (void)client.acquire("another", patient_for(30s, 600s), others.get_token()); });

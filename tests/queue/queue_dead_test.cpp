@@ -28,7 +28,7 @@ class QueueOfTheDead : public QueueTest {
 TEST_F(QueueOfTheDead, AStaleOneIsPassedOver) {
   hold();
   plant(stale("old").member(), seconds_ago(60));
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   EXPECT_EQ(a.enqueue().place.ahead, 1U);
   release();
   EXPECT_EQ(holder(), a.token());
@@ -42,7 +42,7 @@ TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndStillAsksIsAlive) {
   const double until = std::stod(truth.command({"HGET", seen, "old"}).text);
   EXPECT_NEAR(until, static_cast<double>(server_now()) / 1000 + 15'000, 5'000);
   EXPECT_GT(truth.pttl(seen), 0);
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), "old");
@@ -72,7 +72,7 @@ TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndTakesTheFreeLeaseLeavesNoSignOfLif
 
 TEST_F(QueueOfTheDead, OneThatNoFenceIsLeftForStaysAndKeepsNobodyWaiting) {
   hold();
-  Waiter a(store, key, "a", 30s, static_cast<std::uint64_t>(highest_fencing_token)), b(store, key, "b");
+  TestWaiter a(store, key, "a", 30s, static_cast<std::uint64_t>(highest_fencing_token)), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   release();
@@ -82,7 +82,7 @@ TEST_F(QueueOfTheDead, OneThatNoFenceIsLeftForStaysAndKeepsNobodyWaiting) {
   const Tokens rest{a.token()};
   EXPECT_EQ(queued_tokens(), rest);
   EXPECT_EQ(only<Error>((release(b.token()), a.ask())).code, Errc::server_error);
-  a.session().leave(ample());
+  a.steps().leave(ample());
 }
 
 // After its key has moved to this server, a waiter is in the queue with its former inbox too.
@@ -103,7 +103,7 @@ TEST_F(QueueOfTheDead, OneThatHasStoppedAskingIsPassedOver) {
   hold();
   ask(stale("old"));
   truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
@@ -118,7 +118,7 @@ TEST_F(QueueOfTheDead, TheYoungWriteNoSignOfLife) {
 
 TEST_F(QueueOfTheDead, WhoCannotBeReachedIsPassedOver) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string inbox = inbox_of(a);
@@ -129,13 +129,12 @@ TEST_F(QueueOfTheDead, WhoCannotBeReachedIsPassedOver) {
   EXPECT_EQ(holder(), b.token());
   EXPECT_TRUE(b.hears());
   EXPECT_TRUE(members().empty());
-  EXPECT_TRUE(std::holds_alternative<WaitSession::Silence>(a.session().listen(ample())))
-      << "and knows that it lost its inbox";
+  EXPECT_EQ(a.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
 }
 
 TEST_F(QueueOfTheDead, IfNobodyCanBeReachedTheLeaseIsFree) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string of_a = inbox_of(a), of_b = inbox_of(b);
@@ -166,9 +165,9 @@ TEST_F(QueueOfTheDead, ATryBehindAsManyDeadAsACallPassesOverIsBusyForNoTimeAndTh
 
 TEST_F(QueueOfTheDead, AWaiterBehindAsManyDeadAsACallPassesOverIsToldToAskAgainAtOnceAndThenGetsTheLease) {
   plant_dead(most);
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.subscribe();
-  const WaitSession::Queued queued = only<WaitSession::Queued>(a.ask());
+  const Queued queued = only<Queued>(a.ask());
   EXPECT_EQ(queued.place.remaining, 0ms);
   EXPECT_EQ(queued.place.ahead, 0U);
   only<Granted>(a.ask());
@@ -177,7 +176,7 @@ TEST_F(QueueOfTheDead, AWaiterBehindAsManyDeadAsACallPassesOverIsToldToAskAgainA
 
 TEST_F(QueueOfTheDead, TheLastQuestionBehindAsManyDeadAsACallPassesOverIsBusyAndLeaves) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   plant_dead(most);
   truth.del(key);
@@ -188,7 +187,7 @@ TEST_F(QueueOfTheDead, TheLastQuestionBehindAsManyDeadAsACallPassesOverIsBusyAnd
 TEST_F(QueueOfTheDead, AReleasePassesOverSoManyFreesTheLeaseAndTheLiveOneBehindIsNotOvertaken) {
   hold();
   plant_dead(most);
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   EXPECT_EQ(a.enqueue().place.ahead, most);
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -205,7 +204,7 @@ TEST_F(QueueOfTheDead, WhatIsNoEntryIsDropped) {
                                 "x 1e9 60000 0 - host:1 x", "\xff\xfe"}) {
     plant(odd, arrival);
   }
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());

@@ -174,7 +174,7 @@ TEST_F(QueueAndDeath, OfAHundredWaitersCostsTheNextNoWaitingTime) {
     raw.flushall();
     raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "60000"});
     Children process(1, [&](int) {
-      Client client(server.unix_url(), {.max_inboxes = 100});
+      Client client(server.unix_url());
       std::vector<std::jthread> threads;
       for (int i = 0; i < 100; ++i) {
         threads.emplace_back([&] { (void)client.acquire(key, patient_for(30s, 60s)); });

@@ -21,7 +21,7 @@ class QueueHandOver : public QueueTest {
 TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) {
   const std::uint64_t first_fence = hold();
   const std::uint64_t floor = first_fence + (std::uint64_t{1} << 40);
-  Waiter a(store, key, "label of a", 20s, floor), b(store, key, "b");
+  TestWaiter a(store, key, "label of a", 20s, floor), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
@@ -43,7 +43,7 @@ TEST_F(QueueHandOver, EachGrantHasALargerFence) {
   std::uint64_t last = hold();
   std::string holding = "holder";
   for (int i = 0; i < 5; ++i) {
-    Waiter next(store, key, "next");
+    TestWaiter next(store, key, "next");
     next.enqueue();
     ASSERT_EQ(release(holding), ReleaseOutcome::released);
     const auto grant = next.hears();
@@ -57,7 +57,7 @@ TEST_F(QueueHandOver, EachGrantHasALargerFence) {
 
 TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string inbox = inbox_of(a);
@@ -87,8 +87,8 @@ TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
 
 TEST_F(QueueHandOver, TheWaiterHearsFenceAndTimeOfItsGrantAndOthersHearNothing) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
-  const WaitSession::Queued queued = a.enqueue();
+  TestWaiter a(store, key, "a"), b(store, key, "b");
+  const Queued queued = a.enqueue();
   b.enqueue();
   release();
   const auto grant = a.hears();
@@ -101,7 +101,7 @@ TEST_F(QueueHandOver, TheWaiterHearsFenceAndTimeOfItsGrantAndOthersHearNothing) 
 
 TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_TRUE(store.break_lease(key, ample()).value());
@@ -116,7 +116,7 @@ TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
 
 TEST_F(QueueHandOver, ABreakOfAFreeKeyOrOfNoLeaseLeavesTheQueueAlone) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   truth.set(key, std::string(300, 'x'));
   EXPECT_FALSE(store.break_lease(key, ample()).has_value());
@@ -133,7 +133,7 @@ TEST_F(QueueHandOver, AReleaseWithNobodyWaitingFreesTheKey) {
 
 TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   Released other = store.release(key, "somebody", ample());
   EXPECT_EQ(other.outcome, ReleaseOutcome::not_held);
@@ -148,7 +148,7 @@ TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
 
 TEST_F(QueueHandOver, ASecondReleaseDoesNotTakeTheLeaseFromWhoGotIt) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
@@ -158,22 +158,21 @@ TEST_F(QueueHandOver, ASecondReleaseDoesNotTakeTheLeaseFromWhoGotIt) {
 
 TEST_F(QueueHandOver, AnExpiredLeaseGoesToTheFirstWhenTheNextAsks) {
   hold("holder", 300ms);
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_EQ(only<WaitSession::Queued>(b.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 0U);
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(a.hears());
 }
 
-TEST_F(QueueHandOver, GrantsToOneInboxReachTheWaiterTheyAreFor) {
-  RedisStore sharing(parse_endpoint(server.url()), 16, nullptr, Clock::real(), 0);
+TEST_F(QueueHandOver, GrantsOnOneConnectionReachTheWaiterTheyAreFor) {
   hold();
-  Waiter a(sharing, key, "a"), b(sharing, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(inbox_of(a), inbox_of(b));
+  EXPECT_NE(inbox_of(a), inbox_of(b));
   release();
   EXPECT_TRUE(a.hears());
   EXPECT_FALSE(b.hears(20ms));
@@ -184,7 +183,7 @@ TEST_F(QueueHandOver, GrantsToOneInboxReachTheWaiterTheyAreFor) {
 
 TEST_F(QueueHandOver, AFenceThatCannotGrowIsNotGrantedAndTheWaiterStaysWithItsQueueExpiring) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   truth.command({"SET", meta, "9007199254740990 someone 0 host:9 ", "PX", "60000"});
   EXPECT_EQ(release(), ReleaseOutcome::released);

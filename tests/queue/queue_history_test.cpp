@@ -15,7 +15,7 @@ class QueueHistory : public QueueFaults {
 };
 
 TEST_F(QueueHistory, HasNoTwoHoldersThroughCutsStopsForeignersAndADeletedQueue) {
-  Client one(server.unix_url(), {.name = "one"}), two(server.url(), {.max_inboxes = 2, .name = "two"});
+  Client one(server.unix_url(), {.name = "one"}), two(server.url(), {.name = "two"});
   std::atomic<int> turns{0};
   Crew crew(8, [&](int seat) {
     LeaseOptions options = patient_for(500ms, 400ms);
@@ -47,20 +47,15 @@ TEST_F(QueueHistory, HasNoTwoHoldersThroughCutsStopsForeignersAndADeletedQueue) 
   EXPECT_GT(history.grants, history.ours) << "the foreigner never got it";
 }
 
-class QueueOverTls : public ::testing::TestWithParam<std::size_t> {
+class QueueOverTls : public ::testing::Test {
  protected:
-  ClientOptions options() const {
-    ClientOptions options = server_.options();
-    options.max_inboxes = GetParam();
-    return options;
-  }
   const TlsRedisServer server_{};
   RawClient raw_{server_.plain_url()};
-  Client client_{server_.url(), options()};
+  Client client_{server_.url(), server_.options()};
   Room room_;
 };
 
-TEST_P(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
+TEST_F(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
   constexpr int count = 6;
   Lease first = taken(client_, "turn");
   std::atomic<int> got{0};
@@ -84,8 +79,6 @@ TEST_P(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
   EXPECT_EQ(room_.regressions(), 0);
   EXPECT_FALSE(raw_.exists(queue_of("turn")));
 }
-
-INSTANTIATE_TEST_SUITE_P(Inboxes, QueueOverTls, ::testing::Values(64, 1, 0), ::testing::PrintToStringParamName());
 
 }  // namespace
 }  // namespace redlease

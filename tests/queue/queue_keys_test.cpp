@@ -16,7 +16,7 @@ class QueueKeys : public QueueTest {
   // All that can happen to a queue, in one go.
   void life_cycle() {
     hold();
-    Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d", 120s);
+    TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d", 120s);
     a.enqueue();
     b.enqueue();
     c.enqueue();
@@ -35,7 +35,7 @@ class QueueKeys : public QueueTest {
     busy_try();
     (void)store.break_lease(key, ample());
     (void)store.break_lease(key, ample());
-    d.session().leave(ample());
+    d.steps().leave(ample());
     release("nobody");
     EXPECT_TRUE(free_try());
   }
@@ -114,7 +114,7 @@ TEST_F(QueueKeys, NothingButTheMetaIsLeftWhenAllIsOver) {
 TEST_F(QueueKeys, SomethingElseInPlaceOfTheQueueKeepsNoReleaseFromFreeingAndATryWorks) {
   truth.set(queue, "somebody's");
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.subscribe();
   (void)only<Busy>(a.ask());  // without a place: it asks again and again
   EXPECT_EQ(release(), ReleaseOutcome::released);
@@ -130,7 +130,7 @@ TEST_F(QueueKeys, SomethingElseInPlaceOfTheSignsOfLifeIsLeftAlone) {
   truth.set(seen, "somebody's");
   hold();
   ask({.token = "old", .arrival = seconds_ago(40)});
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_EQ(holder(), "old") << "its lifetime is a minute";
@@ -143,7 +143,7 @@ TEST_F(QueueKeys, SomethingElseInPlaceOfTheSignsOfLifeIsLeftAlone) {
 
 TEST_F(QueueKeys, SomethingElseInPlaceOfTheMetaIsNamedByATryAndKeepsNoReleaseFromHandingOver) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   truth.del(meta);
   truth.command({"HSET", meta, "f", "v"});
@@ -163,11 +163,11 @@ TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
   std::vector<std::string> names;
   for (const char* tail : {"", ":{x}", "}b{", "{}", "{a}{b}", "{", "}"}) names.push_back(key + tail);
   names.push_back(key + ":{" + key + "}");
-  std::vector<std::unique_ptr<Waiter>> waiters;
+  std::vector<std::unique_ptr<TestWaiter>> waiters;
   for (const std::string& name : names) {
     const Acquisition held = store.acquire({.key = name, .token = "holder", .ttl = 60s}, ample());
     ASSERT_TRUE(std::holds_alternative<Granted>(held)) << name;
-    waiters.push_back(std::make_unique<Waiter>(store, name, name));
+    waiters.push_back(std::make_unique<TestWaiter>(store, name, name));
     EXPECT_EQ(waiters.back()->enqueue().place.ahead, 0U) << name;
   }
   for (std::size_t i = 0; i < names.size(); ++i) {
@@ -183,7 +183,7 @@ TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
   RedisStore elsewhere(parse_endpoint(server.url() + "/1"));
   hold();
   ASSERT_TRUE(std::holds_alternative<Granted>(elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, ample())));
-  Waiter here(store, key, "here"), there(elsewhere, key, "there");
+  TestWaiter here(store, key, "here"), there(elsewhere, key, "there");
   EXPECT_EQ(here.enqueue().place.ahead, 0U);
   EXPECT_EQ(there.enqueue().place.ahead, 0U);
   EXPECT_EQ(elsewhere.release(key, "holder", ample()).outcome, ReleaseOutcome::released);

@@ -7,12 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-struct Boxes {
-  std::size_t max_inboxes;
-  const char* name;
-};
-
-class QueueAndKills : public QueueFaults, public ::testing::WithParamInterface<Boxes> {
+class QueueAndKills : public QueueFaults {
  protected:
   static constexpr int waiters = 8;
 
@@ -29,7 +24,7 @@ class QueueAndKills : public QueueFaults, public ::testing::WithParamInterface<B
   // Until each has had `turns`, `kill` is sent every so often.
   void kill_while_they_take_turns(const std::vector<std::string>& kill, Millis every, int turns) {
     {
-      Client client(server.url(), {.max_inboxes = GetParam().max_inboxes});
+      Client client(server.url());
       Crew crew(waiters, [&](int) { turn(client); });
       const Deadline limit = deadline_in(20s);
       while ((crew.least() < turns || kills <= waiters) && LeaseClock::now() < limit) {
@@ -51,18 +46,18 @@ class QueueAndKills : public QueueFaults, public ::testing::WithParamInterface<B
   int kills{0};
 };
 
-TEST_P(QueueAndKills, OfInboxConnectionsStopNobody) {
+TEST_F(QueueAndKills, OfInboxConnectionsStopNobody) {
   kill_while_they_take_turns({"CLIENT", "KILL", "TYPE", "pubsub"}, 20ms, 20);
 }
 
-TEST_P(QueueAndKills, OfAllConnectionsStopNobody) {
+TEST_F(QueueAndKills, OfAllConnectionsStopNobody) {
   kill_while_they_take_turns({"CLIENT", "KILL", "SKIPME", "yes", "USER", "default"}, 50ms, 10);
 }
 
 // Killed while it waits, the holder being somebody who releases later: is it heard without waiting for a heartbeat?
-TEST_P(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
+TEST_F(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
   Client holder(server.url());
-  Client client(server.url(), {.max_inboxes = GetParam().max_inboxes});
+  Client client(server.url());
   const Millis wait = best_of_three(at_once, [&] {
     Lease lease = taken(holder, key);
     Deadline got{};
@@ -82,11 +77,6 @@ TEST_P(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
   EXPECT_IN_TIME(wait, at_once);
   expect_nothing_left(1s);
 }
-
-INSTANTIATE_TEST_SUITE_P(With, QueueAndKills,
-                         ::testing::Values(Boxes{64, "InboxesOfTheirOwn"}, Boxes{4, "FourInboxes"},
-                                           Boxes{0, "OneInboxForAll"}),
-                         [](const auto& of) { return std::string(of.param.name); });
 
 }  // namespace
 }  // namespace redlease

@@ -11,7 +11,7 @@ class QueueLeave : public QueueTest {};
 
 TEST_F(QueueLeave, TheLastQuestionLeavesTheQueue) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   truth.command({"HSET", seen, a.token(), "1", b.token(), "1"});
@@ -25,7 +25,7 @@ TEST_F(QueueLeave, TheLastQuestionLeavesTheQueue) {
 
 TEST_F(QueueLeave, TheLastQuestionTakesALeaseThatIsFree) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   truth.del(key);
   only<Granted>(a.ask(Ask::last));
@@ -35,12 +35,12 @@ TEST_F(QueueLeave, TheLastQuestionTakesALeaseThatIsFree) {
 
 TEST_F(QueueLeave, LeavingLeavesTheQueueAndNothingElse) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   truth.command({"HSET", seen, a.token(), "1"});
   truth.command({"PEXPIRE", seen, "60000"});
-  EXPECT_EQ(a.session().leave(ample()).outcome, ReleaseOutcome::not_held);
+  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   const Tokens rest{b.token()};
   EXPECT_EQ(queued_tokens(), rest);
   EXPECT_FALSE(truth.exists(seen));
@@ -48,7 +48,7 @@ TEST_F(QueueLeave, LeavingLeavesTheQueueAndNothingElse) {
 }
 
 TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
-  const auto doubled = [this](Waiter& waiter) {
+  const auto doubled = [this](TestWaiter& waiter) {
     waiter.enqueue();
     const std::string inbox = " " + inbox_of(waiter) + " ";  // a token may begin as an inbox's name does
     std::string bare = members().at(0);
@@ -57,18 +57,18 @@ TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
   };
   {
     hold();
-    Waiter a(store, key, "a");
+    TestWaiter a(store, key, "a");
     doubled(a);
-    EXPECT_EQ(a.session().leave(ample()).outcome, ReleaseOutcome::not_held);
+    EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
     EXPECT_FALSE(truth.exists(queue));
   }
   {
-    Waiter a(store, key, "a");
+    TestWaiter a(store, key, "a");
     doubled(a);
     only<Busy>(a.ask(Ask::last));
     EXPECT_FALSE(truth.exists(queue));
   }
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   doubled(a);
   truth.del(key);
   only<Granted>(a.ask());
@@ -77,29 +77,29 @@ TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
 
 TEST_F(QueueLeave, ThatTheServerRefusesIsNotTakenForDone) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   const Tokens still{a.token()};
   truth.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
-  const WaitSession::Answer last = a.ask(Ask::last);
-  const Released left = a.session().leave(ample());
+  const WaitReply last = a.ask(Ask::last);
+  const Released left = a.steps().leave(ample());
   truth.command({"CONFIG", "SET", "min-replicas-to-write", "0"});
   EXPECT_TRUE(contains(only<Error>(last).detail, "refused ZREM")) << describe(last);
   EXPECT_EQ(left.outcome, ReleaseOutcome::unavailable);
   EXPECT_TRUE(contains(left.error.detail, "a place in the queue may be left")) << left.error.detail;
   EXPECT_EQ(queued_tokens(), still);
-  EXPECT_EQ(a.session().doubt()->withdraw(ample()).outcome, ReleaseOutcome::not_held);
+  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   EXPECT_FALSE(truth.exists(queue));
 }
 
 TEST_F(QueueLeave, AGrantThatCrossedTheLeavingGoesToTheNext) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   release();
   ASSERT_EQ(holder(), a.token());
-  EXPECT_EQ(a.session().leave(ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), b.token());
   EXPECT_TRUE(b.hears());
   EXPECT_FALSE(truth.exists(queue));
@@ -107,49 +107,31 @@ TEST_F(QueueLeave, AGrantThatCrossedTheLeavingGoesToTheNext) {
 
 TEST_F(QueueLeave, AWaiterThatGoesAwayInTheQueueHasNoInboxAnyMoreAndIsPassedOver) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   const std::string inbox = inbox_of(a);
   EXPECT_EQ(listeners(inbox), 1);
   a.go_away();
   ASSERT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
-  Waiter c(store, key, "c");
+  TestWaiter c(store, key, "c");
   c.enqueue();
   EXPECT_NE(inbox_of(c), inbox) << "its name is never used again";
   release();
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueLeave, ASharedInboxIsNotJoinedAnyMoreAfterAWaiterWentAwayInTheQueue) {
-  RedisStore sharing(parse_endpoint(server.url()), 16, nullptr, Clock::real(), 0);
-  hold();
-  Waiter a(sharing, key, "a"), b(sharing, key, "b");
-  a.enqueue();
-  b.enqueue();
-  const std::string inbox = inbox_of(a);
-  a.go_away();
-  Waiter c(sharing, key, "c");
-  c.enqueue();
-  EXPECT_NE(inbox_of(c), inbox);
-  EXPECT_EQ(b.session().leave(ample()).outcome, ReleaseOutcome::not_held);
-  b.go_away();
-  EXPECT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
-  release();
-  EXPECT_EQ(holder(), c.token()) << "not the one that went away";
-}
-
 TEST_F(QueueLeave, TheInboxOfAWaiterThatLeftIsUsedByTheNext) {
   hold();
   std::string inbox;
   {
-    Waiter a(store, key, "a");
+    TestWaiter a(store, key, "a");
     a.enqueue();
     inbox = inbox_of(a);
-    a.session().leave(ample());
+    a.steps().leave(ample());
   }
-  Waiter b(store, key, "b");
-  EXPECT_TRUE(b.session().has_inbox());
+  TestWaiter b(store, key, "b");
+  EXPECT_TRUE(b.steps().subscribed_at_once());
   b.enqueue();
   EXPECT_EQ(inbox_of(b), inbox);
   release();
@@ -160,10 +142,10 @@ TEST_F(QueueLeave, AnInboxThatNobodyUsesIsClosed) {
   hold();
   std::string inbox;
   {
-    Waiter a(store, key, "a");
+    TestWaiter a(store, key, "a");
     a.enqueue();
     inbox = inbox_of(a);
-    a.session().leave(ample());
+    a.steps().leave(ample());
   }
   EXPECT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
 }
@@ -172,7 +154,7 @@ TEST_F(QueueLeave, AnEntryOfWhoeverReleasesIsDroppedAndNotGranted) {
   hold();
   ask({.token = "holder"});  // changes nothing: it holds
   plant(RawAsk{.token = "holder"}.member(), seconds_ago(1));
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   release();
   EXPECT_EQ(holder(), a.token());
@@ -191,15 +173,15 @@ TEST_F(QueueLeave, AnEntryOfABrokenLeaseIsDroppedAndNotGranted) {
 
 TEST_F(QueueLeave, AWaiterThatCanNoLongerBeWokenHasOnePlaceAndLeavesItWhole) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask(Ask::reserve)).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask(Ask::reserve)).place.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
   EXPECT_EQ(inbox_in(members().at(0)), "-");
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask(Ask::queue)).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask(Ask::queue)).place.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
   a.ask(Ask::reserve);
-  a.session().leave(ample());
+  a.steps().leave(ample());
   EXPECT_FALSE(truth.exists(queue));
 }
 

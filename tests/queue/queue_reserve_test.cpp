@@ -19,14 +19,14 @@ class QueueReserve : public QueueTest {
         parse_endpoint("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port())), 16,
         std::move(observer));
   }
-  void expect_reserved_for(const Waiter& waiter) {
+  void expect_reserved_for(const TestWaiter& waiter) {
     EXPECT_EQ(holder(), waiter.token());
     EXPECT_LE(truth.pttl(key), lifetime.count() / 2);
     EXPECT_GT(truth.pttl(key), lifetime.count() / 4);
     EXPECT_TRUE(contains(truth.get(meta).value_or(""), std::to_string(fence()) + " " + waiter.token() + " "));
   }
   // Which makes it whole.
-  void expect_whole_after_asking(Waiter& waiter, Millis ttl) {
+  void expect_whole_after_asking(TestWaiter& waiter, Millis ttl) {
     const std::uint64_t reserved = fence();
     const Granted granted = only<Granted>(waiter.ask());
     EXPECT_EQ(static_cast<std::uint64_t>(granted.fence), reserved);
@@ -38,12 +38,12 @@ class QueueReserve : public QueueTest {
   // Three wait, somebody who cannot tell them gives back, and each makes its turn whole.
   void expect_served_in_order_by(RedisStore& releaser) {
     hold();
-    Waiter a(store, key, "a", 120s), b(store, key, "b", 120s), c(store, key, "c", 120s);
+    TestWaiter a(store, key, "a", 120s), b(store, key, "b", 120s), c(store, key, "c", 120s);
     a.enqueue();
     b.enqueue();
     c.enqueue();
     std::string holding = "holder";
-    for (Waiter* next : {&a, &b, &c}) {
+    for (TestWaiter* next : {&a, &b, &c}) {
       EXPECT_EQ(releaser.release(key, holding, ample()).outcome, ReleaseOutcome::released);
       expect_reserved_for(*next);
       expect_whole_after_asking(*next, 120s);
@@ -64,8 +64,8 @@ class QueueReserve : public QueueTest {
 
 TEST_F(QueueReserve, TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsItsOwnWhenItAsks) {
   hold();
-  Waiter a(store, key, "a", 120s);
-  const WaitSession::Queued queued = only<WaitSession::Queued>(a.ask(Ask::reserve));
+  TestWaiter a(store, key, "a", 120s);
+  const Queued queued = only<Queued>(a.ask(Ask::reserve));
   EXPECT_EQ(queued.place.ahead, 0U);
   EXPECT_TRUE(queued.place.heard) << "there is nothing to be heard";
   Monitor monitor(server.url());
@@ -78,7 +78,7 @@ TEST_F(QueueReserve, TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsIt
 
 TEST_F(QueueReserve, WithInboxAndWithoutStandInOneOrder) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b", 120s), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b", 120s), c(store, key, "c");
   a.enqueue();
   b.ask(Ask::reserve);
   EXPECT_EQ(c.enqueue().place.ahead, 2U);
@@ -93,7 +93,7 @@ TEST_F(QueueReserve, WithInboxAndWithoutStandInOneOrder) {
 
 TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.ask(Ask::reserve);
   b.enqueue();
   release();
@@ -107,7 +107,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
 
 TEST_F(QueueReserve, AFreeLeaseIsKeptForTheWaiterByATryToo) {
   hold();
-  Waiter a(store, key, "a", 120s);
+  TestWaiter a(store, key, "a", 120s);
   a.ask(Ask::reserve);
   truth.del(key);
   const Busy busy = busy_try();
@@ -118,11 +118,11 @@ TEST_F(QueueReserve, AFreeLeaseIsKeptForTheWaiterByATryToo) {
 
 TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.ask(Ask::reserve);
   b.enqueue();
   release();
-  EXPECT_EQ(a.session().leave(ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), b.token());
 }
 
@@ -136,7 +136,7 @@ TEST_F(QueueReserve, WhoMayNotSeeSubscribersReservesInOrder) { expect_served_in_
 
 TEST_F(QueueReserve, WhoMayNotSeeSubscribersHintsThatATurnIsKept) {
   hold();
-  Waiter a(store, key, "a", 120s);
+  TestWaiter a(store, key, "a", 120s);
   a.enqueue();
   limited({"-pubsub"})->release(key, "holder", ample());
   expect_reserved_for(a);
@@ -148,7 +148,7 @@ TEST_F(QueueReserve, WhoMayNotSeeSubscribersHintsThatATurnIsKept) {
 
 TEST_F(QueueReserve, WhoMayNotReadTheTimeFreesTheLeaseAndTheWaitersStay) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   EXPECT_EQ(limited({"-time"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -159,7 +159,7 @@ TEST_F(QueueReserve, WhoMayNotReadTheTimeFreesTheLeaseAndTheWaitersStay) {
 
 TEST_F(QueueReserve, WhoMayNotWriteFreesTheLeaseAndTheWaitersStayInOrder) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   EXPECT_EQ(limited({"-set"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
@@ -170,7 +170,7 @@ TEST_F(QueueReserve, WhoMayNotWriteFreesTheLeaseAndTheWaitersStayInOrder) {
 
 TEST_F(QueueReserve, WhoMayNotSeeTheQueueReleasesAndTheWaitersStay) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   EXPECT_EQ(limited({"-zpopmin"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
@@ -183,7 +183,7 @@ TEST_F(QueueReserve, WhoMayNotStandInTheQueueAsksAgainAndAgainAndIsToldOnce) {
   const auto refused = limited({"-zadd"}, told);
   hold();
   for (const char* label : {"a", "b"}) {
-    Waiter waiter(*refused, key, label);
+    TestWaiter waiter(*refused, key, label);
     waiter.subscribe();
     only<Busy>(waiter.ask());
     only<Busy>(waiter.ask());
@@ -197,7 +197,7 @@ TEST_F(QueueReserve, AWaiterWhoseInboxCannotBeCheckedIsToldOnceAndStillWaits) {
   const auto told = std::make_shared<Told>();
   const auto unsure = limited({"-pubsub"}, told);
   hold();
-  Waiter a(*unsure, key, "a"), b(*unsure, key, "b");
+  TestWaiter a(*unsure, key, "a"), b(*unsure, key, "b");
   EXPECT_TRUE(a.enqueue().place.heard) << "for all that is known";
   b.enqueue();
   a.ask();
@@ -212,10 +212,10 @@ TEST_F(QueueReserve, AWaiterThatMayNotSubscribeIsToldOnce) {
   const auto deaf = limited({"-subscribe"}, told);
   hold();
   for (const char* label : {"a", "b"}) {
-    Waiter waiter(*deaf, key, label, 120s);
-    EXPECT_EQ(waiter.session().subscribe(ample()), WaitSession::Subscribed::refused);
-    only<WaitSession::Queued>(waiter.ask(Ask::reserve));
-    waiter.session().leave(ample());
+    TestWaiter waiter(*deaf, key, label, 120s);
+    EXPECT_EQ(waiter.steps().subscribe(ample()), Subscribed::refused);
+    only<Queued>(waiter.ask(Ask::reserve));
+    waiter.steps().leave(ample());
   }
   EXPECT_EQ(told->times, 1);
   EXPECT_TRUE(contains(told->why, "SUBSCRIBE")) << told->why;
@@ -223,15 +223,15 @@ TEST_F(QueueReserve, AWaiterThatMayNotSubscribeIsToldOnce) {
 
 TEST_F(QueueReserve, AWaiterWhoseInboxIsGoneLearnsItWhenItAsks) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   EXPECT_TRUE(a.enqueue().place.heard);
   const std::string inbox = inbox_of(a);
   kill_inboxes();
   ASSERT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
-  EXPECT_FALSE(only<WaitSession::Queued>(a.ask()).place.heard);
+  EXPECT_FALSE(only<Queued>(a.ask()).place.heard);
   a.subscribe();
   EXPECT_EQ(inbox_of(a), inbox) << "under its old name";
-  EXPECT_TRUE(only<WaitSession::Queued>(a.ask()).place.heard);
+  EXPECT_TRUE(only<Queued>(a.ask()).place.heard);
 }
 
 TEST_F(QueueReserve, AnInboxAtAnotherServerIsNoInbox) {
@@ -239,12 +239,12 @@ TEST_F(QueueReserve, AnInboxAtAnotherServerIsNoInbox) {
   FaultProxy proxy(server.url());
   RedisStore moving(parse_endpoint(proxy.url()));
   hold();
-  Waiter a(moving, key, "a");
+  TestWaiter a(moving, key, "a");
   only<Busy>(a.ask(Ask::once));  // opens the connection for the questions
   proxy.retarget(other.url());
-  const WaitSession::Queued queued = a.enqueue();
+  const Queued queued = a.enqueue();
   EXPECT_FALSE(queued.place.heard);
-  Waiter b(store, key, "b");
+  TestWaiter b(store, key, "b");
   b.enqueue();
   release();
   EXPECT_EQ(holder(), b.token()) << "a cannot be told";

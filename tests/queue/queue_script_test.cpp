@@ -11,10 +11,10 @@ class QueueOrder : public QueueTest {};
 
 TEST_F(QueueOrder, WaitersStandInTheOrderInWhichTheyFirstAsked) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   EXPECT_EQ(a.enqueue().place.ahead, 0U);
   EXPECT_EQ(b.enqueue().place.ahead, 1U);
-  const WaitSession::Queued last = c.enqueue();
+  const Queued last = c.enqueue();
   EXPECT_EQ(last.place.ahead, 2U);
   EXPECT_TRUE(last.place.heard);
   EXPECT_FALSE(last.place.foreign);
@@ -26,27 +26,27 @@ TEST_F(QueueOrder, WaitersStandInTheOrderInWhichTheyFirstAsked) {
 
 TEST_F(QueueOrder, AskingAgainKeepsThePlace) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(only<WaitSession::Queued>(b.ask()).place.ahead, 1U);
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 1U);
+  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
 TEST_F(QueueOrder, AWaiterGetsItsPlaceBackAfterTheQueueWasDeleted) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   a.enqueue();
   b.enqueue();
   c.enqueue();
   truth.del(queue);
-  EXPECT_EQ(only<WaitSession::Queued>(c.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<WaitSession::Queued>(b.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<WaitSession::Queued>(c.ask()).place.ahead, 2U);
-  Waiter late(store, key, "late");
+  EXPECT_EQ(only<Queued>(c.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(c.ask()).place.ahead, 2U);
+  TestWaiter late(store, key, "late");
   EXPECT_EQ(late.enqueue().place.ahead, 3U) << "newcomers stand behind those who had a place";
   const Tokens in_order{a.token(), b.token(), c.token(), late.token()};
   EXPECT_EQ(queued_tokens(), in_order);
@@ -54,7 +54,7 @@ TEST_F(QueueOrder, AWaiterGetsItsPlaceBackAfterTheQueueWasDeleted) {
 
 TEST_F(QueueOrder, AWaiterWhoseInboxWasLostInItsTurnGetsItsPlaceBack) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   kill_inboxes();
@@ -62,11 +62,11 @@ TEST_F(QueueOrder, AWaiterWhoseInboxWasLostInItsTurnGetsItsPlaceBack) {
   ASSERT_TRUE(eventually([&] { return listeners(inbox_of(a)) == 0; }));
   ASSERT_EQ(release(), ReleaseOutcome::released);
   ASSERT_EQ(holder(), b.token());
-  Waiter late(store, key, "late");
+  TestWaiter late(store, key, "late");
   late.subscribe();
   late.enqueue();
   a.subscribe();
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
 }
 
 TEST_F(QueueOrder, ARepeatedFirstQuestionFindsItsOldArrival) {
@@ -120,7 +120,7 @@ TEST_F(QueueOrder, AnArrivalInManyZerosComesBackAsItWasCarried) {
 
 TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
   hold();
-  Waiter a(store, key, "a", 20s);
+  TestWaiter a(store, key, "a", 20s);
   a.enqueue();
   truth.del(key);  // as if it had expired
   const Busy busy = busy_try();
@@ -136,12 +136,12 @@ TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
 
 TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   a.enqueue();
   b.enqueue();
   truth.del(key);
   c.subscribe();
-  const WaitSession::Queued queued = only<WaitSession::Queued>(c.ask());  // its first question
+  const Queued queued = only<Queued>(c.ask());  // its first question
   EXPECT_EQ(queued.place.ahead, 1U);
   EXPECT_EQ(queued.busy.holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());
@@ -152,7 +152,7 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
 
 TEST_F(QueueOrder, AWaiterWhoseTurnItIsTakesTheFreeLeaseAndThoseBehindStay) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   a.enqueue();
   b.enqueue();
   c.enqueue();
@@ -167,7 +167,7 @@ TEST_F(QueueOrder, AWaiterWhoseTurnItIsTakesTheFreeLeaseAndThoseBehindStay) {
 }
 
 TEST_F(QueueOrder, TheFirstQuestionForAFreeLeaseTakesItAndLeavesNothingInTheQueue) {
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.subscribe();
   only<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
@@ -177,7 +177,7 @@ TEST_F(QueueOrder, TheFirstQuestionForAFreeLeaseTakesItAndLeavesNothingInTheQueu
 
 TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   release();
   const Granted granted = only<Granted>(a.ask());
@@ -189,13 +189,13 @@ TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
 
 TEST_F(QueueOrder, AForeignHolderIsToldAsSuch) {
   truth.command({"SET", key, "of-another-library", "PX", "60000"});
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   EXPECT_TRUE(a.enqueue().place.foreign);
 }
 
 TEST_F(QueueOrder, AHolderWithoutExpiryIsBusyWithoutRemainingAndIsNotStolen) {
   truth.set(key, "for-ever");
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   EXPECT_FALSE(a.enqueue().place.remaining.has_value());
   EXPECT_EQ(holder(), "for-ever");
 }

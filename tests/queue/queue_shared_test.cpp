@@ -1,30 +1,21 @@
-// More waiters than inboxes.
+// Many waiters of one Client, which share its subscriber connection.
 #include <mutex>
 
 #include "queue_support.hpp"
-#include "store/redis/redis_node.hpp"
-#include "store/redis/redis_wait_session.hpp"
 #include "support/in_time.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace testing_support;
 
-class QueueBeyondItsInboxes : public QueueFaults, public ::testing::WithParamInterface<std::size_t> {
+class ManyWaiters : public QueueFaults {
  protected:
   static constexpr int waiters = 32;
-  ClientOptions options() const {
-    ClientOptions with;
-    with.max_inboxes = GetParam();
-    return with;
-  }
 };
-INSTANTIATE_TEST_SUITE_P(Of, QueueBeyondItsInboxes, ::testing::Values(0, 1, 4));
 
-TEST_P(QueueBeyondItsInboxes, AllGetItInTheirOrderAndSoon) {
-  Client holder(server.unix_url()), client(server.unix_url(), options());
+TEST_F(ManyWaiters, AllGetItInTheirOrderAndSoon) {
+  Client holder(server.unix_url()), client(server.unix_url());
   Lease lease = taken(holder, key);
   std::mutex mutex;
   std::vector<int> order, in_order;
@@ -41,7 +32,7 @@ TEST_P(QueueBeyondItsInboxes, AllGetItInTheirOrderAndSoon) {
     });
     ASSERT_TRUE(await_queued(i + 1));
   }
-  EXPECT_LE(channels(), GetParam() + 1);
+  EXPECT_EQ(std::ranges::count(raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text, '\n'), 1);
   const Deadline at = LeaseClock::now();
   lease.release();
   crew.clear();
@@ -52,16 +43,16 @@ TEST_P(QueueBeyondItsInboxes, AllGetItInTheirOrderAndSoon) {
   expect_no_queue();
 }
 
-TEST_P(QueueBeyondItsInboxes, TheyTakeTurnsForLong) {
+TEST_F(ManyWaiters, TheyTakeTurnsForLong) {
   std::atomic<int> failed{0};
   {
-    Client client(server.unix_url(), options());
+    Client client(server.unix_url());
     Crew crew(waiters, [&](int) {
       auto lease = client.acquire(key, patient_for(30s, 30s)).lease();
       lease ? void(stay(room, *std::move(lease))) : void(++failed);
     });
     EXPECT_TRUE(eventually([&] { return crew.least() >= 15; }, 20s)) << crew.least();
-    EXPECT_LE(channels(), GetParam() + 1);
+    EXPECT_LE(channels(), std::size_t{waiters}) << "channels are reused";
   }
   EXPECT_EQ(failed, 0);
   expect_exclusion();
@@ -69,8 +60,8 @@ TEST_P(QueueBeyondItsInboxes, TheyTakeTurnsForLong) {
   expect_no_queue();
 }
 
-TEST_P(QueueBeyondItsInboxes, OnesStopIsNoOthersBusiness) {
-  Client holder(server.unix_url()), client(server.unix_url(), options());
+TEST_F(ManyWaiters, OnesStopIsNoOthersBusiness) {
+  Client holder(server.unix_url()), client(server.unix_url());
   Lease lease = taken(holder, key);
   std::atomic<int> got{0}, stopped{0};
   std::stop_source source;
@@ -106,7 +97,7 @@ struct Counts : Observer {
 
 TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
   const auto counts = std::make_shared<Counts>();
-  Client holder(server.unix_url()), client(server.unix_url(), {.max_inboxes = 0, .observer = counts});
+  Client holder(server.unix_url()), client(server.unix_url(), {.observer = counts});
   Lease lease = taken(holder, key);
   std::stop_source source;
   {
@@ -130,7 +121,7 @@ TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
 TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   FaultProxy proxy(server.url());
   const auto counts = std::make_shared<Counts>();
-  Client holder(server.unix_url()), client(proxy.url(), {.max_inboxes = 0, .observer = counts});
+  Client holder(server.unix_url()), client(proxy.url(), {.observer = counts});
   std::vector<std::jthread> crew;
   Lease lease = taken(holder, key, {.ttl = 10min});
   const auto wait = [&] { stay(room, lease_of(client.acquire(key, patient_for(6s, 60s)))); };
@@ -140,9 +131,9 @@ TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   silent.down.withhold = true;
   proxy.on_newest(silent);
   ASSERT_EQ(raw.command({"CLIENT", "KILL", "TYPE", "pubsub"}).integer, 1);
-  crew.emplace_back(wait);  // joins the dead inbox
+  crew.emplace_back(wait);  // subscribes on the dead connection
   ASSERT_TRUE(await_queued(2));
-  EXPECT_TRUE(eventually([&] { return channels() == 1; }, 20s)) << "nobody replaced it";
+  EXPECT_TRUE(eventually([&] { return channels() == 2; }, 20s)) << "nobody replaced it";
   const int before = counts->answers;
   ASSERT_TRUE(eventually([&] { return counts->answers >= before + 6; }, 20s)) << "each asks once a second";
   for (const RawReply& entry : raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements) {
@@ -154,25 +145,10 @@ TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   expect_nothing_left(1s);
 }
 
-// A waiter that follows its lease to another node of a cluster may find a shared inbox there, and then connects it.
-TEST_F(QueueFaults, ASharedInboxThatWorksIsNotReplaced) {
-  RedisNode node(parse_endpoint(server.url()), 4, nullptr, Clock::real(), 0);
-  const AcquireRequest request{.key = key, .token = "token", .ttl = 30s, .holder = "host:1", .op_timeout = 5s};
-  RedisWaitSession first(node, request);
-  ASSERT_EQ(first.subscribe({deadline_in(5s), {}}), WaitSession::Subscribed::yes);
-  RedisWaitSession second(node, request);
-  ASSERT_TRUE(second.has_inbox());
-  Client holder(server.unix_url());
-  const Lease lease = taken(holder, key);
-  ASSERT_TRUE(std::holds_alternative<Busy>(second.ask(Ask::once, 3s, {deadline_in(5s), {}})));
-  EXPECT_EQ(second.subscribe({deadline_in(5s), {}}), WaitSession::Subscribed::yes);
-  EXPECT_EQ(std::get<WaitSession::Silence>(first.listen({deadline_in(50ms), {}})), WaitSession::Silence::time_is_up);
-}
-
 TEST_F(QueueFaults, WhoeverComesToASharedInboxThatMayNotSubscribeHasAPlaceAtOnce) {
   raw.command({"ACL", "SETUSER", "deaf", "on", ">pw", "~*", "&*", "+@all", "-subscribe"});
   Client holder(server.unix_url());
-  Client client("redis://deaf:pw@127.0.0.1:" + std::to_string(server.port()), {.max_inboxes = 0});
+  Client client("redis://deaf:pw@127.0.0.1:" + std::to_string(server.port()));
   Lease lease = taken(holder, key);
   std::stop_source source;
   std::vector<std::jthread> crew;

@@ -103,11 +103,6 @@ TEST_F(QueueAndStops, AStopWhileTheLeaseIsHandedOverLosesNoGrant) {
   race(true, client, 205);
 }
 
-TEST_F(QueueAndStops, AStopWhileTheLeaseIsHandedOverLosesNoGrantOfASharedInbox) {
-  Client client(server.unix_url(), {.max_inboxes = 0});
-  race(true, client, 123);
-}
-
 TEST_F(QueueAndStops, ADeadlineWhileTheLeaseIsHandedOverLosesNoGrant) {
   Client client(server.unix_url());
   race(false, client, 61);
@@ -198,14 +193,13 @@ TEST_F(QueueAndStops, AStopWhileTheServerStandsIsUnknownAtOnceAndTheNextOneHasIt
   expect_no_queue();
 }
 
-// The channel lives on for the others: nobody may take it for hers.
+// The subscriber connection stays open for the other waiters.
 TEST_F(QueueAndStops, WhoeverLeftASharedInboxWithoutAWordIsPassedOver) {
   FaultProxy proxy(server.url());
   Client holder(server.unix_url()), of_b(server.unix_url());
-  Client shared(proxy.url(), {.max_inboxes = 0, .name = "shared"});
+  Client shared(proxy.url(), {.name = "shared"});
   std::stop_source others;
   raw.command({"SET", "another", "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
-  // Somebody who keeps the shared inbox alive.
   std::jthread keeper([&] { (void)shared.acquire("another", patient_for(30s, 60s), others.get_token()); });
   ASSERT_TRUE(eventually([&] { return channels() == 1 && raw.exists(queue_of("another")); }));
   Lease lease = taken(holder, key);

@@ -118,7 +118,7 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
   std::vector<Millis> took;
   for (int round = 0; round < 40; ++round) {
     std::optional<Client> client;
-    client.emplace(server.unix_url(), ClientOptions{.max_inboxes = static_cast<std::size_t>(round % 3)});
+    client.emplace(server.unix_url());
     Lease lease = taken(holder, key);
     std::stop_source source;
     {
@@ -149,31 +149,29 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
 #ifndef REDLEASE_THREAD_SANITIZED
 TEST_F(QueueAndThreads, AForkInTheMiddleOfAWaitLeavesTheParentWaitingAndTheChildAFreshStart) {
   Client holder(server.unix_url());
-  for (const std::size_t inboxes : {64U, 0U}) {
-    Client client(server.unix_url(), {.max_inboxes = inboxes});
-    Lease lease = taken(holder, key);
-    std::atomic<bool> got{false};
-    std::jthread waiter([&] {
-      Lease mine = lease_of(client.acquire(key, patient_for(30s, 60s)));
-      got = true;
-      EXPECT_TRUE(stay(room, std::move(mine)));
-    });
-    ASSERT_TRUE(await_queued(1));
-    Children child(1, [&](int) {
-      // Behind the parent's waiter, by the same client.
-      auto mine = client.acquire(key, patient_for(30s, 20s)).lease();
-      require(mine.has_value(), "the child did not get it");
-      require(stay(room, *std::move(mine)), "it was over when the child came in");
-    });
-    ASSERT_TRUE(await_queued(2));
-    EXPECT_FALSE(got);
-    const Deadline at = LeaseClock::now();
-    lease.release();
-    waiter.join();
-    EXPECT_IN_TIME(since(at), 500ms) << "the child had the parent's inbox";
-    EXPECT_EQ(child.wait(), std::vector<int>{0});
-    EXPECT_IN_TIME(since(at), 1s);
-  }
+  Client client(server.unix_url());
+  Lease lease = taken(holder, key);
+  std::atomic<bool> got{false};
+  std::jthread waiter([&] {
+    Lease mine = lease_of(client.acquire(key, patient_for(30s, 60s)));
+    got = true;
+    EXPECT_TRUE(stay(room, std::move(mine)));
+  });
+  ASSERT_TRUE(await_queued(1));
+  Children child(1, [&](int) {
+    // Behind the parent's waiter, by the same client.
+    auto mine = client.acquire(key, patient_for(30s, 20s)).lease();
+    require(mine.has_value(), "the child did not get it");
+    require(stay(room, *std::move(mine)), "it was over when the child came in");
+  });
+  ASSERT_TRUE(await_queued(2));
+  EXPECT_FALSE(got);
+  const Deadline at = LeaseClock::now();
+  lease.release();
+  waiter.join();
+  EXPECT_IN_TIME(since(at), 500ms) << "the child had the parent's inbox";
+  EXPECT_EQ(child.wait(), std::vector<int>{0});
+  EXPECT_IN_TIME(since(at), 1s);
   expect_exclusion();
   expect_nothing_left(1s);
   expect_no_queue();

@@ -24,7 +24,7 @@ class QueueTrouble : public QueueTest {
   template <class Refuse, class Allow>
   void expect_nothing_is_changed_while(Refuse refuse, Allow allow, const std::string& word) {
     hold();
-    Waiter a(store, key, "a"), b(store, key, "b"), late(store, key, "late");
+    TestWaiter a(store, key, "a"), b(store, key, "b"), late(store, key, "late");
     a.enqueue();
     b.enqueue();
     late.subscribe();
@@ -32,8 +32,8 @@ class QueueTrouble : public QueueTest {
     refuse();
     const Released released = store.release(key, "holder", ample());
     const auto broken = store.break_lease(key, ample());
-    const WaitSession::Answer again = a.ask();
-    const WaitSession::Answer first = late.ask();
+    const WaitReply again = a.ask();
+    const WaitReply first = late.ask();
     const std::string still = holder();
     const std::vector<std::string> after = members();
     allow();
@@ -41,8 +41,8 @@ class QueueTrouble : public QueueTest {
     expect_not_ready(released.error, word);
     ASSERT_FALSE(broken.has_value());
     expect_not_ready(broken.error(), word);
-    for (const WaitSession::Answer* answer : {&again, &first}) {
-      const auto* error = std::get_if<Error>(answer);
+    for (const WaitReply* answer : {&again, &first}) {
+      const auto* error = std::get_if<Error>(&answer->outcome);
       ASSERT_NE(error, nullptr) << describe(*answer);
       expect_not_ready(*error, word);
     }
@@ -72,7 +72,7 @@ TEST_F(QueueTrouble, AServerWithTooFewReplicasHandsNothingOverAndLosesNobody) {
 
 TEST_F(QueueTrouble, WithoutMemoryAReleaseStillHandsOver) {
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b");
+  TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
   truth.config_set("maxmemory", "1");
@@ -94,18 +94,18 @@ TEST_F(QueueTrouble, WithoutMemoryAReleaseStillHandsOver) {
 
 TEST_F(QueueTrouble, WithoutMemoryATryIsNotReadyAndOnlyWhoWaitsAlreadyHasAPlace) {
   hold();
-  Waiter a(store, key, "a"), late(store, key, "late");
+  TestWaiter a(store, key, "a"), late(store, key, "late");
   a.enqueue();
   late.subscribe();
   truth.config_set("maxmemory", "1");
-  const WaitSession::Answer again = a.ask();
-  const WaitSession::Answer first = late.ask();
+  const WaitReply again = a.ask();
+  const WaitReply first = late.ask();
   const std::vector<std::string> after = members();
-  late.session().leave(ample());
+  late.steps().leave(ample());
   truth.command({"DEL", key, queue});
   const Error refused = refused_try();
   truth.config_set("maxmemory", "0");
-  EXPECT_EQ(only<WaitSession::Queued>(again).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(again).place.ahead, 0U);
   expect_not_ready(only<Error>(first), "OOM");
   EXPECT_EQ(after.size(), 1U);
   expect_not_ready(refused, "OOM");
@@ -134,7 +134,7 @@ TEST_F(QueueTrouble, AnAskThatTheServerReadsTooLateGrantsNothingAndQueuesNothing
   const RawReply busy = ask({.token = "w", .not_after = late});
   EXPECT_EQ(busy.elements.at(0).integer, -1);
   EXPECT_FALSE(truth.exists(queue));
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.enqueue();
   truth.del(key);
   EXPECT_EQ(ask({.token = "w", .not_after = late}).elements.at(0).integer, -1);
@@ -145,11 +145,11 @@ TEST_F(QueueTrouble, AnAskThatTheServerReadsTooLateGrantsNothingAndQueuesNothing
 
 // Asks with little time through something that delays it until the question is too old.
 template <class Delay, class GoOn>
-void ask_too_late(Waiter& waiter, Delay delay, GoOn go_on) {
+void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
   delay();
-  const WaitSession::Answer answer = waiter.session().ask(Ask::queue, lifetime, {deadline_in(50ms), {}});
-  ASSERT_TRUE(std::holds_alternative<WaitSession::InDoubt>(answer)) << describe(answer);
-  const Deadline refused_after = waiter.session().refused_after();
+  const WaitReply answer = waiter.steps().request(Ask::queue, lifetime, {deadline_in(50ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(answer.outcome)) << describe(answer);
+  const Deadline refused_after = waiter.steps().doubt().refused_after;
   ASSERT_LT(refused_after, deadline_in(5s));
   std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
   go_on();
@@ -157,24 +157,24 @@ void ask_too_late(Waiter& waiter, Delay delay, GoOn go_on) {
 
 TEST_F(QueueTrouble, AnAskBehindAStoppedServerQueuesAndGrantsNothing) {
   hold();
-  Waiter a(store, key, "a");
+  TestWaiter a(store, key, "a");
   a.subscribe();
   only<Busy>(a.ask(Ask::once));
-  const Waiter other(store, key, "other");
+  const TestWaiter other(store, key, "other");
   ask_too_late(
       a, [&] { server.pause(); }, [&] { server.resume(); });
   EXPECT_EQ(truth.command({"PING"}).text, "PONG");
   EXPECT_TRUE(members().empty());
   // The next question goes behind the old one on the same connection, so that was answered.
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask()).place.ahead, 0U);
-  EXPECT_LE(a.session().refused_after(), LeaseClock::now());
+  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_LE(a.steps().doubt().refused_after, LeaseClock::now());
 }
 
 TEST_F(QueueTrouble, AnAskThatWasDelayedOnTheWayQueuesAndGrantsNothing) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
   hold();
-  Waiter a(behind, key, "a");
+  TestWaiter a(behind, key, "a");
   a.subscribe();
   only<Busy>(a.ask(Ask::once));  // the newest connection is now the one for questions
   const std::uint64_t before = proxy.newest().down;
@@ -190,15 +190,15 @@ TEST_F(QueueTrouble, AnAskWhoseAnswerIsLateKeepsItsPlaceAndTheNextFindsIt) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
   hold();
-  Waiter a(behind, key, "a"), b(store, key, "b");
+  TestWaiter a(behind, key, "a"), b(store, key, "b");
   a.subscribe();
   only<Busy>(a.ask(Ask::once));
   proxy.withhold_replies();
-  const WaitSession::Answer answer = a.session().ask(Ask::queue, lifetime, {deadline_in(300ms), {}});
-  ASSERT_TRUE(std::holds_alternative<WaitSession::InDoubt>(answer)) << describe(answer);
+  const WaitReply answer = a.steps().request(Ask::queue, lifetime, {deadline_in(300ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(answer.outcome)) << describe(answer);
   b.enqueue();
   proxy.heal();
-  EXPECT_EQ(only<WaitSession::Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
@@ -207,24 +207,24 @@ TEST_F(QueueTrouble, AnAskWhoseAnswerIsLateKeepsItsPlaceAndTheNextFindsIt) {
 TEST_F(QueueTrouble, AWaiterLeavesAConnectionThatStaysSilent) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
-  Waiter a(behind, key, "a");
+  TestWaiter a(behind, key, "a");
   ASSERT_TRUE(behind.ping(ample()).has_value());
   Faults silent;
   silent.up.withhold = true;
   proxy.on_newest(silent);
   for (int i = 0; i < 2; ++i) {
-    const WaitSession::Answer answer = a.session().ask(Ask::queue, lifetime, {deadline_in(100ms), {}});
-    ASSERT_TRUE(std::holds_alternative<WaitSession::InDoubt>(answer)) << describe(answer);
+    const WaitReply answer = a.steps().request(Ask::queue, lifetime, {deadline_in(100ms), {}});
+    ASSERT_TRUE(std::holds_alternative<Doubtful>(answer.outcome)) << describe(answer);
   }
   only<Granted>(a.ask());
-  EXPECT_GT(a.session().refused_after(), LeaseClock::now()) << "the first two may still arrive";
+  EXPECT_GT(a.steps().doubt().refused_after, LeaseClock::now()) << "the first two may still arrive";
 }
 
 TEST_F(QueueTrouble, AfterAScriptFlushAtAnyMomentAllGoesOn) {
   const auto flush = [&] { EXPECT_EQ(truth.command({"SCRIPT", "FLUSH"}).text, "OK"); };
   flush();
   hold();
-  Waiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   flush();
   a.enqueue();
   b.enqueue();
@@ -234,7 +234,7 @@ TEST_F(QueueTrouble, AfterAScriptFlushAtAnyMomentAllGoesOn) {
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_TRUE(a.hears());
   flush();
-  EXPECT_EQ(c.session().leave(ample()).outcome, ReleaseOutcome::not_held);
+  EXPECT_EQ(c.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   flush();
   EXPECT_TRUE(store.break_lease(key, ample()).value());
   EXPECT_TRUE(b.hears());
@@ -246,13 +246,13 @@ TEST_F(QueueTrouble, WithoutScriptLoadAllWorks) {
   RedisServer old({"rename-command SCRIPT \"\""});
   RedisStore at_old(parse_endpoint(old.url()));
   ASSERT_TRUE(std::holds_alternative<Granted>(at_old.acquire({.key = key, .token = "first", .ttl = 60s}, ample())));
-  Waiter a(at_old, key, "a"), b(at_old, key, "b");
+  TestWaiter a(at_old, key, "a"), b(at_old, key, "b");
   a.enqueue();
   EXPECT_EQ(b.enqueue().place.ahead, 1U);
   EXPECT_EQ(at_old.release(key, "first", ample()).outcome, ReleaseOutcome::released);
   EXPECT_TRUE(a.hears());
   EXPECT_EQ(at_old.inspect(key, ample()).value().label, "a");
-  EXPECT_EQ(b.session().leave(ample()).outcome, ReleaseOutcome::not_held);
+  EXPECT_EQ(b.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(at_old.release(key, a.token(), ample()).outcome, ReleaseOutcome::released);
 }
 

@@ -26,13 +26,13 @@ class QueueUnread : public QueueTest {
 
 TEST_F(QueueUnread, AWaiterThatLeavesGivesBackAGrantThatCrossed) {
   hold();
-  Waiter waiter(far, key, "waiter");
+  TestWaiter waiter(far, key, "waiter");
   waiter.subscribe();
-  only<WaitSession::Queued>(waiter.ask());
+  only<Queued>(waiter.ask());
   release();
   ASSERT_EQ(holder(), waiter.token());
   forget_and_withhold();
-  EXPECT_EQ(waiter.session().leave({deadline_in(25ms), {}}).outcome, ReleaseOutcome::unknown);
+  EXPECT_EQ(waiter.steps().leave({deadline_in(25ms), {}}).outcome, ReleaseOutcome::unknown);
   expect_free();
 }
 
@@ -45,21 +45,16 @@ TEST_F(QueueUnread, ALeaseIsReleasedThoughNothingIsDoneInTheBackground) {
 }
 
 TEST_F(QueueUnread, TheBackgroundWithdraws) {
-  const std::unique_ptr<BatchExecutor> executor = far.batch_executor();
-  BatchExecutor::News news;
-  for (const std::string token : {"first", "second"}) {  // it has learnt that the server knows the script
-    hold(token);
-    ASSERT_TRUE(eventually([&] {
-      const bool ready = executor->ready(10s);
-      if (!ready) executor->wait(deadline_in(10ms), news);
-      return ready;
-    }));
-    if (token == "second") forget_and_withhold();
-    executor->add({.verb = BatchExecutor::Verb::release, .key = key, .token = token, .op_timeout = 10s});
-    executor->flush(ample());
-    if (token == "first") executor->wait(deadline_in(10s), news);
-    expect_free();
-  }
+  Backend& backend = *Engine::of(far)->renewals;
+  const ReleaseRequest request{key, "holder", ReleaseKind::withdraw};
+  const auto withdraw = [&](const Limits& limits) {
+    return backend.loop().run([&] { return backend.release(request, limits); }).outcome;
+  };
+  ASSERT_EQ(withdraw(ample()), ReleaseOutcome::not_held);  // it learns that the server knows the script
+  hold();
+  forget_and_withhold();
+  EXPECT_EQ(withdraw({deadline_in(300ms), {}}), ReleaseOutcome::unknown);
+  expect_free();
 }
 
 }  // namespace

@@ -80,31 +80,21 @@ TEST_F(MemoryQueue, ObeysItsLimits) {
   source.request_stop();
   const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};
   const auto one = session();
-  EXPECT_EQ(std::get<Error>(one->ask(Ask::queue, 3s, stopped)).code, Errc::cancelled);
-  EXPECT_EQ(std::get<Error>(one->ask(Ask::queue, 3s, {.deadline = deadline_in(-1ms), .stop = {}})).code,
+  EXPECT_EQ(std::get<Error>(one->request(Ask::queue, 3s, stopped).outcome).code, Errc::cancelled);
+  EXPECT_EQ(std::get<Error>(one->request(Ask::queue, 3s, {.deadline = deadline_in(-1ms), .stop = {}}).outcome).code,
             Errc::timed_out);
   EXPECT_EQ(info().waiters, 0U);
-  EXPECT_EQ(std::get<WaitSession::Silence>(one->listen({.deadline = deadline_in(1ms), .stop = {}})),
-            WaitSession::Silence::time_is_up);
-  EXPECT_TRUE(std::holds_alternative<WaitSession::Queued>(ask(*one)));
-  EXPECT_EQ(std::get<WaitSession::Silence>(one->listen({.deadline = deadline_in(1ms), .stop = {}})),
-            WaitSession::Silence::time_is_up);
-  release();
-  EXPECT_EQ(std::get<WaitSession::Silence>(one->listen(stopped)), WaitSession::Silence::stopped)
-      << "who was stopped gets nothing";
 }
 
 TEST_F(MemoryQueue, AForkedChildHasAQueueOfItsOwn) {
   auto one = queued(), two = queued();
   expect_well_in_child([&] {
     require(free_and_nobody_waits(), "the parent's waiters are here");
-    require(!heard(*one), "it heard something");
-    require(acquires(*one), "the parent holds it");
-    require(ahead_of(*two) == 0, "the parent's waiter is ahead");
-    require(release(*one).outcome == ReleaseOutcome::released, "it was not the child's");
-    require(granted(*two), "no hand-over");
-    one.reset();
-    two.reset();
+    const auto first = session(), second = session();
+    require(acquires(*first), "the parent holds it");
+    require(ahead_of(*second) == 0, "the parent's waiter is ahead");
+    require(release(*first).outcome == ReleaseOutcome::released, "it was not the child's");
+    require(granted(*second), "no hand-over");
   });
   EXPECT_EQ(info().waiters, 2U);
   release();

@@ -10,8 +10,8 @@
 #include <variant>
 
 #include "redlease/store/memory_store.hpp"
-#include "redlease/store/wait_session.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/blocking_waiter.hpp"
 
 namespace redlease::testing_support {
 
@@ -24,31 +24,29 @@ class MemoryQueue : public testing::Test {
   // The key is another's to begin with.
   void SetUp() override { ASSERT_TRUE(takes("another", 1min)); }
 
-  std::unique_ptr<WaitSession> session(std::string_view label = {}, Millis ttl = 1min,
-                                       std::optional<FencingToken> floor = {}) {
-    return store.wait_session({.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
+  std::unique_ptr<BlockingWaiter> session(std::string_view label = {}, Millis ttl = 1min,
+                                          std::optional<FencingToken> floor = {}) {
+    return std::make_unique<BlockingWaiter>(
+        store, AcquireRequest{.key = key, .token = {}, .ttl = ttl, .floor = floor, .holder = "h:1", .label = label});
   }
   // In the queue already.
-  std::unique_ptr<WaitSession> queued(std::string_view label = {}, Millis ttl = 1min,
-                                      std::optional<FencingToken> floor = {}) {
+  std::unique_ptr<BlockingWaiter> queued(std::string_view label = {}, Millis ttl = 1min,
+                                         std::optional<FencingToken> floor = {}) {
     auto one = session(label, ttl, floor);
-    EXPECT_TRUE(std::holds_alternative<WaitSession::Queued>(ask(*one)));
+    EXPECT_TRUE(ahead_of(*one));
     return one;
   }
-  static WaitSession::Answer ask(WaitSession& one, Ask how = Ask::queue) { return one.ask(how, 3s, {}); }
-  static std::optional<std::size_t> ahead_of(WaitSession& one) {
-    const auto answer = ask(one);
-    const auto* queued = std::get_if<WaitSession::Queued>(&answer);
-    return queued ? std::optional(queued->place.ahead) : std::nullopt;
+  static Acquisition ask(BlockingWaiter& one, Ask how = Ask::queue) { return one.request(how, 3s, {}).outcome; }
+  static std::optional<std::size_t> ahead_of(BlockingWaiter& one, Ask how = Ask::queue) {
+    const auto place = one.request(how, 3s, {}).place;
+    return place ? std::optional(place->ahead) : std::nullopt;
   }
-  static bool acquires(WaitSession& one) { return std::holds_alternative<Granted>(ask(one)); }
+  static bool acquires(BlockingWaiter& one) { return std::holds_alternative<Granted>(ask(one)); }
   // What is there to be heard at once.
-  static std::optional<WaitSession::Grant> heard(WaitSession& one) {
-    const auto answer = one.listen({.deadline = LeaseClock::now(), .stop = {}});
-    const auto* grant = std::get_if<WaitSession::Grant>(&answer);
-    return grant ? std::optional(*grant) : std::nullopt;
+  static std::optional<detail::Notification> heard(BlockingWaiter& one) {
+    return one.listen({.deadline = LeaseClock::now(), .stop = {}});
   }
-  static bool granted(WaitSession& one) {
+  static bool granted(BlockingWaiter& one) {
     const auto grant = heard(one);
     return grant && grant->fence != FencingToken{};
   }
@@ -58,7 +56,7 @@ class MemoryQueue : public testing::Test {
   }
   bool takes(std::string_view token, Millis ttl = 1min) { return std::holds_alternative<Granted>(take(token, ttl)); }
   Released release(std::string_view token = "another") { return store.release(key, token, {}); }
-  Released release(const WaitSession& of) { return release(of.token().str()); }
+  Released release(const BlockingWaiter& of) { return release(of.token().str()); }
   LeaseInfo info() { return store.inspect(key, {}).value(); }
   bool free_and_nobody_waits() { return !info().held && info().waiters == 0; }
 

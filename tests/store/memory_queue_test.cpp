@@ -14,21 +14,21 @@ using namespace testing_support;
 TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
   release();
   const auto one = session();
-  EXPECT_TRUE(one->has_queue() && one->has_inbox());
-  EXPECT_EQ(one->subscribe({}), WaitSession::Subscribed::yes);
+  EXPECT_TRUE(one->subscribed_at_once());
   const auto answer = ask(*one);
   ASSERT_TRUE(std::holds_alternative<Granted>(answer));
   EXPECT_EQ(std::get<Granted>(answer).counted_from, clock.now());
   EXPECT_EQ(info().fence, std::get<Granted>(answer).fence);
   EXPECT_EQ(info().waiters, 0U);
-  EXPECT_EQ(one->refused_after(), Deadline::min());
+  EXPECT_EQ(one->doubt().refused_after, Deadline::min());
 }
 
 TEST_F(MemoryQueue, TellsThePlaceInIt) {
   const auto first = queued(), second = session();
   clock.advance(20s + 300ns);
-  const auto answer = ask(*second);
-  const auto& [busy, place] = std::get<WaitSession::Queued>(answer);
+  const auto reply = second->request(Ask::queue, 3s, {});
+  const auto& busy = std::get<Busy>(reply.outcome);
+  const auto& place = reply.place.value();
   EXPECT_EQ(busy.holder, "h:2");
   EXPECT_EQ(busy.remaining, 40s);
   EXPECT_EQ(place.remaining, 40s);
@@ -40,7 +40,7 @@ TEST_F(MemoryQueue, TellsThePlaceInIt) {
 }
 
 TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
-  std::vector<std::unique_ptr<WaitSession>> sessions;
+  std::vector<std::unique_ptr<BlockingWaiter>> sessions;
   for (std::size_t i = 0; i < 5; ++i) {
     sessions.push_back(session());
     EXPECT_EQ(ahead_of(*sessions.back()), i);
@@ -153,13 +153,13 @@ TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
 
 TEST_F(MemoryQueue, AReservedTurnIsOneToo) {
   const auto one = session();
-  EXPECT_TRUE(std::holds_alternative<WaitSession::Queued>(ask(*one, Ask::reserve)));
+  EXPECT_TRUE(ahead_of(*one, Ask::reserve));
   release();
   EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, Ask::reserve)));
 }
 
 TEST_F(MemoryQueue, InspectShowsWhoWaits) {
-  std::vector<std::unique_ptr<WaitSession>> sessions;
+  std::vector<std::unique_ptr<BlockingWaiter>> sessions;
   sessions.push_back(queued());
   clock.advance(3s + 999us);
   for (int i = 1; i < 120; ++i) {

@@ -1,0 +1,105 @@
+// The waiters' channels on the one subscriber connection.
+#include "queue_at_server.hpp"
+
+namespace redlease {
+using namespace detail;
+namespace {
+
+using namespace testing_support;
+
+// `staying` waits throughout.
+class QueueChannels : public QueueTest {
+ protected:
+  void SetUp() override {
+    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "reset", "on", ">pw", "~*", "+@all"}).text, "OK");
+    truth.command({"ACL", "SETUSER", "channels", "&*"});  // Redis 6.0 has no such rule
+    hold();
+    staying.subscribe();
+  }
+  void deny_unsubscribe() {
+    truth.command({"ACL", "LOG", "RESET"});
+    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK");
+  }
+
+  enum class Exit { clean, unclean };
+  // Another waiter comes and goes. Returns its channel.
+  std::string visit(Exit how) {
+    TestWaiter visitor(shared, key, "visitor");
+    visitor.enqueue();
+    std::string channel = inbox_of(visitor);
+    if (how == Exit::clean) visitor.steps().leave(ample());
+    return channel;
+  }
+  bool is_unsubscribed_soon(const std::string& channel) {
+    return eventually([&] { return listeners(channel) == 0; }, 10s);
+  }
+  bool is_closed_soon(std::size_t connection) {
+    return eventually([&] { return !proxy.stats(connection).open; }, 10s);
+  }
+  void expect_staying_is_notified() {
+    EXPECT_TRUE(staying.enqueue().place.heard);
+    release();
+    EXPECT_EQ(holder(), staying.token());
+    EXPECT_TRUE(staying.hears());
+  }
+
+  FaultProxy proxy{"redis://channels:pw@127.0.0.1:" + std::to_string(server.port())};
+  RedisStore shared{parse_endpoint(proxy.url())};
+  TestWaiter staying{shared, key, "staying"};
+};
+
+TEST_F(QueueChannels, UncleanExitKeepsOtherWaitersSubscribed) {
+  EXPECT_TRUE(is_unsubscribed_soon(visit(Exit::unclean)));
+  expect_staying_is_notified();
+  EXPECT_EQ(proxy.connections(), 2U);
+}
+
+TEST_F(QueueChannels, SubscribeTimeoutKeepsOtherWaitersSubscribedAndLeaksNoChannel) {
+  proxy.withhold_replies();
+  EXPECT_EQ(TestWaiter(shared, key, "hasty").steps().subscribe({deadline_in(500ms), {}}), Subscribed::no);
+  proxy.heal();
+  EXPECT_TRUE(eventually([&] { return truth.command({"PUBSUB", "CHANNELS"}).elements.size() == 1; }));
+  expect_staying_is_notified();
+}
+
+TEST_F(QueueChannels, IdleChannelIsUnsubscribedAndLastWaiterClosesConnection) {
+  EXPECT_TRUE(is_unsubscribed_soon(visit(Exit::clean)));
+  expect_staying_is_notified();
+  staying.go_away();
+  EXPECT_TRUE(is_closed_soon(0));
+}
+
+TEST_F(QueueChannels, IdleChannelIsKeptForReuseIfUnsubscribeIsDenied) {
+  deny_unsubscribe();
+  const std::string channel = visit(Exit::clean);
+  ASSERT_TRUE(eventually([&] { return !truth.command({"ACL", "LOG"}).elements.empty(); }, 10s));
+  ASSERT_TRUE(eventually([&] { return TestWaiter(shared, key, "probe").steps().subscribed_at_once(); }));
+  EXPECT_EQ(visit(Exit::clean), channel);
+  expect_staying_is_notified();
+  staying.go_away();
+  EXPECT_TRUE(is_unsubscribed_soon(channel));
+}
+
+TEST_F(QueueChannels, UncleanExitClosesConnectionIfUnsubscribeIsDenied) {
+  deny_unsubscribe();
+  EXPECT_TRUE(is_unsubscribed_soon(visit(Exit::unclean)));
+  EXPECT_EQ(staying.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
+  staying.subscribe();
+  expect_staying_is_notified();
+}
+
+TEST_F(QueueChannels, SubscriberStopsConnectingAfterLastWaiterLeft) {
+  RedisStore other(parse_endpoint(proxy.url()));
+  proxy.on_next({.down = {.delay = 2s}});
+  std::stop_source source;
+  const std::jthread stopper([&] {
+    EXPECT_TRUE(eventually([&] { return proxy.connections() == 2; }));
+    source.request_stop();
+  });
+  EXPECT_EQ(TestWaiter(other, key, "stopped").steps().subscribe({deadline_in(60s), source.get_token()}),
+            Subscribed::no);
+  EXPECT_TRUE(is_closed_soon(1));
+}
+
+}  // namespace
+}  // namespace redlease
