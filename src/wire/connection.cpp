@@ -225,7 +225,6 @@ void Connection::on_reply(Reply& reply) {
                     fmt::format("the login of a connection to {} has expired ({})", server_, quotable(reply.text))});
     }
     if (classify(reply.text).proof == Proof::needs_eval) state_.missing_scripts |= entry.scripts;
-    if (subscriber_ && request == nullptr) retired_ = true;  // if UNSUBSCRIBE is refused, only closing does it
   }
   progress_at_ = read_at_;
   if (request != nullptr && request->on_reply) request->on_reply(reply);

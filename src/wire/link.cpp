@@ -126,6 +126,7 @@ void Link::retire() noexcept {
 }
 
 void Link::disconnect() noexcept {
+  for (TaskGroup& attempt : attempts_) attempt.cancel();
   if (current_) retire();
   draining_.clear();
   on_progress();

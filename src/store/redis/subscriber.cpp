@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <new>
+#include <vector>
 
 #include "../../wire/server_errors.hpp"
 
@@ -11,7 +12,6 @@ namespace {
 
 constexpr std::string_view channel_prefix = "redlease:inbox:";
 constexpr Millis channel_linger{500};
-constexpr Millis unsubscribe_timeout{1'000};
 
 }  // namespace
 
@@ -35,6 +35,7 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits
   const std::string channel = fmt::format("{}{}", channel_prefix, name_);
   const auto encode = [&](Encoder& out) {
     out.command({"SUBSCRIBE", channel});
+    subscriber.connection_ = out.connection.id;
     active_ = true;  // it must be undone from now on, even if no reply comes
   };
   const Response response = co_await subscriber.link_.call(encode, limits);
@@ -77,6 +78,8 @@ void Subscriber::on_message(std::string_view channel, std::string_view message) 
 }
 
 void Subscriber::on_disconnect() noexcept {
+  connection_ = 0;
+  unsubscribe_refused_ = false;
   idle_.clear();
   for (const auto& [name, subscription] : subscriptions_) {
     if (std::exchange(subscription->active_, false)) subscription->wakeup_.set();
@@ -89,7 +92,7 @@ void Subscriber::release(const Subscription& subscription, bool reusable) noexce
     if (subscription.active_ && reusable) {
       idle_.push_back({subscription.name_, link_.loop().cached_now() + channel_linger});
     } else if (subscription.active_) {
-      unsubscribe(subscription.name_);
+      unsubscribes_.spawn(unsubscribe(subscription.name_, false));
     }
     if (expiry_.empty()) expiry_.spawn(expire_idle());
   } catch (const std::bad_alloc&) {
@@ -97,27 +100,40 @@ void Subscriber::release(const Subscription& subscription, bool reusable) noexce
   }
 }
 
-void Subscriber::unsubscribe(std::string_view name) {
-  Connection* const connection = link_.connection();
-  if (connection == nullptr) return disconnect();  // a stalled one may recover, and would keep the channel
-  const std::string channel = fmt::format("{}{}", channel_prefix, name);
-  const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", channel}); };
-  if (!connection->post(encode, link_.loop().cached_now() + unsubscribe_timeout)) disconnect();
+// It has no timeout: a stalled connection may recover, and other waiters depend on it.
+Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
+  const std::uint64_t id = connection_;
+  Connection* const connection = link_.find(id);
+  if (connection == nullptr) co_return;
+  try {
+    const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, name)}); };
+    const Limits unlimited{};
+    const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
+    if (id != connection_ || (replies.has_value() && !replies.value().front().is_error())) co_return;
+    if (reusable) {
+      unsubscribe_refused_ = true;
+      idle_.push_front({std::move(name), Deadline::min()});
+    } else {
+      disconnect();  // or the server would grant the lease to a waiter that is gone
+    }
+  } catch (const std::bad_alloc&) {
+    disconnect();
+  }
 }
 
 Task<void> Subscriber::expire_idle() {
   Loop& loop = link_.loop();
   co_await loop.sleep_until(loop.now() + channel_linger);
-  while (!idle_.empty()) {
+  while (!idle_.empty() && !unsubscribe_refused_) {
     const Deadline next = idle_.front().until;
     if (next > loop.now()) {
       co_await loop.sleep_until(next);
     } else if (subscriptions_.empty() && idle_.back().until <= loop.now()) {
       break;
     } else {
-      const std::string name = std::move(idle_.front().name);
+      std::string name = std::move(idle_.front().name);
       idle_.pop_front();
-      unsubscribe(name);
+      unsubscribes_.spawn(unsubscribe(std::move(name), true));
     }
   }
   if (subscriptions_.empty()) disconnect();

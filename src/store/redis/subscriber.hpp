@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <optional>
@@ -69,13 +70,15 @@ class Subscriber {
   void on_message(std::string_view channel, std::string_view message);
   void on_disconnect() noexcept;
   void release(const Subscription&, bool reusable) noexcept;
-  void unsubscribe(std::string_view name);
+  Task<void> unsubscribe(std::string name, bool reusable);
   Task<void> expire_idle();
 
   std::map<std::string_view, Subscription*> subscriptions_;
-  std::deque<Idle> idle_;  // the oldest first
+  std::deque<Idle> idle_;            // the oldest first
+  std::uint64_t connection_{0};      // the id of the one that has the channels
+  bool unsubscribe_refused_{false};  // so idle channels stay until the connection is closed
   Link link_;
-  TaskGroup expiry_;
+  TaskGroup unsubscribes_, expiry_;
 };
 
 }  // namespace redlease::inline v0::detail
