@@ -1,7 +1,6 @@
 // A server that has forgotten the scripts says so, and nobody reads it. Whatever gives something back is carried out
 // all the same.
 #include "queue_at_server.hpp"
-#include "support/foreground.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -37,10 +36,10 @@ TEST_F(QueueUnread, AWaiterThatLeavesGivesBackAGrantThatCrossed) {
 }
 
 TEST_F(QueueUnread, ALeaseIsReleasedThoughNothingIsDoneInTheBackground) {
-  Client client(std::make_shared<Foreground>(proxy.url()));
-  Lease lease = taken(client, key, limited(100ms));
+  ASSERT_EQ(far.release(key, "holder", ample()).outcome, ReleaseOutcome::not_held);
+  hold();
   forget_and_withhold();
-  EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
+  EXPECT_EQ(far.release(key, "holder", {deadline_in(300ms), {}}).outcome, ReleaseOutcome::unknown);
   expect_free();
 }
 
