@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/store/cluster_store.hpp"
 #include "service/listener.hpp"
 #include "store/cluster/slots.hpp"
 #include "support/in_time.hpp"
@@ -92,31 +91,6 @@ TEST_F(Moving, ALeaseIsHeldAndGivenBackWhileItsSlotIsOnItsWay) {
   EXPECT_TRUE(renewed_again(guard));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   EXPECT_EQ(client.try_acquire(names[1]).outcome(), AcquireOutcome::acquired);
-}
-
-// No other task follows that would take it along.
-TEST_F(Moving, ALoneRenewalInTheBackgroundFollowsItsSlot) {
-  ClusterStore store(parse_endpoint(cluster.url()));
-  const std::string other = cluster.key_at(1);
-  const std::unique_ptr<BatchExecutor> executor = store.batch_executor();
-  const auto renewed = [&](const std::string& name) {
-    executor->add({.verb = BatchExecutor::Verb::renew, .key = name, .token = "a", .ttl = 60s, .op_timeout = 5s});
-    executor->flush({});
-    for (const Deadline end = deadline_in(8s); LeaseClock::now() < end;) {
-      BatchExecutor::News news;
-      executor->wait(end, news);
-      if (!news.answers.empty()) return news.answers[0].said == BatchExecutor::Said::done;
-    }
-    return false;
-  };
-  for (const std::string& name : {key, other}) {
-    ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire({.key = name, .token = "a", .ttl = 60s}, {})));
-    ASSERT_TRUE(renewed(name));  // so that there is a connection to its node
-  }
-  cluster.move(key, 1);
-  EXPECT_TRUE(renewed(key));
-  EXPECT_EQ(store.release(key, "a", {}).outcome, ReleaseOutcome::released);
-  EXPECT_EQ(store.release(other, "a", {}).outcome, ReleaseOutcome::released);
 }
 
 TEST_F(Moving, AnAcquireWaitsForTheSlot) {

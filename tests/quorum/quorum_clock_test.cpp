@@ -2,42 +2,27 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <string>
-#include <thread>
 
 #include "quorum_servers.hpp"
-#include "store/quorum/quorum_state.hpp"
-#include "store/quorum/renewal_call.hpp"
+#include "redlease/client.hpp"
+#include "support/wall_clock.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace std::chrono_literals;
-using namespace detail;
 
 TEST(QuorumClock, ALeaseIsPutBackAtServersWhoseClocksWereSetForward) {
+  const ServersWithOwnClocks own_clocks;
   QuorumServers servers(3);
-  QuorumState state(servers.endpoints(), 0ms, 10min, 1, 0, nullptr, Clock::real());
-  const LanesPool::Lent lent = state.lanes.take({deadline_in(10s), {}}).value();
-  Lanes& lanes = *lent;
-  const std::string token = OwnerToken::generate().str();
-  const auto renew = [&](FencingToken fence) {
-    const Limits limits{deadline_in(10s), {}};
-    RenewalCall call(state.nodes, "key", token, 60s, {.who = "host:1 ", .fence = fence}, limits.deadline);
-    state.run(lanes, call, limits);
-  };
-  const auto connected = [&] {
-    return lanes[0].connection() != nullptr && lanes[1].connection() != nullptr && lanes[2].connection() != nullptr;
-  };
-  for (const Deadline limit = deadline_in(10s); !connected() && LeaseClock::now() < limit;) renew(FencingToken{0});
-  ASSERT_TRUE(connected());
+  Client client(servers.url(), without_quarantine());
+  auto lease = client.acquire("key", {.ttl = 60s, .wait = 10s}).lease();
+  ASSERT_TRUE(lease);
+  ASSERT_TRUE(servers.renew_until_all_hold(*lease));
 
-  // By what we know of their clocks, the servers are in 1970.
-  const Deadline now = LeaseClock::now();
-  for (std::size_t i = 0; i < servers.size(); ++i) lanes[i].connection()->saw_server_time(now, now, 1);
-  const Deadline limit = deadline_in(10s);
-  while (servers.holding("key", token) < servers.size() && LeaseClock::now() < limit) renew(FencingToken{7});
-  EXPECT_EQ(servers.holding("key", token), servers.size());
+  WallClock(servers[0].dir()).set_ahead(1h);
+  ASSERT_TRUE(eventually([&] { return servers.values("key")[0].empty(); }));
+  EXPECT_TRUE(servers.renew_until_all_hold(*lease));
 }
 
 }  // namespace

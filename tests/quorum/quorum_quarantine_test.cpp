@@ -1,12 +1,14 @@
 // Servers of a quorum that have restarted, or that do not say whether they have.
 #include <gtest/gtest.h>
 
+#include <memory>
 #include <string>
+#include <thread>
 
 #include "quorum_calls.hpp"
 #include "redlease/lease_guard.hpp"
-#include "store/quorum/quorum_state.hpp"
-#include "support/scripted_server.hpp"
+#include "store/engine.hpp"
+#include "store/quorum/quorum_backend.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -94,62 +96,41 @@ TEST(QuorumQuarantine, ARestartThatSwitchesSyncingOnMayHaveForgotten) {
 // The clock of the first server was set forward after its restart, so it says that it has been up for long.
 class QuorumServerWithAWrongAge : public ::testing::Test {
  protected:
+  void SetUp() override {
+    engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop, quorum, detail::NodeConfig(), "quorum");
+    call_all();
+    std::this_thread::sleep_for(quarantine);  // that of their first start
+  }
+  void call_all() {
+    auto& backend = static_cast<detail::QuorumBackend&>(*engine.calls);
+    const Limits limits{deadline_in(Millis(10'000)), {}};
+    backend.loop().run([&] { return backend.inspect_each("job", limits, detail::VoteCount::Until::all); });
+  }
   bool quarantined_after_a_restart() {
-    ++run;
-    return state.nodes.open(0, limits).has_value() && state.nodes.quarantined(0);
+    const Deadline now = LeaseClock::now();
+    EXPECT_TRUE(
+        quorum->nodes.admit(0, {.run_id = "next", .primary = {}, .uptime = Millis(3'600'000)}, now).has_value());
+    return quorum->nodes.quarantined(0, now).has_value();
   }
 
-  static constexpr Millis quarantine{500};
-  std::atomic<int> run{1};
-  const ScriptedServer server{[this](const ScriptedServer::Command& words) -> std::string {
-    if (words[0] != "INFO") return "+OK\r\n";
-    const std::string info = "run_id:" + std::to_string(run) + "\r\nuptime_in_seconds:3600\r\n";
-    return "$" + std::to_string(info.size()) + "\r\n" + info + "\r\n";
-  }};
-  RedisServer second, third;
-  detail::QuorumState state{
-      {parse_endpoint(server.url()), parse_endpoint(second.unix_url()), parse_endpoint(third.unix_url())},
-      quarantine,
-      Millis(600'000),
-      1,
-      0,
-      nullptr,
-      Clock::real()};
-  const Limits limits{deadline_in(Millis(10'000)), {}};
-  const detail::QuorumReleaseCommand anything{Millis(600'000), "job", "token", false};
+  static constexpr Millis quarantine{1'000};
+  QuorumServers servers{3};
+  const std::shared_ptr<detail::Quorum> quorum{std::make_shared<detail::Quorum>(servers.endpoints(), quarantine)};
+  detail::Engine engine;
 };
 
 TEST_F(QuorumServerWithAWrongAge, CannotHaveRestartedLongAgoIfItHasJustAnswered) {
-  const auto lanes = state.lanes.take(limits).value();
-  detail::introduce(*lanes, limits, nullptr);
-  std::this_thread::sleep_for(2 * quarantine);
-  detail::CountedCall call(
-      state.nodes, anything, [](auto&&...) { return detail::Ballot::Vote::yes; }, detail::CountedCall::Until::all);
-  state.run(*lanes, call, limits);
+  call_all();
   EXPECT_TRUE(quarantined_after_a_restart());
 }
 
 TEST_F(QuorumServerWithAWrongAge, MayHaveRestartedSinceAnAnswerThatIsReadMuchLater) {
-  struct Reader final : detail::Pipeline::Listener {
-    explicit Reader(detail::Lanes& lanes) : lanes_(lanes) {}
-    void answered(const detail::Pipeline::Request& request, detail::Connection&) override {
-      lanes_.heard(request);
-      ++answers;
-    }
-    void again(const detail::Pipeline::Request&) override {}
-    void late(const detail::Pipeline::Request&, const std::shared_ptr<const Error>&) override {}
-    void lost(const detail::Pipeline::Request&, const std::shared_ptr<const Error>&) override {}
-    int answers{0};
-
-   private:
-    detail::Lanes& lanes_;
-  };
-  const auto lanes = state.lanes.take(limits).value();
-  detail::introduce(*lanes, limits, nullptr);
-  Reader reader(*lanes);
-  ASSERT_TRUE(detail::send_behind(*lanes, 0, anything, &reader));
-  std::this_thread::sleep_for(2 * quarantine);
-  while (reader.answers == 0 && LeaseClock::now() < limits.deadline) lanes->poll(limits.deadline, reader);
+  servers[0].pause();
+  const std::jthread later([&] {
+    std::this_thread::sleep_for(2 * quarantine);
+    servers[0].resume();
+  });
+  call_all();
   EXPECT_FALSE(quarantined_after_a_restart());
 }
 

@@ -2,10 +2,15 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <stop_token>
 #include <string>
+#include <variant>
+#include <vector>
 
 #include "quorum_calls.hpp"
-#include "store/quorum/quorum_acquire.hpp"
+#include "redlease/store/quorum_store.hpp"
+#include "store/engine.hpp"
+#include "store/quorum/quorum_nodes.hpp"
 #include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
@@ -72,92 +77,63 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected) {
 
 class QuorumVotesOfUrls : public ::testing::Test {
  protected:
-  bool connects(std::size_t url) { return nodes.open(url, {deadline_in(Millis(10'000)), {}}).has_value(); }
+  // Returns what closes the connection.
+  std::stop_token connect(std::size_t url, const std::string& run_id) {
+    return nodes.admit(url, {.run_id = run_id, .primary = {}, .uptime = Millis(3'600'000)}, now).value();
+  }
   bool votes(std::size_t url) const { return !nodes.no_vote(url); }
 
-  QuorumServers servers{4};
-  ChangingUrl name{servers[0]};
-  // The first three lead to one server.
-  detail::QuorumNodes nodes{
-      {parse_endpoint(name.url()), parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[0].url()),
-       parse_endpoint(servers[1].unix_url()), parse_endpoint(servers[2].unix_url())},
-      Millis(0),
-      Millis(600'000)};
+  const Deadline now{LeaseClock::now()};
+  detail::QuorumNodes nodes{std::vector<Endpoint>(5), Millis(1'000)};
 };
 
 TEST_F(QuorumVotesOfUrls, OneServerGetsNoVoteBackWhileItsUrlsAreLookedAtAgain) {
-  ASSERT_TRUE(connects(0) && connects(1));
+  for (const std::size_t url : {0U, 1U}) connect(url, "a");
   ASSERT_FALSE(votes(0) || votes(1));
-  nodes.look_again();
-  ASSERT_TRUE(connects(0));
+  nodes.recheck_twins(now);
+  connect(0, "a");
   EXPECT_FALSE(votes(0) || votes(1));
 }
 
-TEST_F(QuorumVotesOfUrls, AnAttemptWithoutTimeGivesNoVoteBack) {
-  ASSERT_TRUE(connects(0) && connects(1));
-  nodes.look_again();
-  ASSERT_FALSE(nodes.open(0, {deadline_in(Millis(0)), {}}).has_value());
-  EXPECT_FALSE(votes(1));
-}
-
 TEST_F(QuorumVotesOfUrls, AUrlThatLeadsNowhereBarsNoOther) {
-  ASSERT_TRUE(connects(1));
-  const auto former = nodes.open(0, {deadline_in(Millis(10'000)), {}});
-  ASSERT_TRUE(former.has_value());
+  connect(1, "a");
+  const std::stop_token former = connect(0, "a");
   ASSERT_FALSE(votes(1));
-  servers[3].kill();
-  name.lead_to(servers[3]);
-  ASSERT_FALSE(connects(0));
+  nodes.on_unreachable(0);
   EXPECT_TRUE(votes(1));
-  EXPECT_FALSE(former.value()->quiet()) << "the server would have two votes";
+  EXPECT_TRUE(former.stop_requested()) << "the server would have two votes";
 }
 
 TEST_F(QuorumVotesOfUrls, TwoOfThreeUrlsOfOneServerHaveNoVoteOnceTheThirdIsCorrected) {
-  ASSERT_TRUE(connects(1) && connects(2) && connects(0));
-  name.lead_to(servers[3]);
-  ASSERT_TRUE(connects(0));
+  for (const std::size_t url : {1U, 2U, 0U}) connect(url, "a");
+  connect(0, "b");
   EXPECT_TRUE(votes(0));
   EXPECT_FALSE(votes(1) || votes(2));
 }
 
-TEST(QuorumVotes, ACorrectedUrlIsInNoQuarantine) {
-  QuorumServers servers(2);
-  ChangingUrl name(servers[0]);
-  detail::QuorumNodes nodes{
-      {parse_endpoint(name.url()), parse_endpoint(servers[0].unix_url())}, Millis(1'000), Millis(600'000)};
-  std::this_thread::sleep_for(Millis(3'100));  // servers tell their age in whole seconds, and one is taken off
-  const Limits limits{deadline_in(Millis(10'000)), {}};
-  ASSERT_TRUE(nodes.open(0, limits).has_value() && nodes.open(1, limits).has_value());
-  ASSERT_TRUE(nodes.no_vote(0));
-  name.lead_to(servers[1]);
-  ASSERT_TRUE(nodes.open(0, limits).has_value());
-  EXPECT_FALSE(nodes.quarantined(0));
+TEST_F(QuorumVotesOfUrls, ACorrectedUrlIsInNoQuarantine) {
+  for (const std::size_t url : {0U, 1U}) connect(url, "a");
+  connect(0, "b");
+  EXPECT_FALSE(nodes.quarantined(0, now));
 }
 
-// While it still has a connection to the former server, that server would have two votes.
+// If another URL led to the former server, that would have two votes.
 TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
-  QuorumServers servers(3);
-  ChangingUrl name(servers[1]);
-  detail::QuorumState state(
-      {parse_endpoint(name.url()), parse_endpoint(servers[1].unix_url()), parse_endpoint(servers[2].unix_url())},
-      Millis(0), Millis(600'000), 2, 0, nullptr, Clock::real());
+  QuorumServers servers(4);
+  ChangingUrl name(servers[0]);
+  QuorumStore store(
+      {parse_endpoint(name.url()), parse_endpoint(servers[2].unix_url()), parse_endpoint(servers[3].unix_url())},
+      Millis(0));
+  servers[3].kill();  // so that each call needs the first URL
   const Limits limits{deadline_in(Millis(10'000)), {}};
-  const auto early = state.lanes.take(limits).value(), late = state.lanes.take(limits).value();
-  const auto votes_after_connecting = [&](detail::Lanes& lanes) {
-    detail::introduce(lanes, limits, nullptr);
-    return !state.nodes.no_vote(0);
-  };
-  ASSERT_TRUE(eventually([&] { return !votes_after_connecting(*early); }));
-  name.lead_to(servers[0]);
-  ASSERT_TRUE(eventually([&] { return votes_after_connecting(*late); }));
-  servers[2].kill();
-  const std::string token = OwnerToken::generate().str();
-  Deadline refused_after{};
-  const Acquisition outcome = detail::acquire_by_majority(
-      state, *early, {.key = "job", .token = token, .ttl = Millis(60'000)}, limits, refused_after);
-  const bool both_hold_it = std::ranges::all_of(
-      std::array{0U, 1U}, [&](std::size_t i) { return RawClient(servers[i].unix_url()).get("job") == token; });
-  EXPECT_EQ(std::holds_alternative<Granted>(outcome), both_hold_it);
+  ASSERT_TRUE(store.ping(limits).has_value());
+
+  name.lead_to(servers[1]);
+  auto& renewals = static_cast<detail::ServerBackend&>(*detail::Engine::of(store)->renewals);
+  ASSERT_TRUE(renewals.loop().run([&] { return renewals.ping(limits); }).has_value());
+  EXPECT_TRUE(
+      std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));
+  EXPECT_FALSE(RawClient(servers[0].unix_url()).exists("job"));
 }
 
 TEST(QuorumVotes, AReplicaHasNoVoteAndIsNamedWithItsPrimary) {

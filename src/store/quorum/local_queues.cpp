@@ -92,8 +92,11 @@ Deadline LocalQueues::turn_of(const Waiter& waiter) {
 }
 
 void LocalQueues::on_releasing(std::string_view key) noexcept {
-  if (const auto found = queues_.find(key); found != queues_.end())
-    found->second->released_at = servers_.loop.cached_now();
+  const auto found = queues_.find(key);
+  if (found == queues_.end()) return;
+  found->second->released_at = servers_.loop.cached_now();
+  // A poll right behind the release would beat every rival. The announcement tells whether there are any.
+  found->second->tickets.front()->notify(2 * yield_time());
 }
 
 void LocalQueues::on_released_to_waiters(std::string_view key) {

@@ -31,12 +31,12 @@ bool is_grant_answer(const Reply& reply, std::int64_t& fence) noexcept {
          (code == -3 && has_shape(reply, "i"));
 }
 
-// One attempt at all servers: lua/quorum_acquire.lua.
+// One attempt at all servers: lua/quorum_acquire.lua. It does not use Command::expires: the majority would decide while
+// a distant server's time is being read, so that server would never get a lease.
 class AcquireAttempt {
  public:
   AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
-      : round(servers, {.key = request.key, .priority = Link::Priority::normal, .expires = true}, request.token,
-              limits),
+      : round(servers, {.key = request.key, .priority = Link::Priority::normal}, request.token, limits),
         servers_(servers),
         request_(request),
         deadline_(limits.deadline),

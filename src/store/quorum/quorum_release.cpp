@@ -69,7 +69,7 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
       servers_,
       QuorumRelease{std::string(request.key), std::string(request.token), ordered_since, true, request.min_hold},
       grant.servers, limits);
-  queues_.on_releasing(request.key);
+  if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);
 
   bool taken = false, has_waiters = false;

@@ -1,0 +1,185 @@
+// The waiters of one Client queue in the process, and Clients take turns.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <deque>
+#include <future>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "quorum_calls.hpp"
+#include "redlease/observer.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+using namespace std::chrono_literals;
+
+// The fence of the lease, which is released at once. Fences show the order of the grants.
+using FutureFence = std::future<std::optional<FencingToken>>;
+
+std::optional<Lease> wait_for_lease(Client& client, const std::string& name = "job", Millis limit = 50s,
+                                    const std::stop_token& stop = {}) {
+  LeaseOptions options{.ttl = 60s, .wait = limit};
+  options.op_timeout = 10s;
+  return client.acquire(name, options, stop).lease();
+}
+
+FutureFence wait_in_thread(Client& client, Millis limit = 50s, const std::stop_token& stop = {}) {
+  return std::async(std::launch::async, [&client, limit, stop] {
+    const auto lease = wait_for_lease(client, "job", limit, stop);
+    return lease ? lease->fencing_token() : std::nullopt;
+  });
+}
+
+// Counts the waits, and the threads whose requests were refused.
+class WaitCounter final : public Observer {
+ public:
+  void waiting(const Event&) noexcept override { ++waits_; }
+  void busy(const Event&) noexcept override {
+    const std::scoped_lock lock(mutex_);
+    requesters_.insert(std::this_thread::get_id());
+  }
+  int waits() const { return waits_; }
+  std::size_t requesters() {
+    const std::scoped_lock lock(mutex_);
+    return requesters_.size();
+  }
+
+ private:
+  std::atomic<int> waits_{0};
+  std::mutex mutex_;
+  std::set<std::thread::id> requesters_;
+};
+
+class QuorumLocalQueue : public ::testing::Test {
+ protected:
+  void SetUp() override { ASSERT_TRUE(held && servers.renew_until_all_hold(*held)); }
+
+  FutureFence enqueue(Millis limit = 50s, const std::stop_token& stop = {}) {
+    const int before = counter->waits();
+    FutureFence fence = wait_in_thread(client, limit, stop);
+    EXPECT_TRUE(eventually([&] { return counter->waits() > before && counter->requesters() > 0; }));
+    std::this_thread::sleep_for(250ms);  // it joins the queue just after the event
+    return fence;
+  }
+  void expect_turn_of(FutureFence& second) {
+    EXPECT_TRUE(eventually([&] { return counter->requesters() == 2; }));
+    held.reset();
+    EXPECT_TRUE(second.get());
+  }
+
+  QuorumServers servers{3};
+  const std::shared_ptr<WaitCounter> counter{std::make_shared<WaitCounter>()};
+  Client holder{servers.url(), without_quarantine()};
+  Client client{servers.url(), without_quarantine({.observer = counter})};
+  std::optional<Lease> held{wait_for_lease(holder)};
+};
+
+TEST_F(QuorumLocalQueue, OnlyFirstWaiterSendsRequestsAndAllAreServedInOrder) {
+  FutureFence waiters[]{enqueue(), enqueue(), enqueue(), enqueue()};
+  EXPECT_EQ(counter->requesters(), 1U);
+  FencingToken previous = held->fencing_token().value();
+  held.reset();
+  for (FutureFence& waiter : waiters) {
+    const FencingToken fence = waiter.get().value();
+    EXPECT_GT(fence, previous);
+    previous = fence;
+  }
+}
+
+TEST_F(QuorumLocalQueue, WaiterDoesNotDelayOtherNames) {
+  FutureFence first = enqueue(20s);
+  EXPECT_TRUE(wait_for_lease(client, "other"));
+  held.reset();
+  EXPECT_TRUE(first.get());
+}
+
+TEST_F(QuorumLocalQueue, StoppedWaiterPassesItsTurnOn) {
+  std::stop_source stop;
+  FutureFence first = enqueue(50s, stop.get_token()), second = enqueue();
+  stop.request_stop();
+  EXPECT_FALSE(first.get());
+  expect_turn_of(second);
+}
+
+TEST_F(QuorumLocalQueue, TimedOutWaiterPassesItsTurnOn) {
+  FutureFence first = enqueue(1'500ms), second = enqueue();
+  EXPECT_FALSE(first.get());
+  expect_turn_of(second);
+}
+
+TEST_F(QuorumLocalQueue, WaiterStoppedBeforeItsTurnSendsNothing) {
+  std::stop_source stop;
+  FutureFence first = enqueue(), second = enqueue(50s, stop.get_token()), third = enqueue();
+  stop.request_stop();
+  EXPECT_FALSE(second.get());
+  EXPECT_FALSE(eventually([&] { return counter->requesters() > 1; }, 200ms));
+  held.reset();
+  EXPECT_LT(first.get().value(), third.get().value());
+}
+
+TEST_F(QuorumLocalQueue, WaiterTimedOutBeforeItsTurnReportsBusy) {
+  FutureFence first = enqueue();
+  LeaseOptions options{.ttl = 60s, .wait = 300ms};
+  options.op_timeout = 10s;
+  // On a busy machine the last request of a wait may get no reply in time.
+  EXPECT_TRUE(eventually([&] { return failure_of(client.acquire("job", options)) == "busy"; }));
+  held.reset();
+  EXPECT_TRUE(first.get());
+}
+
+// The Client that releases is nearer to the servers, so it would win a race.
+class QuorumFairness : public ::testing::Test {
+ protected:
+  std::string url_with_delay(Millis each_way) {
+    std::vector<std::string> urls;
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+      proxies.emplace_back(servers[i].unix_url()).delay(each_way);
+      urls.push_back(proxies.back().url());
+    }
+    return quorum_of(urls);
+  }
+  void release_to_subscribers(long long count) {
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+      RawClient raw(servers[i].unix_url());
+      const auto subscribers = [&] {
+        return raw.command({"PUBSUB", "NUMSUB", "redlease:inbox:free:job"}).elements.at(1).integer;
+      };
+      EXPECT_TRUE(eventually([&] { return subscribers() == count; }, 20s));
+    }
+    EXPECT_TRUE(servers.renew_until_all_hold(held.value()));
+    EXPECT_EQ(held->renew(), RenewOutcome::renewed);  // meanwhile the subscriptions are confirmed
+    EXPECT_EQ(held->release(), ReleaseOutcome::released);
+  }
+
+  QuorumServers servers{3};
+  std::deque<FaultProxy> proxies;
+  Client nearer{url_with_delay(100ms), without_quarantine()};
+  Client farther{url_with_delay(150ms), without_quarantine()};
+  std::optional<Lease> held{wait_for_lease(nearer)};
+};
+
+TEST_F(QuorumFairness, ReleasingClientLetsAnotherGoBeforeItsNextAcquire) {
+  FutureFence rival = wait_in_thread(farther);
+  release_to_subscribers(1);
+  FutureFence again = wait_in_thread(nearer);
+  EXPECT_LT(rival.get().value(), again.get().value());
+}
+
+TEST_F(QuorumFairness, ReleasingClientLetsAnotherGoBeforeItsOwnWaiter) {
+  FutureFence own = wait_in_thread(nearer), rival = wait_in_thread(farther);
+  release_to_subscribers(2);
+  EXPECT_LT(rival.get().value(), own.get().value());
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

@@ -1,0 +1,121 @@
+// Renewals in the background, where late replies still count.
+#include <gtest/gtest.h>
+
+#include <array>
+#include <cstdint>
+#include <future>
+#include <string>
+#include <variant>
+
+#include "quorum_calls.hpp"
+#include "redlease/store/quorum_store.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "store/engine.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+RenewOutcome renew_in_background(QuorumStore& store, Millis timeout = Millis(10'000)) {
+  detail::Backend& backend = *detail::Engine::of(store)->renewals;
+  const detail::RenewRequest request{
+      .key = "job", .token = "mine", .ttl = Millis(60'000), .late_until = deadline_in(Millis(30'000))};
+  const Limits limits{deadline_in(timeout), {}};
+  return backend.loop().run([&] { return backend.renew(request, limits); }).outcome;
+}
+
+// Two of three servers refuse a renewal, and their answers are late.
+class QuorumBatchLateRefusal : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    const Acquisition granted =
+        store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, {deadline_in(Millis(5'000)), {}});
+    ASSERT_TRUE(std::holds_alternative<Granted>(granted));
+    servers_have("other", "mine");  // so that both proxies are connected afterwards
+    ASSERT_EQ(renew_in_background(store), RenewOutcome::renewed);
+
+    servers_have("mine", "other");
+    std::array<std::uint64_t, 2> answered{};
+    for (std::size_t i = 0; i < 2; ++i) {
+      proxies[i].withhold_replies();
+      answered[i] = proxies[i].newest().down_received;
+    }
+    late = std::async(std::launch::async, [this] { return renew_in_background(store, timeout); });
+    for (std::size_t i = 0; i < 2; ++i) {
+      ASSERT_TRUE(eventually([&] { return proxies[i].newest().down_received > answered[i]; }));
+    }
+    ASSERT_EQ(late.wait_for(timeout), std::future_status::timeout);
+  }
+  void servers_have(const std::string& first, const std::string& others) {
+    for (std::size_t i = 0; i < 3; ++i) RawClient(servers[i].unix_url()).set("job", i == 0 ? first : others);
+  }
+  void refusal_arrives() {
+    for (FaultProxy& proxy : proxies) proxy.heal();
+    ASSERT_EQ(late.get(), RenewOutcome::lost);
+  }
+
+  static constexpr Millis timeout{1'000};
+  QuorumServers servers{3};
+  std::array<FaultProxy, 2> proxies{FaultProxy(servers[1].unix_url()), FaultProxy(servers[2].unix_url())};
+  QuorumStore store{
+      {parse_endpoint(servers[0].unix_url()), parse_endpoint(proxies[0].url()), parse_endpoint(proxies[1].url())},
+      Millis(0)};
+  std::future<RenewOutcome> late;
+};
+
+TEST_F(QuorumBatchLateRefusal, TakesBackWhatAMinorityStillHas) {
+  refusal_arrives();
+  EXPECT_TRUE(eventually([&] { return servers.holding("job", "mine") == 0; }));
+}
+
+// The late refusal no longer counts: a later renewal has kept the lease.
+TEST_F(QuorumBatchLateRefusal, TakesNothingBackAfterALaterRenewal) {
+  servers_have("mine", "mine");
+  ASSERT_EQ(renew_in_background(store), RenewOutcome::renewed);
+  refusal_arrives();
+  EXPECT_FALSE(eventually([&] { return servers.holding("job", "mine") < 3; }, Millis(200)));
+}
+
+TEST(QuorumBatch, AnAdoptedLeaseIsRenewedIfAMajorityHasIt) {
+  QuorumServers servers(3);
+  QuorumStore store(servers.endpoints(), Millis(0));
+  const auto adopted_if_held_at = [&](std::size_t count) {
+    for (std::size_t i = 0; i < servers.size(); ++i) {
+      RawClient(servers[i].unix_url()).command({"SET", "job", i < count ? "mine" : "other", "PX", "20000"});
+    }
+    return renew_in_background(store);
+  };
+  EXPECT_EQ(adopted_if_held_at(2), RenewOutcome::renewed);
+  EXPECT_GT(RawClient(servers[1].unix_url()).pttl("job"), 20'000);
+  EXPECT_EQ(adopted_if_held_at(1), RenewOutcome::lost);
+}
+
+TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
+  QuorumServers servers(2);
+  const std::string gone = servers[1].unix_url();
+  servers[1].kill();
+  QuorumStore store({parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[0].url()), parse_endpoint(gone)},
+                    Millis(0));
+  EXPECT_EQ(renew_in_background(store), RenewOutcome::unavailable);
+}
+
+// The request is still in the backlog by then. If it were dropped, the lease would end at that server.
+TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
+  QuorumServers servers(3);
+  FaultProxy slow(servers[2].unix_url());
+  slow.stall();
+  QuorumStore store(
+      {parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[1].unix_url()), parse_endpoint(slow.url())},
+      Millis(0));
+  const Limits limits{deadline_in(Millis(30'000)), {}};
+  ASSERT_TRUE(
+      std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));
+
+  detail::Backend& backend = *detail::Engine::of(store)->renewals;
+  const auto on_majority = [&](const Renewal&) { slow.heal(); };
+  const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
+  EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, limits); }).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(servers.holding("job", "mine"), 3U);
+}
+
+}  // namespace
+}  // namespace redlease::inline v0
