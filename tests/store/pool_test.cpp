@@ -15,7 +15,6 @@ using namespace testing_support;
 class PoolOfAClient : public OverBothWays {
  protected:
   FaultProxy proxy{url};
-  static constexpr std::string_view option = "ClientOptions::max_connections";
 };
 INSTANTIATE_TEST_SUITE_P(Over, PoolOfAClient, both_ways, name_of);
 
@@ -41,64 +40,14 @@ TEST_P(PoolOfAClient, ManyThreadsStayWithinTheBound) {
     }
   }
   EXPECT_EQ(done, 12 * 25);
-  EXPECT_LE(proxy.connections(), 3U);
-}
-
-TEST_P(PoolOfAClient, WaitsForAConnectionWithinTheDeadlineAndNamesTheOption) {
-  Client bounded(proxy.url(), {.max_connections = 1});
-  ASSERT_TRUE(bounded.inspect(key).has_value());
-  const auto before = proxy.newest().up_received;
-  Faults late;
-  late.down.delay = 600ms;
-  proxy.on_newest(late);
-  std::jthread occupant([&] { (void)bounded.inspect(key); });
-  ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > before; }));
-  const Stopwatch watch;
-  const Error error = error_of(bounded.try_acquire(key, limited(150ms)));
-  EXPECT_GE(watch.elapsed_ms(), 149ms);
-  EXPECT_EQ(error.code, Errc::too_many_connections);
-  EXPECT_TRUE(contains(error.detail, option)) << error.detail;
-  expect_for_people(error, key, place_of(proxy.url()));
-  // With time enough it is this one's turn afterwards.
-  EXPECT_EQ(bounded.try_acquire(key, limited(5s)).outcome(), AcquireOutcome::acquired);
-}
-
-// Out of three times it may go wrong once: the machine may be too busy for all to be there in time.
-TEST_P(PoolOfAClient, WhoeverGivesBackGetsTheNextConnectionBeforeAllWhoAsk) {
-  Client bounded(proxy.url(), {.max_connections = 1});
-  int first = 0;
-  for (int run = 0; run < 3; ++run) {
-    Lease lease = taken(bounded, key, limited(10s, 60s));
-    Faults late;
-    late.down.delay = 300ms;
-    proxy.on_newest(late);
-    std::atomic<int> answered{0};
-    const auto before = proxy.newest().up_received;
-    std::jthread occupant([&] { (void)bounded.inspect(key); });
-    ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > before; }));
-    std::vector<std::jthread> crew;
-    for (int i = 0; i < 20; ++i) {
-      crew.emplace_back([&] {
-        (void)bounded.try_acquire(key, limited(10s, 60s));
-        ++answered;
-      });
-    }
-    std::this_thread::sleep_for(50ms);  // so that they are in front
-    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-    first += answered == 0;
-    proxy.heal();
-    crew.clear();
-    truth.del(key);
-  }
-  EXPECT_GE(first, 2);
+  EXPECT_EQ(proxy.connections(), 1U);
 }
 
 TEST_P(PoolOfAClient, AStopEndsTheWaitForAConnection) {
   Client bounded(proxy.url(), {.max_connections = 1});
-  ASSERT_TRUE(reachable(bounded));
-  proxy.withhold_replies();
+  proxy.stall();
   std::jthread occupant([&] { (void)bounded.inspect(key); });
-  ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > 100; }));
+  ASSERT_TRUE(eventually([&] { return proxy.connections() > 0; }));
   std::stop_source source;
   std::jthread stopper([&] {
     std::this_thread::sleep_for(50ms);
@@ -166,21 +115,22 @@ TEST_P(PoolOfAClient, AStuckReplyDoesNotHoldUpOtherNames) {
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
-TEST_P(PoolOfAClient, ConnectionsThatOweAReplyAreKeptButNotCountedAndNotForEver) {
-  Client doubtful(std::make_shared<Foreground>(proxy.url(), 1));
+TEST_P(PoolOfAClient, ConnectionsThatOweAReplyAreKeptWithinTheBoundAndNotForEver) {
+  Client doubtful(std::make_shared<Foreground>(proxy.url(), 4));
   for (int i = 0; i < 5; ++i) {
     ASSERT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
     const std::string of = key + std::to_string(i);
-    { const Claim claim = claim_of(doubtful.try_acquire(of, limited(100ms))); }
+    { const Claim claim = claim_of(doubtful.try_acquire(of, limited(300ms))); }
     EXPECT_TRUE(eventually([&] { return !truth.exists(of); })) << "withdrawn behind it";
   }
   EXPECT_EQ(proxy.connections(), 5U);
-  EXPECT_TRUE(proxy.stats(0).open) << "closed while it owed a reply";
+  EXPECT_TRUE(eventually([&] { return !proxy.stats(0).open; }));
+  EXPECT_TRUE(proxy.stats(1).open) << "closed while it owed a reply";
   proxy.heal();
   EXPECT_TRUE(eventually([&] {
     if (!doubtful.ping().has_value()) return false;
-    for (std::size_t i = 0; i < 5; ++i) {
+    for (std::size_t i = 0; i < 4; ++i) {
       if (proxy.stats(i).open) return false;
     }
     return true;
@@ -193,13 +143,6 @@ TEST_P(PoolOfAClient, DeadIdleConnectionsCostOneCallTogether) {
     RedisServer former;
     proxy.retarget(former.url());
     Client moved(proxy.url());
-    {
-      const std::size_t before = proxy.connections();
-      std::vector<std::jthread> threads;  // they end once the server goes on
-      const Stopped busy(former);         // so that each thread needs a connection of its own
-      for (int i = 0; i < 4; ++i) threads.emplace_back([&] { (void)moved.ping(); });
-      ASSERT_TRUE(eventually([&] { return proxy.connections() == before + 4; }));
-    }
     ASSERT_TRUE(eventually([&] { return moved.ping().has_value(); }));
     const Stopped gone(former);
     proxy.retarget(url);

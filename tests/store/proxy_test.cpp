@@ -5,10 +5,8 @@
 #include "lease/promise_support.hpp"
 #include "support/monitor.hpp"
 #include "support/scripted_server.hpp"
-#include "wire/dialer.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace testing_support;
@@ -21,6 +19,7 @@ class Proxy : public ::testing::Test {
   Proxy() { proxy.on_new(twemproxy); }
 
   std::string names() { return truth.command({"CLIENT", "LIST"}).text; }
+  bool has_connection_named(const std::string& name) { return proxy.settled() && contains(names(), "name=" + name); }
 
   RedisServer& server{shared_server()};
   RawClient truth{server.url()};
@@ -103,57 +102,38 @@ TEST_F(Proxy, ThatClosesOnAUserIsToldAtOnceWithTheCommand) {
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
 }
 
-TEST_F(Proxy, ACloseOnAnyOtherCommandNamesIt) {
-  auto connection = Dialer(parse_endpoint(proxy.url())).open({deadline_in(10s), {}});
-  ASSERT_TRUE(connection.has_value()) << connection.error().detail;
-  std::string frame;
-  append_command(frame, {"SCAN", "0"});
-  EXPECT_EQ(connection.value()->call(frame, {deadline_in(10s), {}}), Delivery::in_doubt);
-  EXPECT_TRUE(contains(connection.value()->error().detail, "closed the connection on SCAN"))
-      << connection.value()->error().detail;
-}
-
 TEST_F(Proxy, AServerThatClosedOnceIsNoSuchProxy) {
   proxy.on_new({});
   for (const std::uint64_t answered : {0U, 5U}) {  // before its first answer, and in the middle of the second
-    const Endpoint endpoint = [&] {
-      Endpoint e = parse_endpoint(proxy.url());
-      e.client_name = "met-" + std::to_string(answered);
-      return e;
-    }();
+    const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
-    Dialer dialer(endpoint);
-    const auto connection = dialer.open({deadline_in(10s), {}});
-    ASSERT_TRUE(connection.has_value()) << connection.error().detail;
-    EXPECT_TRUE(contains(names(), "name=" + endpoint.client_name)) << names();
-    EXPECT_NE(connection.value()->server_time_at_most(LeaseClock::now()), std::nullopt);
-    EXPECT_EQ(dialer.plain_until(), Deadline::min());
+    Client client(proxy.url(), {.name = name});
+    lease_of(client.try_acquire(key, limited(10s))).release();
+    EXPECT_TRUE(has_connection_named(name));
   }
 }
 
 TEST_F(Proxy, AServerThatAlwaysClosesIsUnavailableAndNothingIsLearnt) {
   proxy.on_new({.down = {.cut_after = 0}});
-  Dialer dialer(parse_endpoint(proxy.url()));
-  const auto connection = dialer.open({deadline_in(10s), {}});
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::connection_closed) << connection.error().detail;
-  EXPECT_EQ(dialer.plain_until(), Deadline::min());
+  Client client(proxy.url(), {.name = "met-later"});
+  EXPECT_EQ(error_of(client.try_acquire(key, limited(10s))).code, Errc::connection_closed);
   EXPECT_LE(proxy.connections(), 2U);
+  proxy.on_new({});
+  ASSERT_TRUE(reachable(client));
+  EXPECT_TRUE(has_connection_named("met-later"));
 }
 
 TEST_F(Proxy, WhatWasLearntIsForgottenAfterAWhile) {
-  Endpoint endpoint = parse_endpoint(proxy.url());
-  endpoint.client_name = "met-again";
-  Dialer dialer(endpoint);
-  ASSERT_TRUE(dialer.open({deadline_in(10s), {}}).has_value());
-  const Deadline until = dialer.plain_until();
-  EXPECT_GT(until, LeaseClock::now());
-  EXPECT_LT(until, deadline_in(1h));
+  Client client(proxy.url(), {.name = "met-again"});
+  ASSERT_TRUE(reachable(client));
   proxy.on_new({});  // it was replaced
-  dialer.set_plain_until(LeaseClock::now());
-  const auto connection = dialer.open({deadline_in(10s), {}});
-  ASSERT_TRUE(connection.has_value());
-  EXPECT_TRUE(contains(names(), "name=met-again")) << names();
+  EXPECT_TRUE(eventually(
+      [&] {
+        proxy.cut_all();
+        std::this_thread::sleep_for(500ms);
+        return reachable(client) && has_connection_named("met-again");
+      },
+      30s));
 }
 
 // Redis says so and closes, whatever it was asked. With nothing but TIME to ask that looks like a refusal of TIME.

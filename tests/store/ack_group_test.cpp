@@ -1,0 +1,155 @@
+// How a server is asked whether its replicas have a lease, and what is told if they do not.
+#include <future>
+#include <set>
+#include <string>
+#include <thread>
+#include <variant>
+#include <vector>
+
+#include "redlease/testing/manual_clock.hpp"
+#include "scripted_store.hpp"
+#include "support/monitor.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+// The server gets the request, then a touch, then WAIT.
+class ALeaseThatReplicasMustHave : public ScriptedStore {
+ protected:
+  Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
+
+  const std::string whole{":60000\r\n"};
+  ManualClock clock;
+  RedisStore acked{parse_endpoint(proxy.url()), 1, nullptr, clock, 1};
+};
+
+// After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
+TEST_F(ALeaseThatReplicasMustHave, MustBeWholeHoweverLongTheyTake) {
+  answer({one, ":19000\r\n", silence});
+  EXPECT_EQ(renew().error.code, Errc::too_few_acks);
+}
+
+// The server's clock runs faster than ours, by less than the 1 % that is allowed for.
+TEST_F(ALeaseThatReplicasMustHave, IsWholeThoughTheServersClockIsSlewed) {
+  answer({one, ":9920\r\n", one});
+  proxy.on_next({});
+  proxy.on_next({.down = {.withhold = true}});  // the connection for WAIT
+  auto renewal = std::async(std::launch::async, [&] { return renew(); });
+  EXPECT_TRUE(eventually([&] { return proxy.connections() == 3; }));
+  clock.advance(10s);
+  proxy.heal();
+  EXPECT_EQ(renewal.get().outcome, RenewOutcome::renewed);
+}
+
+// The release may still be on its way.
+TEST_F(ALeaseThatReplicasMustHave, IsNotAskedForAgainWithATokenThatWasGivenBack) {
+  answer({granted, whole, closed, one});
+  EXPECT_EQ(std::get<Error>(acked.acquire(request, within(10s))).code, Errc::too_few_acks);
+  EXPECT_EQ(scripts(), 3);
+}
+
+// A wait goes on then.
+TEST_F(ALeaseThatReplicasMustHave, IsAskedForAgainIfItsNodeIsReplaced) {
+  answer({one, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
+  EXPECT_EQ(renew().error.code, Errc::not_ready);
+  answer({one, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
+  EXPECT_EQ(renew().error.code, Errc::not_ready);
+}
+
+TEST_F(ALeaseThatReplicasMustHave, RenewalIsUnknownIfAckConnectionBreaks) {
+  answer({one, whole, closed, one, whole, one});
+  EXPECT_EQ(renew().outcome, RenewOutcome::unknown);
+  EXPECT_EQ(renew().outcome, RenewOutcome::renewed);
+}
+
+class GroupCommit : public ::testing::Test {
+ protected:
+  GroupCommit() {
+    truth.config_set("repl-diskless-sync-delay", "0");
+    RawClient(replica.url()).command({"REPLICAOF", "127.0.0.1", std::to_string(replication.port())});
+    EXPECT_TRUE(eventually(
+        [&] {
+          truth.set("probe", "1");
+          return truth.command({"WAIT", "1", "100"}).integer == 1;
+        },
+        30s));
+  }
+  // Returns when the server has granted it, and the store has read that.
+  std::future<Acquisition> start_acquire(const std::string& key, Millis limit = 50s) {
+    auto result = std::async(std::launch::async, [=, this] { return store.acquire(request_for(key), within(limit)); });
+    EXPECT_TRUE(eventually([&] { return truth.exists(key); }));
+    EXPECT_TRUE(store.ping(within(10s)).has_value());
+    return result;
+  }
+
+  RedisServer primary, replica;
+  RawClient truth{primary.url()};
+  FaultProxy replication{primary.url()}, proxy{primary.url()};
+  RedisStore store{parse_endpoint(proxy.url()), 1, nullptr, Clock::real(), 1};
+};
+
+TEST_F(GroupCommit, ManyCallersShareOneWaitOffTheCommandConnection) {
+  Monitor monitor(primary.url());
+  replication.stall();
+  std::vector<std::future<Acquisition>> results(40);
+  for (auto& result : results) result = start_acquire(fresh_key());
+  for (auto& result : results) EXPECT_EQ(result.wait_for(0s), std::future_status::timeout);
+  replication.heal();
+  for (auto& result : results) EXPECT_TRUE(std::holds_alternative<Granted>(result.get()));
+
+  std::multiset<std::string> waits;
+  std::string command_connection;
+  for (const MonitorLine& line : monitor.lines()) {
+    if (line.name() == "WAIT") waits.insert(line.client);
+    if (line.name() == "EVALSHA" && command_connection.empty()) command_connection = line.client;
+  }
+  EXPECT_EQ(waits.size(), 2U) << "one for the first caller, and one for all others";
+  EXPECT_FALSE(waits.contains(command_connection));
+}
+
+TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
+  replication.stall();
+  auto first = start_acquire("first"), before = start_acquire("before"), gone = start_acquire("gone"),
+       after = start_acquire("after");
+  truth.del("gone");
+  replication.heal();
+  EXPECT_EQ(std::get<Error>(gone.get()).code, Errc::too_few_acks);
+  for (auto* other : {&first, &before, &after}) EXPECT_TRUE(std::holds_alternative<Granted>(other->get()));
+}
+
+TEST_F(GroupCommit, CallerWithShortTimeoutGivesLeaseBackDuringLongWait) {
+  replication.stall();
+  auto patient = start_acquire("patient");
+  EXPECT_EQ(std::get<Error>(start_acquire("hasty", 3s).get()).code, Errc::too_few_acks);
+  EXPECT_FALSE(truth.exists("hasty"));
+  replication.heal();
+  EXPECT_TRUE(std::holds_alternative<Granted>(patient.get()));
+}
+
+// Leases near their deadlines have little time, for example after a pause of the replicas.
+TEST_F(GroupCommit, SlowReplicaConfirmsDespiteStreamOfShortTimeouts) {
+  ASSERT_TRUE(std::holds_alternative<Granted>(start_acquire("hasty").get()));
+  replication.delay(300ms);
+  std::vector<std::jthread> threads(8);
+  for (std::jthread& thread : threads) {
+    thread = std::jthread([&](const std::stop_token& stop) {
+      while (!stop.stop_requested()) (void)store.renew("hasty", "token", 60s, within(400ms));
+    });
+    std::this_thread::sleep_for(30ms);
+  }
+  EXPECT_EQ(store.renew("hasty", "token", 60s, within(20s)).outcome, RenewOutcome::renewed);
+}
+
+TEST_F(GroupCommit, AckConnectionToWrongServerIsReplaced) {
+  ASSERT_TRUE(store.ping(within(10s)).has_value());
+  const RedisServer other;
+  proxy.retarget(other.url());
+  EXPECT_EQ(std::get<Error>(store.acquire(request_for("first"), within(2s))).code, Errc::too_few_acks);
+  proxy.retarget(primary.url());
+  EXPECT_TRUE(std::holds_alternative<Granted>(start_acquire("second").get()));
+}
+
+}  // namespace
+}  // namespace redlease
