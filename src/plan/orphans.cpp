@@ -49,13 +49,6 @@ void Orphans::saw_failed(std::uint64_t ticket, Deadline now) noexcept {
   plan();
 }
 
-void Orphans::saw_unsent(std::uint64_t ticket, Deadline now) noexcept {
-  Entry* entry = find(ticket);
-  if (entry == nullptr) return;
-  entry->next = now;
-  plan();
-}
-
 std::vector<Orphan> Orphans::over(Deadline now) {
   std::vector<Orphan> over;
   if (now < next_over_) return over;

@@ -47,14 +47,13 @@ class Orphans {
   // sent behind its request on the same connection needs no help.
   void hurry(Deadline now) noexcept;
 
-  // Calls send(ticket, orphan, number of the try) for each orphan that is due. The first call that returns false was
-  // not accepted and ends the round.
+  // Calls send(ticket, orphan, number of the try) for every orphan that is due.
   template <class Send>
   void send_due(Deadline now, Send&& send) {
     if (now < next_) return;
     for (Entry& entry : all_) {
       if (entry.next > now) continue;
-      if (!send(entry.ticket, entry.orphan, entry.tries + 1)) break;
+      send(entry.ticket, entry.orphan, entry.tries + 1);
       ++entry.tries;
       if (entry.first_refused == 0 && now >= entry.orphan.refused_after) entry.first_refused = entry.tries;
       entry.next = deadline_after(now, entry.orphan.op_timeout + pause(entry));
@@ -65,8 +64,6 @@ class Orphans {
   // The server answered try `number`: the lease is gone. Returns the orphan if that answer was final.
   std::optional<Orphan> saw_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now);
   void saw_failed(std::uint64_t ticket, Deadline now) noexcept;
-  // The withdrawal was not executed and may be sent again at once.
-  void saw_unsent(std::uint64_t ticket, Deadline now) noexcept;
   // Removes and returns the orphans whose ttl has passed.
   std::vector<Orphan> over(Deadline now);
 

@@ -172,6 +172,7 @@ void Renewer::start() {
   busy_until_ = loop_.cached_now();
   if (wakeup_ != nullptr) return;
   loop_.ensure_thread();
+  backend_.stand_by(true);
   task_.spawn(run());
   if (wakeup_ == nullptr) throw std::bad_alloc();
 }
@@ -200,6 +201,7 @@ Task<void> Renewer::run() {
     until = std::max(now, closed_ ? std::min(until, close_by_) : until);
   } while (!is_finished());
   withdrawals_.cancel();
+  backend_.stand_by(false);
   wakeup_ = nullptr;
   if (closed_) finished_.post();
 }

@@ -87,7 +87,7 @@ Task<void> Renewer::renew(Kept& kept, Deadline now) {
   try {
     const Renewal renewal = co_await backend_.renew(request, limits);
     on_result(renewal);
-  } catch (const std::exception&) {  // no memory, or no thread for the program's store
+  } catch (const std::exception&) {  // out of memory
     kept.plan.saw_unsent(in_flight.number, now);
     out_of_step_ = true;
     if (!stepping_) wakeup_->set();
@@ -143,7 +143,6 @@ void Renewer::send_withdrawals() {
     give_up(orphan, Errc::timed_out, "the server did not answer until then", outbox_);
   orphans_.send_due(now, [this](std::uint64_t id, const Orphan& orphan, std::uint32_t number) {
     withdrawals_.spawn(withdraw_orphan(orphan, id, number));
-    return true;
   });
 }
 

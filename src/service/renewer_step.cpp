@@ -104,6 +104,7 @@ std::span<const TimerHeap::Node> Renewer::take_turn(std::span<TimerHeap::Node> r
 void Renewer::signal(Kept& kept, Outbox& out) {
   ++work_done_;
   if (kept.plan.signal().step == RenewalPlan::Step::lose) {
+    kept.renewals.cancel();  // one that is still queued must not be sent
     kept.plan.lost();
     lose(kept, kept.plan.loss().value_or(LossCause::deadline), out);
     return;

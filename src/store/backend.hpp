@@ -69,6 +69,10 @@ class Backend {
   // Sends a withdrawal behind those requests, if possible. Does not wait.
   virtual void post_withdrawal(const AcquireRequest&, const Doubt&) {}
 
+  // Whether the Renewer has work. A thread that renewals need is started now, since that may be impossible when one is
+  // due. Throws only for `true`.
+  virtual void stand_by(bool) {}
+
   // The steps of a wait. By default there is no queue, and the waiter polls.
   virtual bool has_queue() const noexcept { return false; }
   // Returns whether the waiter is subscribed from the start.

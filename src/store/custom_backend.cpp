@@ -19,28 +19,35 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Runs jobs one after the other, on a thread that ends after a second without any.
+// Runs jobs one after the other, on a thread of its own.
 class Worker {
  public:
   using Job = std::function<void(const std::stop_token&)>;
 
   // Throws std::system_error if no thread can be started.
-  void submit(Job job) {
+  void stand_by(bool wanted) {
     const std::scoped_lock lock(mutex_);
-    if (!running_) {
+    if (wanted && !running_) {
       // The new thread joins the former one, which may still be destroying the program's thread_local objects.
       thread_ = start_thread("redlease-store",
                              [this, former = std::move(thread_)](const std::stop_token& stop) { run(stop); });
       running_ = true;
     }
+    wanted_ = wanted;
+    changed_.notify_one();
+  }
+
+  // Only while it stands by.
+  void submit(Job job) {
+    const std::scoped_lock lock(mutex_);
     jobs_.push_back(std::move(job));
-    submitted_.notify_one();
+    changed_.notify_one();
   }
 
  private:
   void run(const std::stop_token& stop) noexcept {
     std::unique_lock lock(mutex_);
-    while (submitted_.wait_for(lock, stop, Millis(1'000), [this] { return !jobs_.empty(); })) {
+    while (changed_.wait(lock, stop, [this] { return !jobs_.empty() || !wanted_; }) && !jobs_.empty()) {
       const Job job = std::move(jobs_.front());
       jobs_.pop_front();
       lock.unlock();
@@ -51,9 +58,9 @@ class Worker {
   }
 
   std::mutex mutex_;
-  std::condition_variable_any submitted_;
+  std::condition_variable_any changed_;
   std::deque<Job> jobs_;
-  bool running_{false};
+  bool wanted_{false}, running_{false};
   std::jthread thread_;  // the last member: it uses the others
 };
 
@@ -78,6 +85,8 @@ class CustomBackend final : public Backend {
   Task<Released> release(const ReleaseRequest& request, const Limits& limits) override {
     return call<Released>(request, limits, limits.deadline);
   }
+
+  void stand_by(bool wanted) override { worker_->stand_by(wanted); }
 
  private:
   template <class Outcome>

@@ -27,7 +27,7 @@ struct Bench {
     int sent = 0;
     all.send_due(now, [&](std::uint64_t, const Orphan&, std::uint32_t n) {
       number = n;
-      return ++sent > 0;
+      ++sent;
     });
     return sent;
   }
@@ -78,15 +78,6 @@ TEST(Orphans, WithoutAnAnswerThePausesGrowTooAndBeginAfterOpTimeout) {
     ASSERT_EQ(bench.all.next(), now + op_timeout + pause);
     now = bench.all.next();
   }
-}
-
-TEST(Orphans, AWithdrawalThatWasNotAcceptedStaysDue) {
-  Bench bench;
-  bench.add();
-  bench.all.send_due(start, [](std::uint64_t, const Orphan&, std::uint32_t) { return false; });
-  EXPECT_EQ(bench.all.next(), start);
-  EXPECT_EQ(bench.send(start), 1);
-  EXPECT_EQ(bench.number, 1U) << "what was not taken is no try";
 }
 
 TEST(Orphans, ReleasedIsFinalIfRefusedAfterIsUnknown) {
@@ -193,14 +184,6 @@ TEST(Orphans, AForgottenOrphanIsNotWithdrawnButTheOthersAre) {
   EXPECT_EQ(bench.send(start), 1);
   EXPECT_TRUE(bench.all.saw_gone(second, bench.number, true, start));
   EXPECT_TRUE(bench.all.empty());
-}
-
-TEST(Orphans, ARequestThatWasNotExecutedIsSentAgainAtOnce) {
-  Bench bench;
-  const auto ticket = bench.add();
-  bench.send(start);
-  bench.all.saw_unsent(ticket, start + 1ms);
-  EXPECT_EQ(bench.send(start + 1ms), 1);
 }
 
 TEST(Orphans, HurryMakesAllWithdrawalsDueAndTheFirstAnswerFinal) {

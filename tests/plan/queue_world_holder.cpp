@@ -111,7 +111,6 @@ void QueueWorld::send_orphans(Client& client, Deadline now) {
           .ticket = ticket,
           .sent = now,
           .min_hold = orphan.min_hold});
-    return true;
   });
 }
 

@@ -96,7 +96,6 @@ void World::saw_of_orphan(Client& client, const Message& message, Deadline now) 
       }
       break;
     }
-    case Said::again: client.orphans.saw_unsent(message.ticket, now); break;
     default: client.orphans.saw_failed(message.ticket, now);
   }
 }
@@ -186,11 +185,10 @@ void World::send_due(Client& client, Deadline now) {
     note(&client, "sends renewal", number);
     send(client, {.verb = Verb::renew, .number = number, .token = client.token, .sent = now});
   }
+  if (client.orphans.next() > now || !ready(client, now)) return;
   client.orphans.send_due(now, [&](std::uint64_t ticket, const Orphan& orphan, std::uint32_t number) {
-    if (!ready(client, now)) return false;
     send(client,
          {.verb = Verb::release, .number = number, .token = std::stoull(orphan.token), .ticket = ticket, .sent = now});
-    return true;
   });
 }
 

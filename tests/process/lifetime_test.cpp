@@ -176,7 +176,6 @@ TEST_F(Lifetime, HoldingAndRenewingByHandNeedNoThreadAndNoneIsLeftBehindAWait) {
   waiting.wait = Millis(100);
   EXPECT_NE(client.acquire("held", waiting).outcome(), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
-  // The waiter's inbox is kept for half a second, in case that somebody else waits.
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 

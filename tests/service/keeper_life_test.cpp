@@ -3,7 +3,6 @@
 #include <fstream>
 
 #include "keeper_support.hpp"
-#include "redlease/store/batch_executor.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/in_time.hpp"
@@ -67,53 +66,16 @@ TEST_F(LifeOfAKeeper, BeginsWithTheFirstLeaseAndEndsASecondAfterTheLast) {
   EXPECT_EQ(keepers(), 1);
 }
 
-// BatchExecutor of a store in memory, which says when it is flushed.
-class ToldUpkeep final : public BatchExecutor {
- public:
-  ToldUpkeep(std::unique_ptr<BatchExecutor> executor, std::function<void()>& flushed)
-      : executor_(std::move(executor)), flushed_(flushed) {}
-  bool ready(LeaseClock::duration limit) override { return executor_->ready(limit); }
-  void add(const Task& task) override { executor_->add(task); }
-  void flush(const Limits& limits) override {
-    executor_->flush(limits);
-    flushed_();
+// It may be impossible to start a thread when a renewal is due.
+TEST(CustomStore, WorkerThreadRunsForAsLongAsALeaseIsKept) {
+  Client client(std::make_shared<SpyStore>(std::make_shared<MemoryStore>()));
+  for (int i = 0; i < 2; ++i) {
+    std::optional<LeaseGuard> guard(guarded(client, "lease", kept(600s)));
+    pause_for(1'300ms);
+    EXPECT_EQ(threads_named("redlease-store"), 1);
+    guard.reset();
+    EXPECT_TRUE(eventually([] { return threads_named("redlease-store") == 0; }, 10s));
   }
-  void wait(Deadline until, News& news) override { executor_->wait(until, news); }
-  void wake() noexcept override { executor_->wake(); }
-
- private:
-  std::unique_ptr<BatchExecutor> executor_;
-  std::function<void()>& flushed_;
-};
-
-class StoreOfToldUpkeeps final : public SpyStore {
- public:
-  StoreOfToldUpkeeps() : SpyStore(std::make_shared<MemoryStore>()) {}
-  std::function<void()> flushed{[] {}};
-  std::unique_ptr<BatchExecutor> batch_executor() override {
-    return std::make_unique<ToldUpkeep>(SpyStore::batch_executor(), flushed);
-  }
-};
-
-TEST(LifeOfAKeepersThread, IsNotOverWhereALeaseComesAtItsVeryEnd) {
-  const auto store = std::make_shared<StoreOfToldUpkeeps>();
-  const auto events = std::make_shared<KeeperEvents>();
-  std::atomic<bool> armed{false}, taken_late{false};  // used until the Client has ended
-  Client client(store, {.observer = events});
-  std::optional<LeaseGuard> late;
-  // Between the thread's last look at what there is to do and its end.
-  store->flushed = [&] {
-    if (!armed.exchange(false)) return;
-    late.emplace(guarded(client, "late", kept(600ms)));
-    taken_late = true;
-  };
-  { const LeaseGuard first = guarded(client, "first", kept(30s)); }
-  pause_for(900ms);  // of the second that it lingers
-  armed = true;
-  ASSERT_TRUE(eventually([&] { return taken_late.load(); }));
-  EXPECT_TRUE(eventually([&] { return events->renewals >= 3; })) << "nobody renews it";
-  EXPECT_TRUE(late->held());
-  late.reset();
 }
 
 TEST_F(LifeOfAKeeper, LeavesNeitherThreadsNorDescriptorsHoweverOftenItIsLived) {

@@ -228,19 +228,11 @@ class DoubtfulStore final : public SpyStore {
  public:
   DoubtfulStore() : SpyStore(std::make_shared<MemoryStore>()) {}
   Acquisition acquire(const AcquireRequest&, const Limits&) override {
-    return Doubtful{std::make_unique<Forgotten>(), Error{Errc::unknown_outcome, "nobody knows"}};
+    return Doubtful{Doubt(), Error{Errc::unknown_outcome, "nobody knows"}};
   }
   Released release(std::string_view, std::string_view, const Limits&) override {
     return {ReleaseOutcome::unavailable, {}, {Errc::not_ready, "not now"}};
   }
-
- private:
-  struct Forgotten final : Doubt {
-    bool can_retry() noexcept override { return false; }
-    Acquisition retry(const AcquireRequest&, const Limits&) override { return Error{Errc::timed_out, "no"}; }
-    Released withdraw(const Limits&) override { return {ReleaseOutcome::unavailable, {}, {Errc::not_ready, "no"}}; }
-    void abandon() noexcept override {}
-  };
 };
 
 TEST(OrphanedLeases, BeyondABoundAreGivenUpTheOldestFirst) {

@@ -35,7 +35,7 @@ class Life {
       : truth_(server.unix_url()),
         name_(name),
         client_("redis://localhost:" + std::to_string(server.port()),
-                {.max_inboxes = 1, .name = name, .key_prefix = name + ":"}) {}
+                {.name = name, .key_prefix = name + ":"}) {}
 
   void live() {
     Told steady_loss;
@@ -76,7 +76,6 @@ class Life {
     return guarded(client_, key, {.ttl = renew ? ttl : ttl / 2, .renew = renew, .on_lost = told.recorder()});
   }
 
-  // One with an inbox of its own, one at that which all others share.
   void hand_over() {
     Lease first = taken(client_, "turns", {.ttl = 20s});
     std::atomic<int> turns{0};
