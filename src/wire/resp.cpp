@@ -110,6 +110,10 @@ struct ReplyBuilder {
     reader->elements_ += elements;
     reply->kind = Reply::Kind::array;
     reply->elements = elements;
+    if (depth == 1 && reply->items.empty() && !reader->spare_items_.empty()) {
+      reply->items.swap(reader->spare_items_.back());
+      reader->spare_items_.pop_back();
+    }
     return with_memory(task, reply, [&] {
       if (reply->items.size() < elements) reply->items.resize(elements);
     });
@@ -167,6 +171,15 @@ ReplyReader::ReplyReader() {
 }
 
 ReplyReader::~ReplyReader() = default;
+
+void ReplyReader::recycle(Reply& reply) noexcept {
+  reply.elements = 0;
+  try {
+    spare_items_.emplace_back().swap(reply.items);
+  } catch (const std::bad_alloc&) {
+    // A later reply allocates its own.
+  }
+}
 
 void ReplyReader::restore_limits() noexcept {
   element_limit_ = max_elements, byte_limit_ = max_bytes;

@@ -62,6 +62,8 @@ class ReplyReader {
 
   /// The reply that next() parsed; valid until the next call of next(). It may be moved from.
   Reply& reply() noexcept { return root_; }
+  /// Takes back the memory of an array that was moved from reply(), for a later one.
+  void recycle(Reply&) noexcept;
 
   /// Raises the size limits to fit the slot map of any cluster.
   void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
@@ -81,6 +83,7 @@ class ReplyReader {
   };
   std::unique_ptr<redisReader, Free> reader_;
   Reply root_;
+  std::vector<std::vector<Reply>> spare_items_;  // at most as many as were in use at once
   std::size_t elements_{0}, bytes_{0};
   std::size_t element_limit_{max_elements}, byte_limit_{max_bytes};
   bool short_of_memory_{false};

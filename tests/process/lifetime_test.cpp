@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "in_child.hpp"
+#include "os/config.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/in_time.hpp"
@@ -198,8 +199,9 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
     server.pause();
     for (int i = 0; i < 100; ++i) (void)mortal.try_acquire("doubtful", brisk);
     server.resume();
-    // What is still owed is kept, and not for ever.
-    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_files() <= before + 2; }))
+    // Replaced connections are kept until they have answered.
+    constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe
+    ASSERT_TRUE(eventually([&] { return mortal.ping().has_value() && open_files() <= before + 2 * per_loop; }))
         << open_files() - before << " descriptors";
   }
   EXPECT_EQ(open_files(), before);

@@ -4,8 +4,16 @@
 #include <cstdint>
 
 #include "redlease/clock.hpp"
+#include "support/sanitized.hpp"
 
 namespace redlease::testing_support {
+
+// With AddressSanitizer the library allocates each coroutine frame anew.
+#if defined(REDLEASE_SANITIZED) && !defined(REDLEASE_THREAD_SANITIZED)
+inline constexpr bool frames_are_pooled = false;
+#else
+inline constexpr bool frames_are_pooled = true;
+#endif
 
 // Of this thread so far.
 std::uint64_t allocations() noexcept;

@@ -129,6 +129,7 @@ TEST_F(ShortMemoryIn, AGuardsEndEndsNothingElse) {
     return std::make_unique<LeaseGuard>(guarded(client, key, kept));
   };
   each_allocation("~LeaseGuard", guard, [](std::unique_ptr<LeaseGuard>& it, ShortMemory&) { it.reset(); });
+  if (!frames_are_pooled) return;
   each_allocation("LeaseGuard::release", guard, [](std::unique_ptr<LeaseGuard>& it, ShortMemory& memory) {
     const ReleaseOutcome outcome = it->release();
     memory.end();

@@ -34,8 +34,7 @@ class Life {
   Life(const RedisServer& server, const std::string& name)
       : truth_(server.unix_url()),
         name_(name),
-        client_("redis://localhost:" + std::to_string(server.port()),
-                {.name = name, .key_prefix = name + ":"}) {}
+        client_("redis://localhost:" + std::to_string(server.port()), {.name = name, .key_prefix = name + ":"}) {}
 
   void live() {
     Told steady_loss;
@@ -161,6 +160,7 @@ TEST(ShortMemory, ForAWhileEndsNothing) {
 
 // What a renewal needs was had before.
 TEST(ShortMemory, LeavesLeasesKept) {
+  if (!frames_are_pooled) GTEST_SKIP() << "each renewal allocates";
   const RedisServer server;
   for (const std::string& url : {server.url(), std::string("memory:")}) {
     unless_stalled(150ms, [&]() -> std::string {

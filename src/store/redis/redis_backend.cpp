@@ -31,6 +31,13 @@ void add_doubt(Doubt& doubt, const Response& response) noexcept {
   doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
 }
 
+// For a reply that has been decoded, so that the next of its kind allocates nothing.
+void recycle_reply(Execution& execution) noexcept {
+  if (execution.reply.items.empty()) return;
+  Connection* const connection = execution.node->commands.find(execution.connection);
+  if (connection != nullptr) connection->reader().recycle(execution.reply);
+}
+
 template <class T>
 Result<T> named_result(std::string_view verb, std::string_view key, Result<T> result) {
   if (result.has_value()) return result;
@@ -50,6 +57,7 @@ Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& requ
   for (int count = 1;; ++count) {
     Execution execution = co_await execute(*router_, command, limits);
     Attempt attempt{decode_acquire(execution), execution.node};
+    recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
     execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
@@ -104,6 +112,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
                         .single_key_from = Deadline::min()};
   Execution execution = co_await execute(*router_, command, limits);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
+  recycle_reply(execution);
 
   // Without acknowledgements it is unknown, and the old deadline still holds.
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
