@@ -89,6 +89,22 @@ TEST_F(ManyWaiters, OnesStopIsNoOthersBusiness) {
   expect_no_queue();
 }
 
+TEST_F(ManyWaiters, UserWithoutUnsubscribeServesAllWaitersAndLeaksNoChannel) {
+  raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", "-unsubscribe"});
+  Client client("redis://limited:pw@127.0.0.1:" + std::to_string(server.port()));
+  Lease lease = taken(client, key);
+  std::vector<std::jthread> crew;
+  for (int i = 0; i < 4; ++i) {  // the first channel expires while the last waiter still waits
+    crew.emplace_back([&] { stay(room, lease_of(client.acquire(key, patient_for(30s, 60s))), 300ms); });
+  }
+  ASSERT_TRUE(await_queued(4));
+  lease.release();
+  crew.clear();
+  EXPECT_EQ(room.entries(), 4);
+  expect_exclusion();
+  expect_nothing_left(1s);
+}
+
 struct Counts : Observer {
   std::atomic<int> connects{0}, answers{0};
   void connected(const Event&) noexcept override { ++connects; }

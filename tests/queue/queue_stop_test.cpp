@@ -53,7 +53,8 @@ class QueueAndStops : public QueueFaults {
 void QueueAndStops::race(bool stopped, Client& of_a, int rounds) {
   Client holder(server.unix_url()), of_b(server.unix_url());
   for (int round = 0; round < rounds; ++round) {
-    const auto offset = stopped ? (round % 41 - 20) * 30us : (round % 41 - 35) * 700us;
+    auto offset = stopped ? (round % 41 - 20) * 30us : (round % 41 - 35) * 700us;
+    if (!stopped && round > 40) offset = -round * 1ms;  // after slow replies, a waiter sends its last request earlier
     const Witness witness;
     Lease lease = taken(holder, key);
     std::stop_source source;
