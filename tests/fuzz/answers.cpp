@@ -1,17 +1,15 @@
 // What each command makes of a reply. Whatever a server or a proxy says, an error never counts as a grant, a renewal or
 // a release, and each failure says why.
+#include <memory>
 #include <optional>
 #include <variant>
 
 #include "fuzz/fuzz.hpp"
 #include "fuzz/server.hpp"
-#include "store/quorum/fenced_call.hpp"
-#include "store/redis/acquire_command.hpp"
-#include "store/redis/fenced_set_command.hpp"
-#include "store/redis/inspect_command.hpp"
-#include "store/redis/release_command.hpp"
-#include "store/redis/renew_command.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "store/quorum/quorum_backend.hpp"
 #include "store/redis/replica_acks.hpp"
+#include "store/redis/replies.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;
@@ -50,68 +48,84 @@ void check_released(const Released& released, bool error_reply) {
   }
 }
 
-void acquire(Connection& connection, Deadline sent) {
-  const AcquireAnswer answer = AcquireCommand::decode(answer_of(connection, sent), Deadline::max());
-  if (const auto* granted = std::get_if<Granted>(&answer.outcome)) {
-    check(!connection.reply().is_error(), "an error is no grant");
+void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_reply) {
+  if (const auto* granted = std::get_if<Granted>(&outcome)) {
+    check(!error_reply, "an error is no grant");
     check(granted->fence > FencingToken{0} && granted->counted_from == sent, "a grant has a fence and a beginning");
-  } else if (const auto* busy = std::get_if<Busy>(&answer.outcome)) {
+  } else if (const auto* busy = std::get_if<Busy>(&outcome)) {
     check(!busy->remaining || *busy->remaining >= Millis(0), "no time is left, or some");
-  } else if (const auto* doubtful = std::get_if<Doubtful>(&answer.outcome)) {
+  } else if (const auto* doubtful = std::get_if<Doubtful>(&outcome)) {
     check(doubtful->error.code == Errc::unknown_outcome, "a doubt is called one");
     check_failure(doubtful->error);
   } else {
-    check_failure(std::get<Error>(answer.outcome));
+    check_failure(std::get<Error>(outcome));
   }
-  // The server's time decides until when it executes the next request.
-  (void)NotAfter(connection, deadline_in(Millis(1'000)));
 }
 
-// All three servers of a quorum give the same answers, to the request and to what follows it.
-void acquire_at_quorum(Connection& connection, Deadline sent) {
-  static const QuorumNodes nodes(parse_quorum("quorum:redis://a,redis://b,redis://c"), Millis(0), Millis(600'000));
-  const bool error_reply = connection.reply().is_error();
+// All three servers of a quorum give these replies to scripts, and repeat the last one.
+void use_quorum(std::string_view lines, bool error_reply) {
+  static const auto servers = parse_quorum("quorum:redis://a,redis://b,redis://c");
+  const auto server = [lines, reply = std::string()](std::string_view command) mutable -> std::string {
+    if (command == "TIME") return fuzz::replies_in("[\n$1700000000\n$0\n]");
+    if (!command.starts_with("EVAL")) return "+OK\r\n";
+    if (!lines.empty()) reply = fuzz::take_reply(lines);
+    return reply;
+  };
+  const ManualClock clock;
+  const auto call = [&](auto start) {
+    fuzz::FakeSystem system(server);
+    const Limits limits = system.limits();
+    QuorumBackend backend(system.loop(), std::make_shared<Quorum>(servers, Millis(0)), {&clock, Millis(600'000)},
+                          "quorum");
+    return system.loop().run([&] { return start(backend, limits); });
+  };
+  // A request may be sent again after an error, and get the next reply.
+  fuzz::take_reply(lines);
+  const bool only_errors = error_reply && lines.empty();
+
   const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
-  AcquireCall acquiring(nodes, request, deadline_in(Millis(1'000)), 0);
-  AdoptCall adopting(nodes, key, token, Millis(10'000));
-  for (FencedCall* call : {static_cast<FencedCall*>(&acquiring), static_cast<FencedCall*>(&adopting)}) {
-    for (std::size_t node = 0; node < nodes.size(); ++node) {
-      (void)call->call(node, connection);
-      call->saw(node, answer_of(connection, sent), &connection);
-    }
-    for (std::size_t node = 0; node < nodes.size(); ++node) {
-      if (call->more(node, connection) != nullptr) call->saw(node, answer_of(connection, sent), &connection);
-    }
-    check(!error_reply || call->round().outcome() != AcquireRound::Outcome::acquired, "errors are no majority");
-  }
-  (void)acquiring.busy();
-  check_failure(acquiring.error());
-  (void)adopting.renewal(sent);
+  Doubt doubt;
+  const auto acquire = [&](Backend& backend, const Limits& limits) { return backend.acquire(request, doubt, limits); };
+  check_acquisition(call(acquire), clock.now(), only_errors);
+  const RenewRequest adoption{.key = key, .token = token, .ttl = request.ttl, .adopt = true};
+  const auto adopt = [&](Backend& backend, const Limits& limits) { return backend.renew(adoption, limits); };
+  check_renewal(call(adopt), clock.now(), only_errors);
 }
 
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
-  const std::string bytes = fuzz::replies_in(fuzz::text_of(data, size));
-  const auto connection = fuzz::answered(bytes);
-  if (!connection) return 0;
-  const bool error_reply = connection->reply().is_error();
+  const std::string_view lines = fuzz::text_of(data, size);
+  const auto reply = fuzz::first_reply(lines);
+  if (!reply) return 0;
+  const bool error_reply = reply->is_error();
   const Deadline sent = LeaseClock::now();
-  const auto answer = [&] { return answer_of(*connection, sent); };
-  acquire(*connection, sent);
-  acquire_at_quorum(*connection, sent);
-  check_renewal(RenewCommand::decode(answer()), sent, error_reply);
-  check_renewal(AdoptCommand::decode(answer()), sent, error_reply);
-  for (const Leaving leaving : {Leaving::release, Leaving::withdraw}) {
-    check_released(ReleaseCommand::decode(answer(), leaving), error_reply);
+  Response response;
+  const auto answer = [&]() -> Response& {
+    response = {
+        .delivery = Delivery::replied, .reply = *reply, .server = "server", .received_at = sent, .counted_from = sent};
+    interpret_error(response);
+    return response;
+  };
+  const AcquireReply acquired = decode_acquire(answer());
+  check_acquisition(acquired.outcome, sent, error_reply);
+  // The server's time decides until when it executes the next request.
+  ServerClock clock;
+  clock.on_sample(sent, sent, acquired.server_time);
+  check(clock.upper_bound(sent + Millis(1'000)) > 0, "a server's time is after its epoch");
+  use_quorum(lines, error_reply);
+  check_renewal(decode_renew(answer()), sent, error_reply);
+  check_renewal(decode_adopt(answer()), sent, error_reply);
+  for (const ReleaseKind kind : {ReleaseKind::release, ReleaseKind::withdraw}) {
+    check_released(decode_release(answer(), kind), error_reply);
   }
-  check_result(BreakCommand::decode(answer()), error_reply);
-  check_result(FencedSetCommand::decode(answer()), error_reply);
-  const auto info = InspectCommand::decode(answer());
+  check_result(decode_break(answer()), error_reply);
+  check_result(decode_fenced_set(answer()), error_reply);
+  const auto info = decode_inspect(answer());
   check_result(info, error_reply);
   if (info.has_value()) check(info.value().queue.size() == info.value().waiting.size(), "both lists are one queue");
   for (const Acks acks : {Acks{1, false}, Acks{1, true}}) {
-    const auto too_few = too_few_acks(connection->reply(), acks, connection->server());
+    const auto too_few = too_few_acks(*reply, acks, "server");
     check(too_few || !error_reply, "an error is no acknowledgement");
     if (too_few) check_failure(*too_few);
   }

@@ -1,15 +1,18 @@
 #pragma once
-// A server that answers with given bytes, whatever it is asked.
+// Servers that answer with the fuzzer's replies.
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "fuzz/fuzz.hpp"
-#include "redlease/endpoint.hpp"
-#include "wire/connection.hpp"
-#include "wire/handshake.hpp"
-#include "wire/transport.hpp"
+#include "io/loop.hpp"
+#include "wire/resp.hpp"
 
 namespace redlease::fuzz {
 
@@ -40,36 +43,77 @@ inline std::string replies_in(std::string_view lines) {
   return replies;
 }
 
-class GivenBytes final : public detail::Transport {
- public:
-  // Sends `greeting` first, and `bytes` only after that was read.
-  GivenBytes(std::string_view greeting, std::string_view bytes) : greeting_(greeting), bytes_(bytes) {}
+inline std::optional<detail::Reply> first_reply(std::string_view lines) {
+  detail::ReplyReader reader;
+  reader.feed(take_reply(lines));
+  if (reader.next() != detail::ReplyReader::State::ready) return std::nullopt;
+  return std::move(reader.reply());
+}
 
-  detail::Io write(std::string_view bytes, const Limits&) noexcept override { return {bytes.size()}; }
-  detail::Io read(std::span<char> into, const Limits&) noexcept override {
-    std::string_view& from = greeting_.empty() ? bytes_ : greeting_;
-    const std::size_t size = from.copy(into.data(), into.size());
-    from.remove_prefix(size);
-    return {size, size > 0 ? detail::IoStatus::ok : detail::IoStatus::closed};
+// A loop without sockets, threads or real time. Every address leads to a copy of one server.
+class FakeSystem final : public detail::System {
+ public:
+  // The reply to a command of this name. Empty: the server closes the connection.
+  using Server = std::function<std::string(std::string_view command)>;
+
+  // A stopped loop starts no thread, so an input always takes the same course.
+  explicit FakeSystem(Server server) : server_(std::move(server)) { loop_.stop(); }
+  detail::Loop& loop() noexcept { return loop_; }
+  Limits limits() const noexcept { return {now_ + 20 * poll_time, {}}; }
+
+  Deadline now() noexcept override { return now_; }
+  std::uint32_t random_seed() noexcept override { return 1; }
+  detail::Task<Result<detail::Resolved>> resolve(detail::Loop&, const std::string&, std::uint16_t,
+                                                 const Limits&) override {
+    detail::Resolved host;
+    host.addresses.emplace_back();
+    co_return host;
   }
-  bool quiet() noexcept override { return false; }
+  std::unique_ptr<detail::Stream> connect(const detail::SocketAddress&, std::error_code&) override {
+    return std::make_unique<FakeStream>(server_);
+  }
+  void poll(std::span<pollfd> descriptors, LeaseClock::duration) noexcept override {
+    now_ += poll_time;
+    for (pollfd& each : descriptors) each.revents = each.fd == fake_descriptor ? each.events : short{0};
+  }
 
  private:
-  std::string_view greeting_, bytes_;
+  static constexpr Millis poll_time{1};
+  static constexpr int fake_descriptor = 1'000'000;
+
+  class FakeStream final : public detail::Stream {
+   public:
+    explicit FakeStream(Server server) : server_(std::move(server)) {}
+    int descriptor() const noexcept override { return fake_descriptor; }
+    void shutdown() const noexcept override { closed_ = true; }
+
+    detail::Transfer send(std::string_view bytes) noexcept override {
+      commands_.feed(bytes);
+      while (!closed_ && commands_.next() == detail::ReplyReader::State::ready) {
+        const std::string reply = server_(commands_.reply().items[0].text);
+        closed_ = reply.empty();
+        replies_ += reply;
+      }
+      return {.bytes = bytes.size()};
+    }
+    detail::Transfer receive(std::span<char> buffer) noexcept override {
+      using Status = detail::Transfer::Status;
+      if (replies_.empty()) return {closed_ ? Status::closed : Status::would_block};
+      const std::size_t size = replies_.copy(buffer.data(), buffer.size());
+      replies_.erase(0, size);
+      return {.bytes = size};
+    }
+
+   private:
+    Server server_;
+    detail::ReplyReader commands_;
+    std::string replies_;
+    mutable bool closed_{false};
+  };
+
+  const Server server_;
+  Deadline now_{Millis(1'000'000)};
+  detail::Loop loop_{"fuzz", nullptr, *this};
 };
-
-// A connection whose handshake is over. `bytes` must outlive it.
-inline std::unique_ptr<detail::Connection> connected(std::string_view bytes) {
-  static const Endpoint endpoint = parse_endpoint("redis://server");
-  detail::Handshake handshake(endpoint, true);
-  return detail::Connection::open(endpoint, std::make_unique<GivenBytes>("+PONG\r\n", bytes), handshake, {}).value();
-}
-
-// A connection that has read the first reply in `bytes`; null if there is none.
-inline std::unique_ptr<detail::Connection> answered(std::string_view bytes) {
-  auto connection = connected(bytes);
-  if (connection->call("any command", {}) != detail::Delivery::answered) return nullptr;
-  return connection;
-}
 
 }  // namespace redlease::fuzz

@@ -6,6 +6,8 @@
 #include "fuzz/server.hpp"
 #include "store/cluster/slots.hpp"
 #include "store/quorum/quorum_nodes.hpp"
+#include "wire/connect.hpp"
+#include "wire/dialer.hpp"
 #include "wire/sentinel_query.hpp"
 #include "wire/server_errors.hpp"
 
@@ -15,28 +17,36 @@ using fuzz::check;
 
 namespace {
 
-void shake_hands(std::string_view bytes) {
+// Gives one reply to each command, and closes the connection when there are no more.
+fuzz::FakeSystem::Server replying(std::string_view lines) {
+  return [lines](std::string_view) mutable { return lines.empty() ? std::string() : fuzz::take_reply(lines); };
+}
+
+void shake_hands(std::string_view lines) {
   static const Endpoint endpoint = [] {
     Endpoint with_all = parse_endpoint("redis://user:password@server/1");
     with_all.client_name = "name";
     return with_all;
   }();
-  for (const auto pace : {Handshake::Pace::together, Handshake::Pace::one_by_one}) {
-    Handshake handshake(endpoint, false, pace);
-    const auto opened = Connection::open(endpoint, std::make_unique<fuzz::GivenBytes>("", bytes), handshake, {});
-    if (!opened.has_value()) {
-      check(opened.error().code && !opened.error().detail.empty(), "a failure says why");
-      continue;
-    }
-    const auto time = opened.value()->server_time_at_most(LeaseClock::now());
-    check(!time || *time >= 0, "a server's time is after its epoch");
-  }
+  fuzz::FakeSystem system(replying(lines));
+  const Limits limits = system.limits();
+  Dialer dialer(system.loop(), endpoint);
+  const Opened opened = system.loop().run([&] { return dialer.open(limits); });
+  if (!opened.has_value()) return check(opened.error().code && !opened.error().detail.empty(), "a failure says why");
+  const auto time = opened.value()->state().clock.upper_bound(system.now());
+  check(!time || *time >= 0, "a server's time is after its epoch");
 }
 
-void ask_a_sentinel(std::string_view bytes) {
-  const auto answer = query_sentinel(*fuzz::connected(bytes), "primary", {});
+void ask_a_sentinel(std::string_view lines) {
+  static const Endpoint endpoint = parse_endpoint("redis://sentinel");
+  fuzz::FakeSystem system(replying(lines));
+  const Limits limits = system.limits();
+  Loop& loop = system.loop();
+  const auto connection = loop.run([&] { return connect(loop, endpoint, limits); }).value();
+  const auto answer = loop.run([&] { return query_sentinel(*connection, "primary", limits); });
   if (!answer.has_value()) return check(!answer.error().detail.empty(), "a failure says why");
   check(!answer.value().host.empty() && answer.value().port != 0, "a primary has a host and a port");
+  const std::string bytes = fuzz::replies_in(lines);
   check(bytes.find(std::to_string(answer.value().port) + "\r\n") != bytes.npos, "its port is read as it stands there");
 }
 
@@ -78,12 +88,12 @@ void read_slots(const Reply& reply) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
-  const std::string bytes = fuzz::replies_in(fuzz::text_of(data, size));
-  shake_hands(bytes);
-  ask_a_sentinel(bytes);
-  const auto connection = fuzz::answered(bytes);
-  if (!connection) return 0;
-  const Reply& reply = connection->reply();
+  const std::string_view lines = fuzz::text_of(data, size);
+  shake_hands(lines);
+  ask_a_sentinel(lines);
+  const auto first = fuzz::first_reply(lines);
+  if (!first) return 0;
+  const Reply& reply = *first;
   if (reply.is_error()) {
     read_redirection(reply.text);
     (void)advised({classify_refusal(reply.text), std::string(quotable(reply.text))}, reply.text);
