@@ -52,7 +52,7 @@ script 'a token that was given back gets nothing' acquire "/^  if mark == '-'/d"
   min_hold_test MinHoldQueue.ALateQuestionTakesNoPlaceAndLengthensNothing
 script 'the holder gets its fence again' acquire '/^  if since then return/d' \
   queue_test QueueOrder.AskingBesideAGrantAnswersTheSameFence
-script 'a free lease goes to the first waiter' acquire 's/^  if .* and waiters > 0 then/  if false then/' \
+script 'a free lease goes to the first waiter' acquire 's/^  if waiters ~= 0 and .* then/  if false then/' \
   queue_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
 script 'the first waiter takes the free lease when it asks' acquire 's/local asker = token/local asker = false/' \
   queue_test QueueOrder.AWaiterWhoseTurnItIsTakesTheFreeLeaseAndThoseBehindStay

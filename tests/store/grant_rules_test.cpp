@@ -80,6 +80,16 @@ TEST_F(GrantRules, FenceAheadOfClockIsKeptLonger) {
   }
 }
 
+TEST_F(GrantRules, MetaOutlivesTtlAndRetentionBySixToTwelveHours) {
+  for (const long long ttl : {60'000, 9'999'999, 86'400'000}) {
+    for (const long long kept : {1'000, 9'999'999, 86'400'000}) {
+      run({"acquire", Scripts::acquire, {"t", std::to_string(ttl), "0", "0", "host:1 ", std::to_string(kept)}}, 0, 0);
+      const Millis spare(truth.pttl(meta) - ttl - kept);
+      EXPECT_TRUE(spare > 6h && spare <= 12h) << ttl << ", " << kept << ": " << spare.count();
+    }
+  }
+}
+
 TEST_F(GrantRules, RaisedFenceIsKeptLonger) {
   run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days)}, "old"}, clock_fence, 0);
   EXPECT_GT(Millis(truth.pttl(meta)), 240h + 10min);

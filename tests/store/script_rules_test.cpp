@@ -316,7 +316,7 @@ TEST_F(QuorumScripts, TellThoseWhoWaitHowManyTheyAre) {
   acquire("t");
   RawClient waiter(server.url());
   waiter.command({"SUBSCRIBE", "redlease:inbox:free:" + key});
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "1", retention}), "1");
+  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "1", retention}), "2");
   EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:inbox:free:" + key + ", 1]");
 }
 

@@ -13,7 +13,7 @@ local keys,args=KEYS,ARGV
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
 local token,ttl,not_after,retention,how=args[1],args[2],args[3],args[6],args[7]
 local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
+if holder and type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 local leave,busy
 if how then
 leave=function()
@@ -115,7 +115,7 @@ end
 if since then return old_fence..' '..now_text end
 else
 local waiters=call('ZCARD',queue_key)
-if type(waiters)=='number' and waiters>0 then
+if waiters~=0 and type(waiters)=='number' then
 local asker=token
 local next_holder,next_ttl,searched,unheard
 local seen_of,alive_until
@@ -160,14 +160,17 @@ local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -211,16 +214,19 @@ end
 local floor,who=args[4],args[5]
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
@@ -230,7 +236,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
-inline constexpr std::string_view acquire_sha = "24c3663134c084c2cee2aa295937eaefdfcfb264";
+inline constexpr std::string_view acquire_sha = "7fca18144feaa6ee6cc21643716dca6c82e5c148";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall
@@ -268,21 +274,24 @@ if since then return {1,old_fence} end
 local floor,who='0',''
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 return {1,fence_text}
 )lua";
-inline constexpr std::string_view adopt_sha = "010856560721192d01dc66367aad23a78d599eb0";
+inline constexpr std::string_view adopt_sha = "27cb4b71f220fe7b2992d3e376908dae317c0806";
 
 inline constexpr std::string_view break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -337,14 +346,17 @@ local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -377,7 +389,7 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 local ends_in=0
 local record=call('GET',meta_key)
 local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
 local wall=call('TIME')
 if not wall.err then
 local last_fence=digits+0
@@ -390,7 +402,7 @@ end
 end
 return unheard and 2 or 1
 )lua";
-inline constexpr std::string_view break_sha = "b6adde29de35919be3566f696b2a9fb520e87103";
+inline constexpr std::string_view break_sha = "f10b207a80d327536dac3bb2bded0923b64c8334";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -505,16 +517,19 @@ now=proposed
 seconds=math.floor(now/1000000)
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
 if fence>2^53 - 2 then return {NO_FENCE} end
 local granted_ttl=ttl
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 if not holder then
@@ -524,7 +539,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return {GRANTED,fence_text,now_text,fence_time}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "6da15b6be9df090b4282f9944804dbaa867d090f";
+inline constexpr std::string_view quorum_acquire_sha = "34de60b23de0d0eb38b83a668c6f5c8cfb564df8";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
 local call=redis.pcall
@@ -559,7 +574,7 @@ local waiting=call('PUBSUB','NUMSUB',channel)
 if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
 local record=call('GET',meta_key)
 local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
 local wall=call('TIME')
 if not wall.err then
 local last_fence=digits+0
@@ -571,7 +586,7 @@ end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_break_sha = "ff0a86c748c6a12bd1d08722530e7b8f0604b750";
+inline constexpr std::string_view quorum_break_sha = "6f8673af563576f1c2236b142869b56b708678f5";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -647,7 +662,7 @@ end
 local ends_in=hold_for>0 and hold_for or 0
 local record=call('GET',meta_key)
 local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
 local wall=call('TIME')
 if not wall.err then
 local last_fence=digits+0
@@ -672,7 +687,7 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_release_sha = "1f8116272e9c359f5e8a1bc079f1256bb79a1f53";
+inline constexpr std::string_view quorum_release_sha = "42915cca81e9f0b0b21b12b5bd06094728863d54";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -726,9 +741,11 @@ local fence=its_fence+0
 if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
 now_text=string.format('%.0f',now - ARGV[6]*1000)
 local clock,granted_ttl=seconds*1048576,ttl
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local stored=call('SET',meta_key,its_fence..' '..token..' '..now_text..' '..ARGV[5],'PX',remember_for)
 if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
 local set=call('SET',key,token,'NX','PX',ttl)
@@ -736,12 +753,13 @@ if not set then return -1 end
 if set.err then return {REFUSED,'SET',set.err,key} end
 return 2
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "56bb744d4623407bdf643bf11c12ae14f073d7da";
+inline constexpr std::string_view quorum_renew_sha = "66c0155dd6b8428af7b82c9f000f58d8bc8ba2c9";
 
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
-local key,meta_key,queue_key,seen_key=KEYS[1],KEYS[2],KEYS[3],KEYS[4]
-local token,retention,own_entry,min_hold=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
+local keys,args=KEYS,ARGV
+local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
+local token,retention,own_entry,min_hold=args[1],args[2],args[3],args[4]
 local holder=call('GET',key)
 local answer,stands=1,false
 local ends_in=not holder and 0
@@ -830,14 +848,17 @@ local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
 local fence=clock
-local last=tonumber(meta and string.match(meta,'^%d+'))
+local last=meta and string.match(meta,'^%d+')
+last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 local low=fence % 10000000
 local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local life=granted_ttl+retention+43200000+(fence>clock and math.ceil((fence - clock)/1048.576) or 0)
-local life_low=life % 10000000
-local remember_for=string.format('%d%07d',(life - life_low)/10000000,life_low)
+local remember_for='43200000'
+if fence>clock or #granted_ttl>7 or #retention>7 then
+local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
+remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+end
 local until_it_asks=string.format('%.0f',lifetime/2)
 next_ttl=subscribers and granted_ttl or until_it_asks
 local set=fence<=2^53 - 2 and
@@ -867,7 +888,7 @@ end
 if unheard then answer=2 end
 if not next_holder then
 local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
+if deleted~=1 and type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 ends_in=0
 end
 end
@@ -875,7 +896,7 @@ end
 if ends_in then
 local record=call('GET',meta_key)
 local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.sub(record,#digits+1,#digits+#token+2)==' '..token..' ' then
+if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
 local wall=call('TIME')
 if not wall.err then
 local last_fence=digits+0
@@ -897,7 +918,7 @@ if holder==token then return answer end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view release_sha = "ad399da4144e81417c13f6c2ac56de26b816a762";
+inline constexpr std::string_view release_sha = "cb95a75a1fcebcfffce9b9874b81893c1e844c20";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]

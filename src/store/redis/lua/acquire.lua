@@ -21,7 +21,7 @@ local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
 local token, ttl, not_after, retention, how = args[1], args[2], args[3], args[6], args[7]
 
 local holder = call('GET', key)
-if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
+if holder and type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
 
 -- Waiters alone pay for these functions.
 local leave, busy
@@ -106,7 +106,7 @@ if holder then
   if since then return old_fence .. ' ' .. now_text end
 else
   local waiters = call('ZCARD', queue_key)
-  if type(waiters) == 'number' and waiters > 0 then
+  if waiters ~= 0 and type(waiters) == 'number' then
     local asker = token
     -- insert hand_over
     if next_holder then

@@ -8,8 +8,9 @@
 --   min_hold; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
-local key, meta_key, queue_key, seen_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local token, retention, own_entry, min_hold = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
+local keys, args = KEYS, ARGV
+local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
+local token, retention, own_entry, min_hold = args[1], args[2], args[3], args[4]
 
 local holder = call('GET', key)
 local answer, stands = 1, false
@@ -61,7 +62,7 @@ if holder == token then
     if unheard then answer = 2 end
     if not next_holder then
       local deleted = call('DEL', key)
-      if type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end
+      if deleted ~= 1 and type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end
       ends_in = 0
     end
   end

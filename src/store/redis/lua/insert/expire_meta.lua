@@ -2,7 +2,7 @@
 -- fence, whichever is later. So a fence made from the clock alone is higher. If a command is refused, meta lives longer.
 local record = call('GET', meta_key)
 local digits = type(record) == 'string' and string.match(record, '^%d+')
-if digits and string.sub(record, #digits + 1, #digits + #token + 2) == ' ' .. token .. ' ' then
+if digits and string.find(record, ' ' .. token .. ' ', 1, true) == #digits + 1 then
   local wall = call('TIME')
   if not wall.err then
     local last_fence = digits + 0
