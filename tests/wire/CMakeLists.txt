@@ -1,6 +1,5 @@
 redlease_test(wire_test
-  connect_test.cpp credential_schedule_test.cpp endpoint_test.cpp resolve_test.cpp round_trip_test.cpp transport_test.cpp tls_test.cpp)
+  connect_test.cpp credential_schedule_test.cpp endpoint_test.cpp round_trip_test.cpp tls_stream_test.cpp tls_test.cpp)
 redlease_test(protocol_test
-  connection_test.cpp exchange_test.cpp handshake_test.cpp resp_test.cpp server_errors_test.cpp)
+  connection_test.cpp dialer_test.cpp handshake_test.cpp link_test.cpp resp_test.cpp server_errors_test.cpp)
 redlease_test(other_hiredis_test other_hiredis_test.cpp)
-redlease_test(pool_rules_test pool_rules_test.cpp)

@@ -1,5 +1,3 @@
-#include "wire/connect.hpp"
-
 #include <fcntl.h>
 #include <netinet/tcp.h>
 
@@ -8,6 +6,7 @@
 #include <stop_token>
 #include <thread>
 
+#include "blocking_connect.hpp"
 #include "service/listener.hpp"
 #include "support/in_time.hpp"
 
@@ -18,7 +17,8 @@ namespace {
 using namespace std::chrono_literals;
 
 Error connect_error(const std::string& url, const Limits& limits = within(5s)) {
-  auto result = connect(parse_endpoint(url), limits);
+  Loop loop("test-loop");
+  auto result = connect_blocking(loop, parse_endpoint(url), limits);
   if (!result.has_value()) return result.error();
   ADD_FAILURE() << "connected: " << url;
   return {};
@@ -27,14 +27,14 @@ Error connect_error(const std::string& url, const Limits& limits = within(5s)) {
 bool says(const Error& error, const std::string& part) { return error.detail.find(part) != error.detail.npos; }
 
 void expect_talks(const std::string& url, const Listener& listener) {
-  auto transport = connect(parse_endpoint(url), within(5s));
-  ASSERT_TRUE(transport.has_value()) << transport.error().detail;
+  Loop loop("test-loop");
+  const auto opened = connect_blocking(loop, parse_endpoint(url), within(5s));
+  ASSERT_TRUE(opened.has_value()) << opened.error().detail;
   const OwnedFd peer = listener.accept();
-  EXPECT_EQ(transport.value()->write("ping", within(5s)).bytes, 4U);
+  EXPECT_EQ(::send(peer.get(), "+OK\r\n", 5, MSG_NOSIGNAL), 5);
+  EXPECT_EQ(echoed(*opened.value(), "ping"), "OK");
   char bytes[8];
-  EXPECT_EQ(::recv(peer.get(), bytes, sizeof bytes, 0), 4);
-  EXPECT_EQ(::send(peer.get(), "+OK", 3, MSG_NOSIGNAL), 3);
-  EXPECT_EQ(transport.value()->read(bytes, within(5s)).bytes, 3U);
+  EXPECT_EQ(::recv(peer.get(), bytes, sizeof bytes, 0), 7);
 }
 
 TEST(Connect, ReachesIPv4) {
@@ -98,8 +98,9 @@ TEST(Connect, AFullUnixBacklogTimesOutAtTheDeadlineAndIsPassedWhenItClears) {
   const std::string url = "unix://" + dir.path() + "/s.sock";
   expect_takes(100ms, 150ms, [&] { EXPECT_EQ(connect_error(url, within(100ms)).code, Errc::timed_out); });
 
-  Result<std::unique_ptr<Transport>> late = Error{};
-  std::jthread waiting([&] { late = connect(parse_endpoint(url), within(10s)); });
+  Loop loop("test-loop");
+  Result<std::unique_ptr<Connection>> late = Error{};
+  std::jthread waiting([&] { late = connect_blocking(loop, parse_endpoint(url), within(10s)); });
   for (int i = 0; i < 2; ++i) (void)hole.listener().accept();
   waiting.join();
   EXPECT_TRUE(late.has_value());
@@ -137,43 +138,14 @@ TEST(Connect, ASignalEveryTwoMillisecondsNeitherShortensNorStretchesIt) {
                [&] { EXPECT_EQ(connect_error(hole.listener().url(), within(100ms)).code, Errc::timed_out); });
 }
 
-TEST(DialAny, GoesOnToTheNextAddressAndSharesTheTimeFairly) {
-  const Endpoint named = parse_endpoint("redis://example.org");
-  const ClosedPort closed;
-  const BlackHole hole;
+TEST(Dial, GivesANonBlockingSocketThatNoChildInheritsAndNagleDoesNotDelay) {
   const Listener listener;
-  expect_takes(100ms, 150ms, [&] {
-    auto fd = dial_any(named, {hole.listener().address(), closed.address(), listener.address()}, within(300ms));
-    EXPECT_TRUE(fd.has_value());
-  });
-}
-
-TEST(DialAny, SumsUpWhyEachAddressFailed) {
-  if (!has_ipv6()) GTEST_SKIP() << "this machine has no ::1";
-  const Endpoint named = parse_endpoint("redis://example.org");
-  const ClosedPort v4;
-  const ClosedPort v6("::1");
-  const auto refused = dial_any(named, {v6.address(), v4.address()}, within(5s));
-  ASSERT_FALSE(refused.has_value());
-  EXPECT_EQ(refused.error().code, Errc::connect_failed);
-  EXPECT_EQ(refused.error().detail,
-            "cannot connect to redis://example.org:6379/0: ::1: Connection refused; 127.0.0.1: Connection refused; "
-            "nothing was sent. Is the server running there?");
-
-  const BlackHole hole;
-  const auto late = dial_any(named, {v4.address(), hole.listener().address()}, within(50ms));
-  ASSERT_FALSE(late.has_value());
-  EXPECT_EQ(late.error().code, Errc::timed_out);
-  EXPECT_TRUE(says(late.error(), "127.0.0.1: Connection refused; 127.0.0.1: no answer")) << late.error().detail;
-}
-
-TEST(Dial, GivesABlockingSocketThatNoChildInheritsAndNagleDoesNotDelay) {
-  const Listener listener;
-  const Dialled dialled = dial(listener.address(), within(5s));
-  ASSERT_EQ(dialled.status, IoStatus::ok);
-  const int fd = dialled.fd.get();
+  std::error_code error;
+  const auto stream = System::real().connect(listener.address(), error);
+  ASSERT_NE(stream, nullptr) << error.message();
+  const int fd = stream->descriptor();
   EXPECT_EQ(::fcntl(fd, F_GETFD) & FD_CLOEXEC, FD_CLOEXEC);
-  EXPECT_EQ(::fcntl(fd, F_GETFL) & O_NONBLOCK, 0);
+  EXPECT_EQ(::fcntl(fd, F_GETFL) & O_NONBLOCK, O_NONBLOCK);
   const auto option = [fd](int level, int name) {
     int value = 0;
     socklen_t size = sizeof value;

@@ -1,273 +1,188 @@
-#include "wire/connection.hpp"
-
-#include <gtest/gtest.h>
-
-#include <deque>
 #include <string>
+#include <vector>
 
-#include "wire/handshake.hpp"
-#include "wire/resp.hpp"
+#include "simulated_link.hpp"
 
-using namespace redlease;
-using namespace redlease::detail;
-using namespace std::chrono_literals;
-
+namespace redlease::inline v0 {
 namespace {
 
-// What a test lets a Transport do, in order; when the reads are used up they time out.
-struct Play {
-  std::size_t takes = std::string::npos;  // how many bytes of a write leave before it fails
-  std::deque<std::string> reads;          // "" is the server's closing
-  std::string written;
-  bool quiet = true;
-  bool slow = false;  // 50 us a read
-};
+using ConnectionTest = SimulatedLink;
 
-class PlayedTransport final : public Transport {
- public:
-  explicit PlayedTransport(Play& play) : play_(play) {}
-  Io write(std::string_view bytes, const Limits&) noexcept override {
-    const std::size_t n = std::min(bytes.size(), play_.takes);
-    play_.written += bytes.substr(0, n);
-    return {n, n == bytes.size() ? IoStatus::ok : IoStatus::failed, std::make_error_code(std::errc::broken_pipe)};
-  }
-  Io read(std::span<char> into, const Limits&) noexcept override {
-    if (play_.slow) {
-      for (const Deadline until = deadline_in(50us); LeaseClock::now() < until;) {
-      }
+TEST_F(ConnectionTest, EveryByteThatDidNotLeaveProvesNonExecution) {
+  for (std::size_t taken = 0; taken <= 9; ++taken) {
+    FakePeer& peer = open_peer();
+    peer.room = taken;
+    const std::vector calls{&submit("aaa"), &submit("bbb"), &submit("ccc")};
+    peer.hung_up = true;
+    advance();
+    for (std::size_t i = 0; i < calls.size(); ++i) {
+      EXPECT_EQ(calls[i]->failure(), (i < taken / 3 ? in_doubt : not_executed)(Errc::connection_closed)) << taken;
     }
-    if (play_.reads.empty()) return {0, IoStatus::timed_out, {}};
-    std::string& next = play_.reads.front();
-    const std::size_t n = next.copy(into.data(), into.size());
-    next.erase(0, n);
-    if (next.empty()) play_.reads.pop_front();
-    return {n, n > 0 ? IoStatus::ok : IoStatus::closed, {}};
+    EXPECT_EQ(system_.peers.size(), taken + 1) << "nothing is resent";
   }
-  bool quiet() noexcept override { return play_.quiet && play_.reads.empty(); }
-
- private:
-  Play& play_;
-};
-
-Endpoint endpoint() {
-  Endpoint e;
-  e.display = "redis://test:6379/0";
-  return e;
 }
 
-const std::string time_reply = "*2\r\n$10\r\n1700000000\r\n$6\r\n500000\r\n";
-
-Result<std::unique_ptr<Connection>> open(Play& play, const Endpoint& e) {
-  Handshake handshake(e);
-  return Connection::open(e, std::make_unique<PlayedTransport>(play), handshake, {});
+TEST_F(ConnectionTest, AReplyCutAnywhereIsInDoubt) {
+  const std::string replies = "$3\r\none\r\n$3\r\ntwo\r\n";
+  for (std::size_t came = 0; came <= replies.size(); ++came) {
+    FakePeer& peer = open_peer();
+    const Call &first = submit("a"), &second = submit("b");
+    for (const char byte : replies.substr(0, came)) peer.replies.emplace_back(1, byte);
+    peer.hung_up = true;
+    advance();
+    EXPECT_EQ(first.delivery, came >= replies.size() / 2 ? Delivery::replied : Delivery::in_doubt) << came;
+    EXPECT_EQ(second.delivery, came == replies.size() ? Delivery::replied : Delivery::in_doubt) << came;
+  }
 }
 
-std::unique_ptr<Connection> opened(Play& play) {
-  play.reads.push_back(time_reply);
-  auto connection = open(play, endpoint());
-  EXPECT_TRUE(connection.has_value());
-  play.written.clear();
-  return std::move(connection).value();
+TEST_F(ConnectionTest, ShortWritesKeepBytesAndOffsetsExact) {
+  FakePeer& peer = open_peer();
+  std::string all;
+  std::vector<Call*> calls;
+  for (int number = 100; number < 130; ++number) {
+    peer.room = 2;
+    all += std::to_string(number);
+    calls.push_back(&submit(std::to_string(number)));
+  }
+  peer.room = 15;
+  advance();
+  EXPECT_EQ(peer.received, all.substr(0, 75));
+  peer.hung_up = true;
+  advance();
+  EXPECT_EQ(calls[24]->failure(), in_doubt(Errc::connection_closed));
+  EXPECT_EQ(calls[25]->failure(), not_executed(Errc::connection_closed));
 }
 
-std::string frame() {
-  std::string f;
-  append_command(f, {"PING"});
-  return f;
+TEST_F(ConnectionTest, SendsNothingBehindHalfACommand) {
+  FakePeer& peer = open_peer();
+  peer.room = 2;
+  const Call& half = submit("aaaa", {.timeout = 1ms});
+  advance(2ms);
+  EXPECT_EQ(half.failure(), not_executed(Errc::timed_out));
+  EXPECT_TRUE(peer.closed);
+}
+
+TEST_F(ConnectionTest, HalfWrittenRequestIsCompletedIfOthersFollow) {
+  FakePeer& peer = open_peer();
+  peer.room = 2;
+  const Call &half = submit("aaaa", {.timeout = 1ms}), &next = submit("b");
+  advance(2ms);
+  EXPECT_EQ(half.failure(), in_doubt(Errc::timed_out));
+  peer.room = FakePeer::unlimited;
+  advance();
+  EXPECT_EQ(peer.received, "aaaab");
+  respond(peer, "+A\r\n+B\r\n");
+  EXPECT_EQ(next.reply.text, "B");
+}
+
+TEST_F(ConnectionTest, ALateReplyNeverAnswersALaterQuestion) {
+  FakePeer& peer = open_peer();
+  std::stop_source stop;
+  const Call &late = submit("a", {.timeout = 1ms}), &stopped = submit("b", {.stop = stop.get_token()});
+  abandon(submit("c"));
+  stop.request_stop();
+  advance(2ms);
+  const Call& own = submit("d");
+  respond(peer, "+A\r\n+B\r\n+C\r\n");
+  EXPECT_TRUE(own.pending());
+  respond(peer, "+D\r\n");
+  EXPECT_EQ(own.reply.text, "D");
+  EXPECT_EQ(late.failure(), in_doubt(Errc::timed_out));
+  EXPECT_EQ(stopped.failure(), in_doubt(Errc::cancelled));
+}
+
+TEST_F(ConnectionTest, SettlesWhenTheOwedRepliesHaveCome) {
+  FakePeer& peer = open_peer();
+  submit("a", {.timeout = 1ms});
+  advance(1s);
+  peer.replies = {"+la", "te\r\n"};
+  submit("b");
+  EXPECT_EQ(peer.received, "ab");
+}
+
+TEST_F(ConnectionTest, CloseWhileNobodyPollsPutsNoRequestInDoubt) {
+  FakePeer& peer = open_peer();
+  abandon(submit("a"));
+  peer.replies = {"+A\r\n"};
+  peer.hung_up = true;
+  system_.time += 1ms;
+  submit("b");
+  advance();
+  EXPECT_EQ(peer.received, "a");
+  EXPECT_EQ(system_.peers.at(1).received, "b");
+}
+
+TEST_F(ConnectionTest, ReplyThatHasArrivedWinsOverDeadlineAndStop) {
+  FakePeer& peer = open_peer();
+  std::stop_source stop;
+  const Call& call = submit("a", {.stop = stop.get_token()});
+  system_.time += 1min;
+  stop.request_stop();
+  respond(peer, "+A\r\n");
+  EXPECT_EQ(call.reply.text, "A");
+}
+
+TEST_F(ConnectionTest, PausedProcessReadsAWholeWindowOfRepliesBeforeTimingOut) {
+  FakePeer& peer = open_peer();
+  std::string replies;
+  const Call* last = nullptr;
+  for (int i = 0; i < 512; ++i) {
+    last = &submit("a");
+    replies += std::string(100, '+') + "\r\n";
+  }
+  system_.time += 1min;
+  respond(peer, replies);
+  EXPECT_TRUE(last->has_reply());
+}
+
+TEST_F(ConnectionTest, GarbageIsABadReplyAndTheEndOfTheConnection) {
+  FakePeer& peer = open_peer();
+  const Call& call = submit("a");
+  respond(peer, "HTTP/1.1 400 Bad Request\r\n");
+  EXPECT_EQ(call.failure(), in_doubt(Errc::bad_reply));
+  EXPECT_TRUE(peer.closed);
+}
+
+TEST_F(ConnectionTest, AReplyThatNobodyAskedForAnswersNothing) {
+  for (const std::string surplus : {"+surplus\r\n", "+sur"}) {
+    FakePeer& peer = open_peer();
+    const Call& call = submit("a");
+    respond(peer, "+A\r\n" + surplus);
+    EXPECT_EQ(call.reply.text, "A");
+    EXPECT_TRUE(peer.closed);
+  }
+}
+
+TEST_F(ConnectionTest, BytesThatAlwaysComeJustInTimeDoNotCarryACallPastItsLimit) {
+  FakePeer& peer = open_peer();
+  const Call& call = submit("a", {.timeout = 100us});
+  peer.replies.assign(1'000, "+");
+  advance(200us);
+  EXPECT_EQ(call.failure(), in_doubt(Errc::timed_out));
+  EXPECT_FALSE(peer.replies.empty());
+}
+
+TEST_F(ConnectionTest, OutdatedAddressClosesTheConnection) {
+  std::stop_source outdated;
+  system_.resolved.outdated = outdated.get_token();
+  const FakePeer& peer = open_peer();
+  const Call& sent = submit("a");
+  outdated.request_stop();
+  const Call& unsent = submit("b");
+  advance();
+  EXPECT_TRUE(peer.closed);
+  EXPECT_EQ(sent.failure(), in_doubt(Errc::connection_closed));
+  EXPECT_EQ(unsent.failure(), not_executed(Errc::connection_closed));
+}
+
+TEST(ServerClock, ItsGuessOfTheServersTimeIsNeverTooEarly) {
+  ServerClock clock;
+  const Deadline sent{1s};
+  clock.on_sample(sent, sent + 30ms, 5'000'000);
+  EXPECT_EQ(clock.upper_bound(sent + 30ms), 5'030'000);
+  EXPECT_EQ(clock.error(sent), 30ms);
+  EXPECT_EQ(clock.error(sent + 1000s), 30ms + 10s) << "clocks drift apart";
 }
 
 }  // namespace
-
-TEST(Connection, IntroducesItselfInOneRoundTrip) {
-  Play play;
-  Endpoint e = endpoint();
-  e.user = "app";
-  e.password = "s3cret";
-  e.db = 7;
-  e.client_name = "jobs";
-  play.reads = {"+OK\r\n+OK\r\n+OK\r\n" + time_reply};
-  auto connection = open(play, e);
-  ASSERT_TRUE(connection.has_value());
-  std::string expected;
-  append_command(expected, {"AUTH", "app", "s3cret"});
-  append_command(expected, {"SELECT", "7"});
-  append_command(expected, {"CLIENT", "SETNAME", "jobs"});
-  append_command(expected, {"TIME"});
-  EXPECT_EQ(play.written, expected);
-  EXPECT_GE(connection.value()->server_time_at_most(LeaseClock::now()), 1'700'000'000'500'000);
-}
-
-TEST(Connection, ARefusedNameOrTimeIsNotFatal) {
-  Play play;
-  Endpoint e = endpoint();
-  e.client_name = "jobs";
-  play.reads = {"-NOPERM no\r\n-NOPERM no\r\n"};
-  auto connection = open(play, e);
-  ASSERT_TRUE(connection.has_value());
-  EXPECT_EQ(connection.value()->server_time_at_most(LeaseClock::now()), std::nullopt);
-}
-
-TEST(Connection, ARefusedAuthIsDeniedAndDoesNotShowThePassword) {
-  Play play;
-  Endpoint e = endpoint();
-  e.password = "s3cret";
-  play.reads = {"-WRONGPASS invalid\r\n" + time_reply};
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::denied);
-  EXPECT_NE(connection.error().detail.find("WRONGPASS"), std::string::npos);
-  EXPECT_EQ(connection.error().detail.find("s3cret"), std::string::npos);
-}
-
-TEST(Connection, ARefusedSelectHasItsOwnError) {
-  Play play;
-  Endpoint e = endpoint();
-  e.db = 99;
-  play.reads = {"-ERR DB index is out of range\r\n" + time_reply};
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::unsupported);
-  EXPECT_NE(connection.error().detail.find("SELECT 99"), std::string::npos);
-}
-
-TEST(Connection, AMissingPasswordIsToldAtTheIntroduction) {
-  Play play;
-  play.reads = {"-NOAUTH Authentication required.\r\n"};
-  const auto connection = open(play, endpoint());
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::denied);
-}
-
-TEST(Connection, WhatTheServerSaidBeforeItClosedIsPartOfTheError) {
-  Play play;
-  play.reads = {"-ERR max number of clients reached\r\n", ""};
-  Endpoint e = endpoint();
-  e.client_name = "jobs";
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::connection_closed);
-  EXPECT_NE(connection.error().detail.find("max number of clients"), std::string::npos);
-}
-
-TEST(Connection, EveryByteThatDidNotLeaveProvesNonExecution) {
-  for (std::size_t taken = 0; taken <= frame().size(); ++taken) {
-    Play play;
-    const auto connection = opened(play);
-    play.takes = taken;
-    play.reads = {""};
-    const Delivery delivery = connection->call(frame(), {});
-    EXPECT_EQ(delivery, taken == frame().size() ? Delivery::in_doubt : Delivery::not_executed) << taken;
-    EXPECT_TRUE(connection->dead());
-    EXPECT_EQ(connection->error().code, Errc::connection_closed);
-  }
-}
-
-TEST(Connection, AReplyCutAnywhereIsInDoubt) {
-  const std::string reply = "$5\r\nhello\r\n";
-  for (std::size_t came = 0; came <= reply.size(); ++came) {
-    Play play;
-    const auto connection = opened(play);
-    if (came > 0) play.reads.push_back(reply.substr(0, came));
-    play.reads.emplace_back("");
-    const Delivery delivery = connection->call(frame(), {});
-    EXPECT_EQ(delivery, came == reply.size() ? Delivery::answered : Delivery::in_doubt) << came;
-  }
-}
-
-TEST(Connection, ALateReplyNeverAnswersALaterQuestion) {
-  Play play;
-  const auto connection = opened(play);
-  EXPECT_EQ(connection->call(frame(), {}), Delivery::in_doubt);  // times out
-  EXPECT_TRUE(connection->broken());
-  EXPECT_FALSE(connection->dead());
-  play.reads = {"+late\r\n", "+mine\r\n"};
-  ASSERT_EQ(connection->call(frame(), {}), Delivery::answered);
-  EXPECT_EQ(connection->reply().text, "mine");
-  EXPECT_FALSE(connection->broken());
-}
-
-TEST(Connection, SettlesWhenTheOwedRepliesHaveCome) {
-  Play play;
-  const auto connection = opened(play);
-  (void)connection->call(frame(), {});
-  ASSERT_TRUE(connection->send(frame(), {}));
-  EXPECT_FALSE(connection->drain_owed());
-  play.reads = {"+first\r\n"};
-  EXPECT_FALSE(connection->drain_owed());
-  play.reads = {"+sec", "ond\r\n"};
-  EXPECT_TRUE(connection->drain_owed());
-  EXPECT_FALSE(connection->dead());
-}
-
-TEST(Connection, GarbageIsABadReplyAndTheEndOfTheConnection) {
-  Play play;
-  const auto connection = opened(play);
-  play.reads = {"HTTP/1.1 400 Bad Request\r\n"};
-  EXPECT_EQ(connection->call(frame(), {}), Delivery::in_doubt);
-  EXPECT_EQ(connection->error().code, Errc::bad_reply);
-  EXPECT_TRUE(connection->dead());
-}
-
-TEST(Connection, ItsGuessOfTheServersTimeIsNeverTooEarly) {
-  Play play;
-  const auto connection = opened(play);
-  const Deadline sent{1s};
-  connection->saw_server_time(sent, sent + 30ms, 5'000'000);
-  EXPECT_EQ(connection->server_time_at_most(sent + 30ms), 5'030'000);
-  EXPECT_EQ(connection->server_time_error(sent), 30ms);
-  EXPECT_EQ(connection->server_time_error(sent + 1000s), 30ms + 10s) << "clocks drift apart";
-}
-
-TEST(Connection, AReplyThatNobodyAskedForAnswersNothing) {
-  Play play;
-  const auto connection = opened(play);
-  play.reads = {"+mine\r\n+surplus\r\n"};
-  ASSERT_EQ(connection->call(frame(), {}), Delivery::answered);
-  EXPECT_FALSE(connection->quiet()) << "a pool must not lend it again";
-  EXPECT_EQ(connection->call(frame(), {}), Delivery::not_executed);
-  EXPECT_TRUE(connection->dead());
-}
-
-TEST(Connection, ArgumentsThatAServerRepeatsAreNotPassedOn) {
-  Play play;
-  Endpoint e = endpoint();
-  e.password = "hunter2-secret";
-  play.reads = {"-ERR unknown command 'AUTH', with args beginning with: 'hunter2-secret' \r\n" + time_reply};
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().detail.find("hunter2"), std::string::npos) << connection.error().detail;
-}
-
-TEST(Connection, AFullServerIsNotADeniedPassword) {
-  Play play;
-  Endpoint e = endpoint();
-  e.password = "s3cret";
-  e.db = 1;
-  play.reads = {"-ERR max number of clients reached\r\n", ""};
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::connection_closed);
-  EXPECT_NE(connection.error().detail.find("max number of clients"), std::string::npos);
-}
-
-TEST(Connection, ADeniedPasswordStaysDeniedWhenTheServerCloses) {
-  Play play;
-  Endpoint e = endpoint();
-  e.password = "s3cret";
-  play.reads = {"-WRONGPASS invalid\r\n", ""};
-  const auto connection = open(play, e);
-  ASSERT_FALSE(connection.has_value());
-  EXPECT_EQ(connection.error().code, Errc::denied);
-}
-
-TEST(Connection, BytesThatAlwaysComeJustInTimeDoNotCarryACallPastItsLimit) {
-  Play play;
-  const auto connection = opened(play);
-  play.slow = true;
-  play.reads.assign(100'000, "x");  // a reply that does not end; this transport never looks at the time
-  play.reads.front() = "+";
-  const Delivery delivery = connection->call(frame(), {deadline_in(1ms), {}});
-  EXPECT_GT(play.reads.size(), 50'000U);
-  EXPECT_EQ(delivery, Delivery::in_doubt);
-  EXPECT_EQ(connection->error().code, Errc::timed_out);
-}
+}  // namespace redlease::inline v0

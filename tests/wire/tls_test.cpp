@@ -1,11 +1,11 @@
 #include <openssl/err.h>
 #include <unistd.h>
 
-#include <array>
+#include <memory>
+#include <string>
 
+#include "blocking_connect.hpp"
 #include "tls_server.hpp"
-#include "wire/tls.hpp"
-#include "wire/transport.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -21,16 +21,16 @@ class Tls : public testing::Test {
     return e;
   }
 
-  static std::unique_ptr<Transport> connected(const Endpoint& e) {
-    auto result = connect(e, within(10s));
+  std::unique_ptr<Connection> connected(const Endpoint& e) {
+    auto result = connect_blocking(loop_, e, within(10s));
     EXPECT_EQ(::ERR_peek_error(), 0UL) << "OpenSSL's error queue is the whole thread's";
     if (result.has_value()) return std::move(result).value();
     ADD_FAILURE() << result.error().detail;
     return nullptr;
   }
 
-  static std::string refusal(const Endpoint& e, Errc code = Errc::tls_failed, Millis limit = 10s) {
-    auto result = connect(e, within(limit));
+  std::string refusal(const Endpoint& e, Errc code = Errc::tls_failed, Millis limit = 10s) {
+    auto result = connect_blocking(loop_, e, within(limit));
     EXPECT_EQ(::ERR_peek_error(), 0UL) << "OpenSSL's error queue is the whole thread's";
     if (result.has_value()) {
       ADD_FAILURE() << "connected to " << e.display;
@@ -41,21 +41,7 @@ class Tls : public testing::Test {
     return result.error().detail;
   }
 
-  static std::string echoed(Transport& transport, const std::string& bytes) {
-    const Io sent = transport.write(bytes, within(10s));
-    EXPECT_EQ(sent.status, IoStatus::ok) << text(sent);
-    EXPECT_EQ(sent.bytes, bytes.size());
-    std::string all;
-    std::vector<char> room(50'000);
-    while (all.size() < bytes.size()) {
-      const Io io = transport.read(room, within(10s));
-      EXPECT_EQ(io.status, IoStatus::ok) << text(io);
-      if (io.status != IoStatus::ok) break;
-      all.append(room.data(), io.bytes);
-    }
-    return all;
-  }
-
+  Loop loop_{"test-loop"};
   TempDir dir_;
   Identity ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
   Identity good_{dir_.path() + "/good", {.name = "good", .san = "DNS:localhost,IP:127.0.0.1"}, &ca_};
@@ -66,9 +52,9 @@ bool has(const std::string& text, const std::string& part) { return text.find(pa
 TEST_F(Tls, TalksInBothVersionsAndTakesTheUrlsAddressForTheName) {
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ""});
-    const auto transport = connected(endpoint(server.url()));
-    ASSERT_NE(transport, nullptr);
-    EXPECT_EQ(echoed(*transport, "PING"), "PING");
+    const auto connection = connected(endpoint(server.url()));
+    ASSERT_NE(connection, nullptr);
+    EXPECT_EQ(echoed(*connection, "PING"), "PING");
     EXPECT_EQ(server.name_asked_for(), "") << "an address is no server name";
   }
 }
@@ -84,16 +70,6 @@ TEST_F(Tls, AsksForTheHostByNameOrForTheOneGiven) {
   e.tls.server_name = "redis.example.org";
   EXPECT_NE(connected(e), nullptr);
   EXPECT_TRUE(eventually([&] { return elsewhere.name_asked_for() == "redis.example.org"; }));
-}
-
-TEST_F(Tls, CarriesMuchInBothDirections) {
-  const TlsServer server(good_);
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  std::string much;
-  for (int i = 0; i < 30'000; ++i) much += std::to_string(i);
-  EXPECT_EQ(echoed(*transport, much), much);
-  EXPECT_EQ(echoed(*transport, "x"), "x");
 }
 
 TEST_F(Tls, RefusesAnAuthorityItDoesNotKnow) {
@@ -137,9 +113,9 @@ TEST_F(Tls, ShowsAClientCertificateWhereOneIsRequired) {
     Endpoint e = endpoint(server.url());
     e.tls.cert_file = client.cert_file;
     e.tls.key_file = client.key_file;
-    const auto transport = connected(e);
-    ASSERT_NE(transport, nullptr);
-    EXPECT_EQ(echoed(*transport, "PING"), "PING");
+    const auto connection = connected(e);
+    ASSERT_NE(connection, nullptr);
+    EXPECT_EQ(echoed(*connection, "PING"), "PING");
   }
 }
 
@@ -150,12 +126,11 @@ TEST_F(Tls, TellsThatAClientCertificateIsMissing) {
 
   // With TLS 1.3 our side of the handshake is over before the server has looked.
   const TlsServer server(good_, {.version = TLS1_3_VERSION, .client_ca = ca_.cert_file});
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  char byte[1];
-  const Io io = transport->read(byte, within(10s));
-  EXPECT_EQ(io.status, IoStatus::failed);
-  EXPECT_TRUE(has(io.error.message(), "certificate required")) << text(io);
+  const auto connection = connected(endpoint(server.url()));
+  ASSERT_NE(connection, nullptr);
+  const std::string error = echoed(*connection, "PING");
+  EXPECT_TRUE(has(error, "certificate required")) << error;
+  EXPECT_EQ(connection->error().code, Errc::tls_failed);
   EXPECT_EQ(::ERR_peek_error(), 0UL);
 }
 
@@ -203,12 +178,12 @@ TEST_F(Tls, TellsAServerThatSpeaksNoTls) {
 TEST_F(Tls, AHandshakeThatNobodyAnswersEndsAtTheDeadlineOrAtAStop) {
   const Listener listener;
   const Endpoint silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
-  expect_takes(100ms, 150ms, [&] {
-    EXPECT_TRUE(has(refusal(silent, Errc::timed_out, 100ms), "Does the server speak TLS on this port?"));
-  });
+  expect_takes(100ms, 150ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
+  // On a busy machine the time may run out while the certificates are loaded.
+  EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "Does the server speak TLS"); }));
   std::stop_source source;
-  Result<std::unique_ptr<Transport>> result = Error{};
-  std::jthread waiting([&] { result = connect(silent, within(30s, source.get_token())); });
+  Result<std::unique_ptr<Connection>> result = Error{};
+  std::jthread waiting([&] { result = connect_blocking(loop_, silent, within(30s, source.get_token())); });
   const OwnedFd peer = listener.accept();
   source.request_stop();
   waiting.join();
@@ -216,79 +191,22 @@ TEST_F(Tls, AHandshakeThatNobodyAnswersEndsAtTheDeadlineOrAtAStop) {
   EXPECT_EQ(result.error().code, Errc::cancelled);
 }
 
-TEST_F(Tls, IsQuietThroughSessionTicketsAndKeyUpdates) {
-  const TlsServer server(good_, {.version = TLS1_3_VERSION, .client_ca = ""});
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  ASSERT_TRUE(eventually([&] { return server.handshakes() == 1; })) << "the tickets have left then";
-  EXPECT_TRUE(transport->quiet());
-  EXPECT_EQ(echoed(*transport, "PING"), "PING");
-  ASSERT_EQ(transport->write("UPDATE", within(10s)).status, IoStatus::ok);
-  ASSERT_TRUE(eventually([&] { return server.updates() == 1; }));
-  EXPECT_TRUE(transport->quiet());
-  EXPECT_EQ(echoed(*transport, "PING"), "PING");
-  EXPECT_TRUE(transport->quiet());
-}
-
-TEST_F(Tls, IsNotQuietAfterDataOrAClose) {
-  const TlsServer server(good_);
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  ASSERT_EQ(transport->write("hello", within(10s)).status, IoStatus::ok);
-  EXPECT_TRUE(eventually([&] { return !transport->quiet(); }));
-  char bytes[8];
-  EXPECT_EQ(transport->read(bytes, within(10s)).bytes, 5U) << "looking must not take it";
-  EXPECT_TRUE(transport->quiet());
-  ASSERT_EQ(transport->write("BYE", within(10s)).status, IoStatus::ok);
-  EXPECT_TRUE(eventually([&] { return !transport->quiet(); }));
-  EXPECT_EQ(transport->read(bytes, within(10s)).status, IoStatus::closed);
-}
-
 TEST_F(Tls, FailsButDoesNotCrashInAStaticThatOutlivesOpenSsl) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto use_it_too_late = [this] {
     auto server = std::make_unique<TlsServer>(good_);
     const Endpoint e = endpoint(server->url());
-    auto transport = connected(e);
+    auto connection = connected(e);
     server.reset();  // its thread must not outlive OpenSSL either
     const Listener silent;
     ::OPENSSL_cleanup();  // as its exit handler does
-    char byte[1];
-    const Io io = transport->write("x", within(10s));
-    const bool well = io.bytes == 0 && io.status == IoStatus::failed && has(text(io), "exiting") &&
-                      has(text(transport->read(byte, within(10s))), "exiting") && !transport->quiet() &&
-                      !connect_tls(dial(silent.address(), within(10s)).fd, e, within(10s)).has_value();
-    transport.reset();
+    const Endpoint other = endpoint("rediss://127.0.0.1:" + std::to_string(silent.port()));
+    const bool well = has(echoed(*connection, "x"), "exiting") &&
+                      has(connect_blocking(loop_, other, within(10s)).error().detail, "exiting");
+    connection.reset();
     ::_exit(well ? 0 : 1);
   };
   EXPECT_EXIT(use_it_too_late(), testing::ExitedWithCode(0), "");
-}
-
-TEST_F(Tls, WriteCountsWholeRecordsOnlyAndNothingAfterAStop) {
-  const TlsServer server(good_);
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  std::stop_source source;
-  source.request_stop();
-  EXPECT_EQ(transport->write("x", within(10s, source.get_token())).bytes, 0U);
-  EXPECT_EQ(echoed(*transport, "PING"), "PING") << "what was not written must not have been encrypted";
-
-  // The server echoes until our unread replies fill both directions.
-  const std::string much(64'000'000, 'x');
-  const Io io = transport->write(much, within(500ms));
-  EXPECT_EQ(io.status, IoStatus::timed_out) << text(io);
-  EXPECT_LT(io.bytes, much.size());
-  EXPECT_EQ(io.bytes % 16'384, 0U);
-}
-
-TEST_F(Tls, WritesWithoutWaitingWhatTheKernelTakesAtOnce) {
-  const TlsServer server(good_);
-  const auto transport = connected(endpoint(server.url()));
-  ASSERT_NE(transport, nullptr);
-  EXPECT_EQ(transport->write("x", {Deadline::min(), {}}).status, IoStatus::ok);
-  std::array<char, 8> heard{};
-  EXPECT_EQ(transport->read(heard, within(10s)).bytes, 1U);
-  EXPECT_EQ(heard[0], 'x');
 }
 
 }  // namespace

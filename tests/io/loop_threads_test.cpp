@@ -1,0 +1,146 @@
+// Which thread drives a Loop, and that no wake-up is lost between threads.
+#include <atomic>
+#include <stdexcept>
+#include <thread>
+#include <vector>
+
+#include "fake_system.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+// The real clock and poll. A loop polls again every second, which would hide a lost wake-up: here such a poll lasts
+// until it is interrupted.
+class StrictSystem final : public System {
+ public:
+  Deadline now() noexcept override {
+    if (std::this_thread::get_id() != creator_) used_by_other_thread = true;
+    return LeaseClock::now();
+  }
+  std::uint32_t random_seed() noexcept override { return 1; }
+  Task<Result<Resolved>> resolve(Loop&, const std::string&, std::uint16_t, const Limits&) override {
+    co_return Resolved();
+  }
+  std::unique_ptr<Stream> connect(const SocketAddress&, std::error_code&) override { return nullptr; }
+  void poll(std::span<pollfd> polled, LeaseClock::duration timeout) noexcept override {
+    EXPECT_FALSE(polling.exchange(true)) << "two threads drive";
+    const bool has_timer = timeout < 1s;
+    const int ready = poll_for(polled, has_timer ? timeout : 30s);
+    EXPECT_TRUE(has_timer || ready != 0) << "a wake-up was lost";
+    polling = false;
+  }
+
+  std::atomic<bool> polling{false}, used_by_other_thread{false};
+
+ private:
+  const std::thread::id creator_{std::this_thread::get_id()};
+};
+
+class LoopThreads : public testing::Test {
+ protected:
+  // Returns the thread that resumed the task.
+  std::thread::id sleep(Deadline until, const std::stop_token& stop = {}) {
+    const Limits limits{until, stop};
+    const auto task = [&]() -> Task<std::thread::id> {
+      ++started_;
+      co_await loop_.sleep_until(until, limits);
+      co_return std::this_thread::get_id();
+    };
+    return loop_.run(task);
+  }
+
+  // Returns when the new thread is blocked in a call, which ends with the thread's stop request.
+  std::jthread start_caller() {
+    const int before = started_;
+    std::jthread caller([this](const std::stop_token& stop) { sleep(Deadline::max(), stop); });
+    EXPECT_TRUE(eventually([&] { return started_ > before && system_.polling; }));
+    return caller;
+  }
+
+  StrictSystem system_;
+  Loop loop_{"test-loop", nullptr, system_};
+  std::atomic<int> started_{0};
+};
+
+TEST_F(LoopThreads, LoneCallerDrivesWithoutAThread) {
+  for (int i = 0; i < 20; ++i) sleep(deadline_in(1ms));
+  loop_.stop();
+  EXPECT_FALSE(system_.used_by_other_thread);
+}
+
+TEST_F(LoopThreads, EarlierTimerInterruptsAnotherCallersPoll) {
+  const std::jthread driver = start_caller();
+  EXPECT_EQ(sleep(deadline_in(1ms)), driver.get_id());
+}
+
+TEST_F(LoopThreads, LeavingDriverHandsOverToOneOrManyCallers) {
+  for (const std::size_t count : {2U, 3U, 8U}) {
+    std::vector<std::jthread> callers(count);
+    for (std::jthread& caller : callers) caller = start_caller();
+    for (std::jthread& caller : callers) {
+      EXPECT_TRUE(eventually([&] { return system_.polling.load(); }));
+      caller = {};
+    }
+  }
+}
+
+TEST_F(LoopThreads, BackgroundTaskGoesOnAfterTheLastCallerLeft) {
+  std::atomic<int> ticks{0};
+  const auto tick = [&]() -> Task<void> {
+    for (;; ++ticks) co_await loop_.sleep_until(loop_.now() + 1ms);
+  };
+  TaskGroup background;
+  {
+    const std::jthread driver = start_caller();
+    const std::scoped_lock lock(loop_);
+    background.spawn(tick());
+  }
+  const int before = ticks;
+  EXPECT_TRUE(eventually([&] { return ticks > before; }));
+  loop_.stop();
+}
+
+TEST_F(LoopThreads, JobRunsOnItsCallerWithoutTheLockAndMayThrow) {
+  const std::jthread driver = start_caller();
+  const auto job = [this, caller = std::this_thread::get_id()] {
+    EXPECT_EQ(std::this_thread::get_id(), caller);
+    sleep(deadline_in(1ms));
+    throw std::range_error("from the job");
+  };
+  const auto task = [&]() -> Task<bool> {
+    co_await loop_.sleep_until(Deadline::min());
+    co_await loop_.on_caller(job);
+    co_return true;
+  };
+  EXPECT_THROW(loop_.run(task), std::range_error);
+}
+
+// The callers take turns, so one lost wake-up blocks them all. Posts and stops also hit signals that are going away.
+TEST_F(LoopThreads, PostsAndStopsRacingWithHandOverAreNotLost) {
+  for (const std::size_t count : {2U, 3U, 16U}) {
+    constexpr std::size_t turns = 600;
+    std::vector<std::stop_source> stops(turns + 1);
+    std::atomic<std::size_t> turn{0};
+    Broadcast changed;
+    const auto await_turn = [&](std::size_t own) -> Task<std::size_t> {
+      Broadcast::Listener listener(loop_, changed);
+      const std::stop_token stop = stops[own].get_token();
+      while (turn < own) co_await listener.wait(Deadline::max(), stop);
+      co_return turn.load();
+    };
+    const auto take_turns = [&](std::size_t first) {
+      for (std::size_t own = first; own < turns; own += count) {
+        EXPECT_EQ(loop_.run([&] { return await_turn(own); }), own);
+        ++turn;
+        if (own % 3 != 0) changed.notify_all();
+        if (own % 3 != 1) stops[own + 1].request_stop();
+      }
+    };
+    std::vector<std::jthread> callers(count);
+    for (std::size_t i = 0; i < count; ++i) callers[i] = std::jthread(take_turns, i);
+  }
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

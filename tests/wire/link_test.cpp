@@ -1,0 +1,195 @@
+#include <algorithm>
+#include <string>
+
+#include "simulated_link.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+class LinkTest : public SimulatedLink {
+ protected:
+  FakePeer& fill_window() {
+    FakePeer& peer = open_peer();
+    for (int i = 0; i < 512; ++i) submit(".");
+    EXPECT_EQ(std::exchange(peer.received, "").size(), 512U);
+    return peer;
+  }
+
+  const Call& stall() {
+    const Call& overdue = submit("!", {.timeout = 100ms});
+    advance(101ms);
+    return overdue;
+  }
+};
+
+TEST_F(LinkTest, OneShortTimeoutHarmsNoOtherRequest) {
+  FakePeer& peer = open_peer();
+  const Call& before = submit("a");
+  submit("b", {.timeout = 1ms});
+  advance(20ms);
+  const Call& after = submit("c");
+  respond(peer, "+A\r\n+B\r\n+C\r\n");
+  EXPECT_EQ(before.reply.text, "A");
+  EXPECT_EQ(after.reply.text, "C");
+  EXPECT_EQ(system_.peers.size(), 1U);
+}
+
+TEST_F(LinkTest, SlowConnectionIsKeptWhileRepliesCome) {
+  FakePeer& peer = open_peer();
+  submit("a", {.timeout = 1ms});
+  for (int i = 0; i < 20; ++i) {
+    advance(30ms);
+    submit("a", {.timeout = 1ms});
+    respond(peer, "+A\r\n");
+  }
+  EXPECT_EQ(system_.peers.size(), 1U);
+}
+
+TEST_F(LinkTest, StalledConnectionIsReplacedAndDrains) {
+  FakePeer& old = open_peer();
+  const Call &patient = submit("a"), &overdue = stall();
+  submit("b");
+  advance();
+  submit("w", {.behind = overdue.connection});
+  EXPECT_EQ(old.received, "a!w");
+  respond(old, "+A\r\n+!\r\n");
+  EXPECT_EQ(patient.reply.text, "A");
+  EXPECT_FALSE(old.closed);
+  respond(old, "+W\r\n");
+  EXPECT_TRUE(old.closed);
+  EXPECT_NE(submit("x", {.behind = overdue.connection}).connection, overdue.connection);
+  EXPECT_EQ(system_.peers.at(1).received, "bx");
+}
+
+TEST_F(LinkTest, StalledConnectionIsKeptIfItRecoversFirst) {
+  FakePeer& old = open_peer();
+  stall();
+  system_.upcoming = {{.room = 0}};
+  submit("a");
+  respond(old, "+!\r\n");
+  EXPECT_EQ(old.received, "!a");
+  system_.peers.at(1).room = 1;
+  advance();
+  EXPECT_TRUE(system_.peers.at(1).closed);
+}
+
+TEST_F(LinkTest, DrainingConnectionsAreBounded) {
+  for (const auto& [limit, open] : {std::pair{1U, 1}, {3U, 3}, {100U, 9}}) {
+    link_.emplace(dialer_, Link::Options{.max_connections = limit});
+    for (int i = 0; i < 12; ++i) stall();
+    EXPECT_EQ(std::ranges::count(system_.peers, false, &FakePeer::closed), open);
+  }
+}
+
+TEST_F(LinkTest, BacklogIsServedInOrderWithReleasesFirst) {
+  FakePeer& peer = fill_window();
+  submit("a");
+  submit("R", {.priority = Link::Priority::high});
+  submit("b");
+  submit("S", {.priority = Link::Priority::high});
+  EXPECT_EQ(peer.received, "");
+  respond(peer, "+\r\n");
+  EXPECT_EQ(peer.received, "R");
+  peer.replies = {"+\r\n+\r\n+\r\n+\r\n"};
+  submit("c");  // finds the room itself, and must not overtake
+  EXPECT_EQ(peer.received, "RSabc");
+}
+
+TEST_F(LinkTest, UnsentOutputFillsTheWindow) {
+  FakePeer& peer = open_peer();
+  peer.room = 0;
+  submit(std::string(300'000, '.'));
+  EXPECT_EQ(submit("a").connection, 0U);
+  peer.room = FakePeer::unlimited;
+  advance();
+  EXPECT_TRUE(peer.received.ends_with(".a"));
+}
+
+TEST_F(LinkTest, RequestAbandonedInTheBacklogIsNeverSent) {
+  FakePeer& peer = fill_window();
+  std::stop_source stop;
+  const Call &late = submit("a", {.timeout = 1ms}), &stopped = submit("b", {.stop = stop.get_token()});
+  abandon(submit("c"));
+  submit("d");
+  stop.request_stop();
+  advance(2ms);
+  respond(peer, "+\r\n+\r\n+\r\n+\r\n");
+  EXPECT_EQ(peer.received, "d");
+  EXPECT_EQ(late.failure(), not_executed(Errc::timed_out));
+  EXPECT_EQ(stopped.failure(), not_executed(Errc::cancelled));
+}
+
+TEST_F(LinkTest, RequestThatExpiredInTheBacklogIsNotSentWhenRoomComes) {
+  FakePeer& peer = fill_window();
+  const Call& late = submit("a", {.timeout = 1ms});
+  submit("b");
+  system_.time += 2ms;
+  respond(peer, "+\r\n+\r\n");
+  EXPECT_EQ(peer.received, "b");
+  EXPECT_EQ(late.failure(), not_executed(Errc::timed_out));
+}
+
+TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
+  Call& first = submit("a");
+  for (std::size_t i = 1; i < Link::max_backlog; ++i) ASSERT_TRUE(submit("a").pending());
+  const Call& refused = submit("b");
+  EXPECT_EQ(refused.failure(), not_executed(Errc::too_many_connections));
+  EXPECT_TRUE(refused.error.detail.starts_with("16384 requests are waiting for redis://test:6379/0"));
+  EXPECT_TRUE(submit("R", {.priority = Link::Priority::high}).pending());
+  abandon(first);
+  EXPECT_TRUE(submit("c").pending());
+}
+
+TEST_F(LinkTest, BacklogMovesToANewConnectionWhenOneBreaks) {
+  FakePeer& peer = fill_window();
+  submit("a");
+  peer.hung_up = true;
+  advance();
+  EXPECT_EQ(system_.peers.at(1).received, "a");
+}
+
+TEST_F(LinkTest, ConnectTimeoutFailsOnlyTheRequestThatSetIt) {
+  system_.upcoming = {{.room = 0}};
+  const Call& hasty = submit("a", {.timeout = 1ms});
+  submit("b");
+  advance(2ms);
+  EXPECT_EQ(hasty.failure(), not_executed(Errc::timed_out));
+  EXPECT_EQ(system_.peers.at(1).received, "b");
+}
+
+TEST_F(LinkTest, HungConnectIsOvertakenByASecondAttempt) {
+  system_.upcoming = {{.room = 0}};
+  submit("a");
+  advance(2s);
+  submit("b", {.timeout = 1s});
+  advance();
+  EXPECT_TRUE(system_.peers.at(0).closed);
+  EXPECT_EQ(system_.peers.at(1).received, "ab");
+}
+
+TEST_F(LinkTest, BackgroundRequestsBackOffFromARefusingServer) {
+  link_.emplace(dialer_, Link::Options{.backs_off = true});
+  system_.upcoming.assign(1'000, {.connect_error = make_error_code(std::errc::connection_refused)});
+  const Call& first = submit("a");
+  for (int i = 0; i < 1'000; ++i) {
+    advance();
+    submit("a");
+  }
+  EXPECT_EQ(first.failure(), not_executed(Errc::connect_failed));
+  EXPECT_LT(system_.peers.size(), 20U);
+}
+
+TEST_F(LinkTest, PushedMessageIsNotTakenForAReply) {
+  std::string events;
+  const auto on_message = [&](std::string_view channel, std::string_view text) { events.append(channel).append(text); };
+  link_.emplace(dialer_, Link::Options{.on_message = on_message, .on_disconnect = [&] { events += " closed"; }});
+  FakePeer& peer = open_peer();
+  const Call& call = submit("a");
+  peer.hung_up = true;
+  respond(peer, "*3\r\n+message\r\n+c\r\n+1\r\n+A\r\n*3\r\n+message\r\n+c\r\n+2\r\n");
+  EXPECT_EQ(call.reply.text, "A");
+  EXPECT_EQ(events, "c1c2 closed");
+}
+
+}  // namespace
+}  // namespace redlease::inline v0
