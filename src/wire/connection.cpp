@@ -18,6 +18,9 @@ namespace {
 
 constexpr std::size_t max_in_flight = 512;
 constexpr std::size_t max_output = std::size_t{256} * 1024;
+// Enough for the replies of a full window, which must not time out after a pause of this process. The rest waits for
+// the loop's next turn, so that a fast server does not delay timers.
+constexpr int max_reads_per_turn = 32;
 // A shorter silence says more about a caller's timeout than about the connection.
 constexpr Millis min_stall{50};
 // What happens to a connection in so short a time may as well happen while the request is on its way.
@@ -179,20 +182,24 @@ void Connection::write() noexcept {
 
 void Connection::read() noexcept {
   std::array<char, 16'384> buffer;
-  // With the loop's next turn it goes on, so that a fast server does not delay timers. Abandoned replies may hide the
-  // end of the stream, and the loop may have no next turn before the next request.
-  for (bool more = true; more && is_open();) {
+  for (int reads = 1; is_open(); ++reads) {
+    // Abandoned replies may hide the end of the stream, and the loop may have no next turn before the next request.
     const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
+    const bool buffered = stream_->has_buffered_input();  // then this read says nothing about the socket
     const Transfer received = stream_->receive(buffer);
     read_at_ = loop().now();
-    if (received.status == Transfer::Status::would_block) return;
+    if (received.status == Transfer::Status::would_block) {
+      if (buffered && reads < max_reads_per_turn) continue;
+      return;
+    }
     if (received.status != Transfer::Status::ok) return on_broken(received);
     try {
       parse({buffer.data(), received.bytes});
     } catch (const std::bad_alloc&) {
       close({Errc::connection_closed, out_of_memory});
     }
-    more = is_open() && (abandoned || stream_->has_buffered_input());
+    const bool more = (abandoned || buffered || received.bytes == buffer.size()) && reads < max_reads_per_turn;
+    if (is_open() && !more && !stream_->has_buffered_input()) return;
   }
 }
 

@@ -103,12 +103,21 @@ void Link::fail_backlog(Deadline up_to, const Error& error) noexcept {
   }
 }
 
+// An expired request's task may not have run yet. Sending it would only leave it in doubt.
+void Link::send_from_backlog(Request& request) noexcept {
+  if (loop().cached_now() < request.deadline_) return current_->send(request);
+  const auto too_late = [this] {
+    return Error{Errc::timed_out, fmt::format("{}; nothing was sent", no_reply(server()).detail)};
+  };
+  request.fail(Delivery::not_executed, error_or(Errc::timed_out, too_late));
+}
+
 void Link::on_progress() noexcept {
   if (current_ && current_->is_retired()) retire();
   if (!draining_.empty()) std::erase_if(draining_, [](const auto& each) { return each->is_idle(); });
   if (is_usable()) {
     if (last_error_.code) last_error_ = {};
-    while (next_request() != nullptr && !current_->is_full()) current_->send(*next_request());
+    while (next_request() != nullptr && !current_->is_full()) send_from_backlog(*next_request());
     return;
   }
   if (current_ && !last_error_.code) last_error_ = error_or(Errc::timed_out, [this] { return no_reply(server()); });

@@ -70,6 +70,7 @@ class Link final : private Connection::Handler {
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
   Request* next_request() const noexcept;
   Deadline latest_deadline() const noexcept;
+  void send_from_backlog(Request&) noexcept;
   void fail_backlog(Deadline up_to, const Error&) noexcept;
   void start_attempt(Deadline) noexcept;
   Task<void> connect(TaskGroup& rival, Deadline);

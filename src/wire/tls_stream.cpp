@@ -150,10 +150,11 @@ Transfer TlsStream::send(std::string_view bytes) noexcept {
         outcome(::SSL_write(ssl_.get(), bytes.data(), static_cast<int>(std::min(bytes.size(), record_size))));
     if (encrypted.status != Transfer::Status::ok) return encrypted;
     pending_ = encrypted.bytes;
+    record_end_ = ::BIO_ctrl_pending(out_);
   }
-  Transfer sent = flush();
-  if (sent.status == Transfer::Status::ok) sent.bytes = std::exchange(pending_, 0);
-  return sent;
+  const Transfer sent = flush();
+  if (sent.status != Transfer::Status::ok && flushed_ < record_end_) return sent;
+  return {Transfer::Status::ok, std::exchange(pending_, 0)};
 }
 
 Transfer TlsStream::receive(std::span<char> buffer) noexcept {

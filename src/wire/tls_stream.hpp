@@ -64,10 +64,11 @@ class TlsStream final : public Stream {
 
   const std::unique_ptr<Stream> socket_;
   TlsSession ssl_;
-  BIO* in_;                 // received from the socket, encrypted
-  BIO* out_;                // to be sent to the socket, encrypted
-  std::size_t flushed_{0};  // how many bytes of out_ the kernel has taken
-  std::size_t pending_{0};  // how many plain bytes out_ stands for
+  BIO* in_;                    // received from the socket, encrypted
+  BIO* out_;                   // to be sent to the socket, encrypted
+  std::size_t flushed_{0};     // how many bytes of out_ the kernel has taken
+  std::size_t pending_{0};     // how many plain bytes out_ stands for
+  std::size_t record_end_{0};  // where they end in out_; receive() may append an alert
   bool received_{false}, buffered_{false};
 };
 
