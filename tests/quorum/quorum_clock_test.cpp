@@ -1,10 +1,15 @@
-// A server's clock that was set forward: renewals must still put a lease back there.
+// What a quorum knows of its servers' clocks may be wrong or old.
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <chrono>
+#include <memory>
+#include <variant>
 
 #include "quorum_servers.hpp"
 #include "redlease/client.hpp"
+#include "store/engine.hpp"
+#include "store/quorum/quorum_backend.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease {
@@ -23,6 +28,44 @@ TEST(QuorumClock, ALeaseIsPutBackAtServersWhoseClocksWereSetForward) {
   WallClock(servers[0].dir()).set_ahead(1h);
   ASSERT_TRUE(eventually([&] { return servers.values("key")[0].empty(); }));
   EXPECT_TRUE(servers.renew_until_all_hold(*lease));
+}
+
+struct SystemAhead final : detail::System {
+  Deadline now() noexcept override { return real().now() + ahead.load(); }
+  std::uint32_t random_seed() noexcept override { return real().random_seed(); }
+  detail::Task<Result<detail::Resolved>> resolve(detail::Loop& loop, const std::string& host, std::uint16_t port,
+                                                 const Limits& limits) override {
+    return real().resolve(loop, host, port, limits);
+  }
+  std::unique_ptr<detail::Stream> connect(const detail::SocketAddress& address, std::error_code& error) override {
+    return real().connect(address, error);
+  }
+  void poll(std::span<pollfd> descriptors, LeaseClock::duration timeout) noexcept override {
+    real().poll(descriptors, timeout);
+  }
+
+  std::atomic<Millis> ahead{0ms};
+};
+
+TEST(QuorumClock, SlowServerGetsLeaseWhenItsClockSampleIsOld) {
+  QuorumServers servers(3);
+  SystemAhead system;
+  detail::Engine engine(nullptr, system);
+  engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop,
+                                                         std::make_shared<detail::Quorum>(servers.endpoints(), 0ms),
+                                                         detail::NodeConfig{.retention = 10min}, "quorum");
+  auto& backend = static_cast<detail::QuorumBackend&>(*engine.calls);
+  const Limits limits{deadline_in(11min), {}};
+  backend.loop().run([&] { return backend.inspect_each("key", limits, detail::VoteCount::Until::all); });
+
+  system.ahead = 10min;
+  servers[2].pause();
+  const AcquireRequest request{.key = "key", .token = "mine", .ttl = 60s};
+  Doubt doubt;
+  const Acquisition outcome = backend.loop().run([&] { return backend.acquire(request, doubt, limits); });
+  servers[2].resume();
+  EXPECT_TRUE(std::holds_alternative<Granted>(outcome));
+  EXPECT_TRUE(eventually([&] { return servers.holding("key", "mine") == 3; }));
 }
 
 }  // namespace

@@ -19,11 +19,17 @@ std::vector<Endpoint> five() {
   return servers.endpoints();
 }
 
-struct OfThree : RealTimeWorld<QuorumStore> {
-  OfThree() : RealTimeWorld(three(), Millis(0)) {}
+// The first lease would miss a server that is slow to connect, and a repeated acquire would then get a higher fence.
+struct ConnectedQuorum : RealTimeWorld<QuorumStore> {
+  explicit ConnectedQuorum(const std::vector<Endpoint>& servers) : RealTimeWorld(servers, Millis(0)) {
+    (void)static_cast<QuorumStore&>(store()).inspect_each("any", {});
+  }
 };
-struct OfFive : RealTimeWorld<QuorumStore> {
-  OfFive() : RealTimeWorld(five(), Millis(0)) {}
+struct OfThree : ConnectedQuorum {
+  OfThree() : ConnectedQuorum(three()) {}
+};
+struct OfFive : ConnectedQuorum {
+  OfFive() : ConnectedQuorum(five()) {}
 };
 
 }  // namespace

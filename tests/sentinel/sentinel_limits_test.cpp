@@ -36,6 +36,10 @@ class SentinelLimits : public ::testing::Test {
 };
 
 TEST_F(SentinelLimits, AnotherGetsTheLeaseIfThePrimaryRestartsWithoutItsDataBeforeItIsReplaced) {
+  for (std::size_t i = 0; i < 3; ++i) {  // a restart takes long on a busy machine
+    RawClient(group.sentinel(i).unix_url())
+        .command({"SENTINEL", "SET", "mymaster", "down-after-milliseconds", "60000"});
+  }
   const Lease lease = acquire(1);
   group.server(group.primary()).restart();
   const Lease next = acquire(0);
