@@ -37,8 +37,8 @@ TEST_F(TlsAdvice, ARedisUrlToATlsPortIsToldToTryRediss) {
 
 TEST_F(TlsAdvice, ARedissUrlToAPlainPortIsToldToTryRedis) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
-  Client client("rediss://" + plain);
-  const Error error = error_of(client.try_acquire(key, limited(500ms)));
+  Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
+  const Error error = error_of(client.try_acquire(key, limited(2s)));
   EXPECT_TRUE(contains(error.detail, " redis://")) << error.detail;
   expect_for_people(error, key, plain);
 }
