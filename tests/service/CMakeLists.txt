@@ -6,7 +6,7 @@ redlease_test(keeper_test
   timer_heap_test.cpp)
 redlease_test(handed_in_test
   guard_of_another_client_test.cpp keeper_handed_in_test.cpp keeper_observer_test.cpp short_memory.cpp)
-redlease_test(keeper_rules_test keeper_rules_test.cpp)
+redlease_test(keeper_rules_test keeper_rules_test.cpp short_resources_test.cpp)
 redlease_test(replica_acks_test replica_acks_test.cpp)
 redlease_test(keeper_names_test keeper_names_test.cpp)
 target_link_libraries(keeper_names_test PRIVATE ${CMAKE_DL_LIBS})

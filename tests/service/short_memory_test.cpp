@@ -75,6 +75,17 @@ class Life {
     return guarded(client_, key, {.ttl = renew ? ttl : ttl / 2, .renew = renew, .on_lost = told.recorder()});
   }
 
+  // With several callers, the library's thread runs parts of their calls.
+  bool take_turn() {
+    for (;;) {
+      try {
+        return client_.acquire("turns", {.ttl = ttl, .wait = 15s}).outcome() == AcquireOutcome::acquired;
+      } catch (const std::bad_alloc&) {
+        pause_for(10ms);
+      }
+    }
+  }
+
   void hand_over() {
     Lease first = taken(client_, "turns", {.ttl = 20s});
     std::atomic<int> turns{0};
@@ -82,8 +93,7 @@ class Life {
     for (int i = 0; i < 2; ++i) {
       waiters.emplace_back([&] {
         spare_this_thread();
-        auto lease = client_.acquire("turns", {.ttl = ttl, .wait = 15s}).lease();
-        if (lease && lease->release() == ReleaseOutcome::released) ++turns;
+        if (take_turn()) ++turns;
       });
     }
     require(eventually(
