@@ -39,6 +39,7 @@ class Acl : public ::testing::Test {
                                             "+hdel",
                                             "+publish",
                                             "+subscribe",
+                                            "+unsubscribe",
                                             "+pubsub",
                                             "+ping"};
   // The queue is out of sight for those who have no more than this; they take leases and give them back all the same.

@@ -224,7 +224,7 @@ TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
   RedisServer server({"appendonly yes", "appendfsync always", "key-load-delay 50"});
   RawClient(server.unix_url()).command({"EVAL", "for i = 1, 20000 do redis.call('SET', i, i) end", "0"});
   server.restart_with_data(RedisServer::Await::answer);
-  const Examined loading = examine(server.unix_url());
+  const Examined loading = examine(server.unix_url(), {"--op-timeout", "8s"});  // it replies between batches of keys
   if (loading.status("topology.loading") == "ok") GTEST_SKIP() << "the server has loaded already";
   expect_found(loading, "durability.persistence", "ok", "appendfsync always");
 }

@@ -76,7 +76,7 @@ TEST(Flags, StandInWhatTheToolPrints) {
     std::string said;
   };
   for (const Case& c :
-       std::vector<Case>{{{}, "--tls-ca"},
+       std::vector<Case>{{{"--op-timeout", "8s"}, "--tls-ca"},  // loading the system's certificates is slow
                          {{"--tls-ca", "/nowhere.pem"}, "'/nowhere.pem'"},
                          {{"--tls-cert", "half.pem"}, "--tls-cert and --tls-key must be given together"},
                          {{"--ttl", "1ms"}, "--ttl must be between"},

@@ -205,8 +205,9 @@ Verdict wake(Exam& exam) {
   asked.add(subscribe_rule, exam.ask_and_close(words_of(exam, subscribe_rule.command)));
   if (asked.all()) return ok("waiters can be woken");
   if (asked.refused == Words{"+unsubscribe"}) {
-    return judged(exam, asked, Status::warn,
-                  "the connection that waiters share is closed to end a subscription, and the others subscribe again");
+    return judged(
+        exam, asked, Status::warn,
+        "a waiter that fails to leave the queue closes the shared connection, and the others subscribe again");
   }
   // Command or channel: servers do not tell which. If one of the two commands passes, the channel is allowed. Redis 6.0
   // has no rules for channels, and refuses a rule with one.

@@ -117,10 +117,7 @@ class Pass {
       if (const auto opened = connection_.open(limits()); !opened.has_value()) throw failure(opened.error());
       auto replies = connection_.call(encode, limits());
       if (replies.has_value()) return std::move(replies).value();
-      const Error& error = replies.error();
-      if (error.code != Errc::bad_reply || count_ <= fewest_keys) {
-        throw failure({error.code, fmt::format("looking for leases: {}", error.detail)});
-      }
+      if (replies.error().code != Errc::bad_reply || count_ <= fewest_keys) throw failure(replies.error());
     }
   }
 
