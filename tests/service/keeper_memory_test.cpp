@@ -16,8 +16,8 @@ TEST_F(KeptLease, IsKeptThoughOthersOfTheSameClientAreLost) {
     for (int i = 0; i < 20; ++i) guards.push_back(guarded(client, key + std::to_string(i), kept(600ms)));
     truth.del(key + "3");
     truth.command({"SET", key + "7", "another's", "PX", "60000"});
-    truth.del(key + "11");
-    truth.command({"HSET", key + "11", "not", "a lease"});
+    truth.command({"HSET", "hash", "not", "a lease"});
+    truth.command({"RENAME", "hash", key + "11"});  // at once, or a renewal may find it gone
     pause_for(1'500ms);
     for (std::size_t i = 0; i < guards.size(); ++i) {
       const auto loss = guards[i].loss();
