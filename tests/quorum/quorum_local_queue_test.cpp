@@ -137,10 +137,10 @@ TEST_F(QuorumLocalQueue, WaiterTimedOutBeforeItsTurnReportsBusy) {
   EXPECT_TRUE(first.get());
 }
 
-// The Client that releases is nearer to the servers, so it would win a race.
+// The Client that releases would win a race: its next request could arrive one round trip after the release.
 class QuorumFairness : public ::testing::Test {
  protected:
-  std::string url_with_delay(Millis each_way) {
+  std::string url_through(std::deque<FaultProxy>& proxies, Millis each_way) {
     std::vector<std::string> urls;
     for (std::size_t i = 0; i < servers.size(); ++i) {
       proxies.emplace_back(servers[i].unix_url()).delay(each_way);
@@ -158,27 +158,34 @@ class QuorumFairness : public ::testing::Test {
     }
     EXPECT_TRUE(servers.renew_until_all_hold(held.value()));
     EXPECT_EQ(held->renew(), RenewOutcome::renewed);  // meanwhile the subscriptions are confirmed
+    for (FaultProxy& proxy : rival_proxies) proxy.withhold_requests();
     EXPECT_EQ(held->release(), ReleaseOutcome::released);
   }
+  void expect_rival_first(FutureFence& rival, FutureFence& own) {
+    std::this_thread::sleep_for(delay * 3 / 2);
+    for (FaultProxy& proxy : rival_proxies) proxy.heal();
+    EXPECT_LT(rival.get().value(), own.get().value());
+  }
 
+  static constexpr Millis delay{200};
   QuorumServers servers{3};
-  std::deque<FaultProxy> proxies;
-  Client nearer{url_with_delay(100ms), without_quarantine()};
-  Client farther{url_with_delay(150ms), without_quarantine()};
-  std::optional<Lease> held{wait_for_lease(nearer)};
+  std::deque<FaultProxy> own_proxies, rival_proxies;
+  Client releasing{url_through(own_proxies, delay), without_quarantine()};
+  Client other{url_through(rival_proxies, 0ms), without_quarantine()};
+  std::optional<Lease> held{wait_for_lease(releasing)};
 };
 
 TEST_F(QuorumFairness, ReleasingClientLetsAnotherGoBeforeItsNextAcquire) {
-  FutureFence rival = wait_in_thread(farther);
+  FutureFence rival = wait_in_thread(other);
   release_to_subscribers(1);
-  FutureFence again = wait_in_thread(nearer);
-  EXPECT_LT(rival.get().value(), again.get().value());
+  FutureFence again = wait_in_thread(releasing);
+  expect_rival_first(rival, again);
 }
 
 TEST_F(QuorumFairness, ReleasingClientLetsAnotherGoBeforeItsOwnWaiter) {
-  FutureFence own = wait_in_thread(nearer), rival = wait_in_thread(farther);
+  FutureFence own = wait_in_thread(releasing), rival = wait_in_thread(other);
   release_to_subscribers(2);
-  EXPECT_LT(rival.get().value(), own.get().value());
+  expect_rival_first(rival, own);
 }
 
 }  // namespace

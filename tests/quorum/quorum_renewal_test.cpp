@@ -117,5 +117,18 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   EXPECT_EQ(servers.holding("job", "mine"), 3U);
 }
 
+// The first server is connected late in the time that a call waits for all of them.
+TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
+  QuorumServers servers(3);
+  FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());
+  slow.delay(Millis(15));
+  slower.delay(Millis(100));
+  QuorumStore store({parse_endpoint(slow.url()), parse_endpoint(slower.url()), parse_endpoint(servers[2].unix_url())},
+                    Millis(0));
+  EXPECT_EQ(renew_in_background(store), RenewOutcome::lost);
+  EXPECT_TRUE(eventually([&] { return slower.connections() > 0 && slower.stats(0).down > 0; }));
+  EXPECT_EQ(slower.connections(), 1U);
+}
+
 }  // namespace
 }  // namespace redlease::inline v0

@@ -38,7 +38,12 @@ Task<void> QuorumServers::connect(const Limits& limits) {
     if ((connecting & only(i)) == 0 || link.last_error().code) continue;
     const Limits brief{std::min(link.attempt_began() + max_connect_wait, now + (limits.deadline - now) / 4),
                        limits.stop};
-    if (!loop.expired(brief)) co_await link.call(nothing, brief);
+    if (loop.expired(brief)) continue;
+    // With the brief deadline, the link would take its attempt for hung and start another.
+    Response ignored;
+    Request probe(loop, nothing, limits.deadline, ignored);
+    link.submit(probe);
+    co_await probe.wait(brief);
   }
 }
 
