@@ -114,6 +114,17 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
   EXPECT_GT(fence_of(taken(client, "order", patient)), fence);
 }
 
+// Without its margin, meta would have just under 12 hours left at the second release, like that of a brief lease.
+TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
+  Lease first = acquire_everywhere();
+  Lease second = client.adopt("order", first.token(), {.op_timeout = 10s, .min_hold = 1min});
+  advance(-12h + 10min + 30s);
+  ASSERT_EQ(second.release(), ReleaseOutcome::released);
+  first.release();
+  advance(11h);
+  EXPECT_GT(fence_of(taken(client, "order", patient)), fence_of(first));
+}
+
 TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
   Lease plain = taken(client, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
   Lease minimum = taken(client, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});

@@ -16,8 +16,6 @@ target_sources(simulation_test PRIVATE
   ${PROJECT_SOURCE_DIR}/src/plan/orphans.cpp ${PROJECT_SOURCE_DIR}/src/plan/quorum_round.cpp
   ${PROJECT_SOURCE_DIR}/src/plan/renewal_plan.cpp ${PROJECT_SOURCE_DIR}/src/plan/wait_plan.cpp)
 target_compile_options(simulation_test PRIVATE -O2)
-# A unity build of the library has the plans in one object with code that is needed. The first definition counts.
-target_link_options(simulation_test PRIVATE LINKER:--allow-multiple-definition)
 # The precompiled header is for programs without the optimiser.
 set_target_properties(simulation_test PROPERTIES UNITY_BUILD OFF DISABLE_PRECOMPILE_HEADERS ON)
 

@@ -396,13 +396,14 @@ local last_fence=digits+0
 local fraction=last_fence % 1048576
 local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
 end
 return unheard and 2 or 1
 )lua";
-inline constexpr std::string_view break_sha = "f10b207a80d327536dac3bb2bded0923b64c8334";
+inline constexpr std::string_view break_sha = "6fb23a4d39423f2d503f572573994695427d26ab";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -581,12 +582,13 @@ local last_fence=digits+0
 local fraction=last_fence % 1048576
 local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_break_sha = "6f8673af563576f1c2236b142869b56b708678f5";
+inline constexpr std::string_view quorum_break_sha = "d2e5d5f911fed5819bb21498ad85da2538192a22";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -669,6 +671,7 @@ local last_fence=digits+0
 local fraction=last_fence % 1048576
 local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
@@ -687,7 +690,7 @@ if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
 end
 return 1
 )lua";
-inline constexpr std::string_view quorum_release_sha = "42915cca81e9f0b0b21b12b5bd06094728863d54";
+inline constexpr std::string_view quorum_release_sha = "52e538f5a4a16c0076894093189a229634e88c8e";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
 local call=redis.pcall
@@ -893,7 +896,10 @@ ends_in=0
 end
 end
 end
-if ends_in then
+local meta_life=holder==token and ends_in and not min_hold and call('PTTL',meta_key)
+if type(meta_life)=='number' and meta_life>43100000 and meta_life<=43200000 then
+call('PEXPIRE',meta_key,retention)
+elseif ends_in then
 local record=call('GET',meta_key)
 local digits=type(record)=='string' and string.match(record,'^%d+')
 if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
@@ -903,6 +909,7 @@ local last_fence=digits+0
 local fraction=last_fence % 1048576
 local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 end
@@ -918,7 +925,7 @@ if holder==token then return answer end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view release_sha = "cb95a75a1fcebcfffce9b9874b81893c1e844c20";
+inline constexpr std::string_view release_sha = "61d8a4f6c94199a55c2535edd7040b9f8155dc25";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]

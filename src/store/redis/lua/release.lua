@@ -67,7 +67,12 @@ if holder == token then
     end
   end
 end
-if ends_in then
+-- A shortcut for brief leases. While a key has the token that meta was written for, meta has just under 12 hours left
+-- only if the clock has reached its fence. A token that was adopted and never renewed comes with a min_hold.
+local meta_life = holder == token and ends_in and not min_hold and call('PTTL', meta_key)
+if type(meta_life) == 'number' and meta_life > 43100000 and meta_life <= 43200000 then
+  call('PEXPIRE', meta_key, retention)
+elseif ends_in then
   -- insert expire_meta
 end
 if own_entry and own_entry ~= '' then
