@@ -20,7 +20,7 @@ namespace redlease::inline v0::detail {
 class Connection;
 
 // Why there is no reply on an open connection.
-REDLEASE_EXPORT Error no_reply(std::string_view server, bool stopped = false);
+Error no_reply(std::string_view server, bool stopped = false);
 
 // Commands that are written together, and the place for their response. Destroying it abandons them: if they were not
 // encoded yet they never are, and otherwise their replies are discarded.
