@@ -183,7 +183,6 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/metrics.hpp
   include/redlease/observer.hpp
   include/redlease/options.hpp
-  include/redlease/queue_place.hpp
   include/redlease/redlease.hpp
   include/redlease/store/cluster_store.hpp
   include/redlease/store/lease_store.hpp

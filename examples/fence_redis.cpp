@@ -23,14 +23,14 @@ int main() {
   const FencingToken new_fence = *quick.fencing_token();
   expect(write("three", new_fence).accepted, "the next holder writes");
 
-  const redlease::Fenced answer = write("four", old_fence);
-  expect(!answer.accepted, "the stale writer is refused");
-  expect(answer.highest_seen == new_fence, "and learns why");
+  const redlease::Fenced reply = write("four", old_fence);
+  expect(!reply.accepted, "the stale writer is refused");
+  expect(reply.highest_seen == new_fence, "and learns why");
   std::printf("fence %llu is refused, %llu has been seen\n", static_cast<unsigned long long>(old_fence),
               static_cast<unsigned long long>(new_fence));
 
   // A resource that remembers more than the server does (it lost its data, say) is healed by a floor.
   expect(quick.release() == redlease::ReleaseOutcome::released, "it is given back");
-  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = answer.highest_seen}).lease();
-  expect(next.has_value() && next->fencing_token() > answer.highest_seen, "the next fence is above the floor");
+  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen}).lease();
+  expect(next.has_value() && next->fencing_token() > reply.highest_seen, "the next fence is above the floor");
 }

@@ -17,7 +17,7 @@ pid_t server_pid() {
   return std::atoi(pid);
 }
 
-AcquireOutcome tell(redlease::AcquireResult result) {
+AcquireOutcome report(redlease::AcquireResult result) {
   return std::move(result).match(
       [](redlease::Lease lease) {
         std::printf("acquired: ours for %lld ms\n", static_cast<long long>(lease.remaining().count()));
@@ -47,13 +47,13 @@ int main() {
   redlease::Client redis{server_url()};
 
   const auto held = redis.acquire("example:held", {.wait = 5s, .label = "the other one"}).lease().value();
-  expect(tell(redis.try_acquire("example:held")) == AcquireOutcome::busy, "busy");
-  expect(tell(redis.try_acquire("example:free")) == AcquireOutcome::acquired, "acquired");
+  expect(report(redis.try_acquire("example:held")) == AcquireOutcome::busy, "busy");
+  expect(report(redis.try_acquire("example:free")) == AcquireOutcome::acquired, "acquired");
 
   ::kill(server_pid(), SIGSTOP);
-  expect(tell(redis.try_acquire("example:free", {.op_timeout = 200ms})) == AcquireOutcome::unknown, "unknown");
+  expect(report(redis.try_acquire("example:free", {.op_timeout = 200ms})) == AcquireOutcome::unknown, "unknown");
   expect(!redis.inspect("example:free").value().held, "nothing is left of the doubtful one");
 
   redlease::Client nowhere{"redis://127.0.0.1:1"};
-  expect(tell(nowhere.try_acquire("example:free")) == AcquireOutcome::unavailable, "unavailable");
+  expect(report(nowhere.try_acquire("example:free")) == AcquireOutcome::unavailable, "unavailable");
 }

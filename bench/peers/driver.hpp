@@ -19,10 +19,10 @@ inline std::int64_t now_ns() {
   return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::nanoseconds(1);
 }
 
-inline Numbers time_each(std::size_t most, const std::function<void()>& cycle) {
+inline Numbers time_each(std::size_t maximum, const std::function<void()>& cycle) {
   constexpr std::int64_t longest = 100'000'000;
   Numbers times;
-  for (const std::int64_t enough = now_ns() + longest; times.size() < most && now_ns() < enough;) {
+  for (const std::int64_t enough = now_ns() + longest; times.size() < maximum && now_ns() < enough;) {
     const std::int64_t begun = now_ns();
     cycle();
     times.push_back(now_ns() - begun);

@@ -13,9 +13,9 @@ void run(const std::string& port, const std::string& key) {
   bench::Connection connection(std::stoi(port));
   const bench::Cycle lock = bench::plain_lock(connection, key);
   const auto cycles = [&](std::istream& words) {
-    std::size_t most = 0;
-    words >> most;
-    return bench::time_each(most, [&] { bench::replay(connection, lock); });
+    std::size_t maximum = 0;
+    words >> maximum;
+    return bench::time_each(maximum, [&] { bench::replay(connection, lock); });
   };
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;

@@ -110,7 +110,7 @@ const commands = {
       return state % below;
     };
     const log = fs.openSync(file, 'a');
-    const tell = (what, ...numbers) => fs.writeSync(log, [what, process.pid, ...numbers].join(' ') + '\n');
+    const log_event = (what, ...numbers) => fs.writeSync(log, [what, process.pid, ...numbers].join(' ') + '\n');
     for (;;) {
       const lock = newLock();
       if (!await lock.tryAcquire()) {
@@ -118,19 +118,19 @@ const commands = {
         continue;
       }
       let until = lock.until();
-      tell('in', now(), until);
+      log_event('in', now(), until);
       if (now() < until) await sleep(random(2));
       let owned = true;
       if (random(4) === 0) {
         owned = await lock.extend();
         if (owned) {
           until = lock.until();
-          tell('in', now(), until);
+          log_event('in', now(), until);
         }
       }
-      tell('out', now());
+      log_event('out', now());
       if (owned) owned = await lock.release();
-      if (!owned && now() < until) tell('robbed', now());
+      if (!owned && now() < until) log_event('robbed', now());
     }
   },
 };

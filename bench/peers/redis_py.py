@@ -46,7 +46,7 @@ def contend(seed, file):
     random.seed(int(seed))
     log = os.open(file, os.O_WRONLY | os.O_APPEND)
 
-    def tell(what, *numbers):
+    def log_event(what, *numbers):
         os.write(log, " ".join(map(str, (what, os.getpid(), *numbers))).encode() + b"\n")
 
     while True:
@@ -56,7 +56,7 @@ def contend(seed, file):
             time.sleep(random.uniform(0, 0.003))
             continue
         until = valid_until(asked)
-        tell("in", now(), until)
+        log_event("in", now(), until)
         try:
             if now() < until:
                 time.sleep(random.uniform(0, 0.0005))
@@ -64,15 +64,15 @@ def contend(seed, file):
                 asked = now()
                 lock.reacquire()
                 until = valid_until(asked)
-                tell("in", now(), until)
-            tell("out", now())
+                log_event("in", now(), until)
+            log_event("out", now())
             lock.release()
         except (LockNotOwnedError, ResponseError) as error:
             # WRONGTYPE: the lock was lost, and symfony/lock has the key now. It keeps a sorted set.
             if isinstance(error, ResponseError) and "WRONGTYPE" not in str(error):
                 raise
             if now() < until:
-                tell("robbed", now())
+                log_event("robbed", now())
 
 
 print("redis-py", redis.__version__, flush=True)

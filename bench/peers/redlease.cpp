@@ -30,7 +30,7 @@ class Log {
   Log(const Log&) = delete;
   Log& operator=(const Log&) = delete;
 
-  void tell(const std::string& what, std::int64_t now, std::int64_t until = 0) const {
+  void report(const std::string& what, std::int64_t now, std::int64_t until = 0) const {
     std::string line = what + ' ' + std::to_string(::getpid()) + ' ' + std::to_string(now);
     if (until != 0) line += ' ' + std::to_string(until);
     line += '\n';
@@ -65,8 +65,8 @@ class Contender {
   }
 
  private:
-  microseconds up_to(microseconds most) {
-    return microseconds(std::uniform_int_distribution<microseconds::rep>(0, most.count())(random_));
+  microseconds up_to(microseconds maximum) {
+    return microseconds(std::uniform_int_distribution<microseconds::rep>(0, maximum.count())(random_));
   }
 
   static std::int64_t until(const redlease::Lease& lease) {
@@ -76,7 +76,7 @@ class Contender {
 
   void hold(redlease::Lease& lease) {
     std::int64_t valid = until(lease);
-    log_.tell("in", now_ns(), valid);
+    log_.report("in", now_ns(), valid);
     if (lease.held()) std::this_thread::sleep_for(up_to(500us));
     bool ours = true;
     if (random_() % 4 == 0) {
@@ -84,12 +84,12 @@ class Contender {
       ours = outcome != redlease::RenewOutcome::lost;
       if (outcome == redlease::RenewOutcome::renewed) {
         valid = until(lease);
-        log_.tell("in", now_ns(), valid);
+        log_.report("in", now_ns(), valid);
       }
     }
-    log_.tell("out", now_ns());
+    log_.report("out", now_ns());
     if (ours) ours = lease.release() != redlease::ReleaseOutcome::not_held;
-    if (!ours && now_ns() < valid) log_.tell("robbed", now_ns());
+    if (!ours && now_ns() < valid) log_.report("robbed", now_ns());
   }
 
   redlease::Client& client_;
@@ -104,18 +104,18 @@ void be_inside(const std::string& file) {
   const Log log(file);
   for (int i = 0; i < 5; ++i) {
     const std::int64_t now = now_ns();
-    log.tell("in", now, now + 1);
+    log.report("in", now, now + 1);
     std::this_thread::sleep_for(200us);
   }
-  log.tell("out", now_ns());
+  log.report("out", now_ns());
 }
 
 void run(const std::string& port, const redlease::LeaseKey& key, redlease::Millis ttl) {
   redlease::Client client("redis://127.0.0.1:" + port);
   const auto cycles = [&](std::istream& words) {
-    std::size_t most = 0;
-    words >> most;
-    return bench::time_each(most, [&] {
+    std::size_t maximum = 0;
+    words >> maximum;
+    return bench::time_each(maximum, [&] {
       auto lease = client.try_acquire(key, {.ttl = ttl}).lease();
       if (!lease || lease->release() != redlease::ReleaseOutcome::released) {
         throw std::runtime_error("a cycle on a free key did not go through");

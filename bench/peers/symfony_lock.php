@@ -60,7 +60,7 @@ function contend($seed, $file): never
     global $factory, $key, $ttl;
     mt_srand((int) $seed);
     $log = fopen($file, 'a');
-    $tell = fn (...$words) => fwrite($log, implode(' ', $words) . "\n");
+    $log_event = fn (...$words) => fwrite($log, implode(' ', $words) . "\n");
     $me = getmypid();
     while (true) {
         $lock = $factory->createLock($key, $ttl);
@@ -70,23 +70,23 @@ function contend($seed, $file): never
                 continue;
             }
             $until = valid_until($lock);
-            $tell('in', $me, hrtime(true), $until);
+            $log_event('in', $me, hrtime(true), $until);
             if (!$lock->isExpired()) {
                 usleep(mt_rand(0, 500));
             }
             if (mt_rand(0, 3) === 0) {
                 $lock->refresh();
                 $until = valid_until($lock);
-                $tell('in', $me, hrtime(true), $until);
+                $log_event('in', $me, hrtime(true), $until);
             }
             if (!$lock->isAcquired() && hrtime(true) < $until) {
-                $tell('robbed', $me, hrtime(true));
+                $log_event('robbed', $me, hrtime(true));
             }
-            $tell('out', $me, hrtime(true));
+            $log_event('out', $me, hrtime(true));
             $lock->release();
         } catch (LockConflictedException) { // while it was refreshed
             if (hrtime(true) < $until) {
-                $tell('robbed', $me, hrtime(true));
+                $log_event('robbed', $me, hrtime(true));
             }
         } catch (LockAcquiringException $e) { // this process was paused meanwhile
             if (!$e->getPrevious() instanceof LockExpiredException) {

@@ -3,7 +3,7 @@
 #include "invoice_shift.hpp"
 #include "ledger.hpp"
 
-inline void audit_night(Ledger& ledger, std::int64_t night, std::int64_t least_leases) {
+inline void audit_night(Ledger& ledger, std::int64_t night, std::int64_t min_leases) {
   std::int64_t count = 0;
   std::int64_t total = 0;
   for (const Invoice& invoice : read_invoices()) {
@@ -14,7 +14,7 @@ inline void audit_night(Ledger& ledger, std::int64_t night, std::int64_t least_l
   expect(ledger.posted(night) == count, "every invoice is posted");
   expect(ledger.lines(night) == count, "no invoice is posted twice");
   expect(ledger.cents(night) == total, "the sum is right");
-  expect(leases >= least_leases, "as many leases were needed as the night tells of");
+  expect(leases >= min_leases, "as many leases were needed as the night tells of");
   std::printf("  night %d  %d invoices, each posted once, %lld.%02lld in all, under %d lease%s\n",
               static_cast<int>(night), static_cast<int>(count), static_cast<long long>(total / 100),
               static_cast<long long>(total % 100), static_cast<int>(leases), leases == 1 ? "" : "s");

@@ -32,15 +32,15 @@ inline Tally await_workers(std::map<pid_t, Shift> at_work) {
     expect(pid > 0, "the workers can be waited for");
     if (WIFSTOPPED(status)) {
       paused = pid;
-      at_work[pid].tell("is stopped (SIGSTOP)" + progress);
+      at_work[pid].log("is stopped (SIGSTOP)" + progress);
     } else {
       const int killed_by = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-      if (killed_by == SIGKILL) at_work[pid].tell("is killed (SIGKILL)" + progress);
+      if (killed_by == SIGKILL) at_work[pid].log("is killed (SIGKILL)" + progress);
       ++tally[killed_by != 0 ? -killed_by : WEXITSTATUS(status)];
       at_work.erase(pid);
     }
     if (at_work.size() == 1 && at_work.contains(paused)) {
-      at_work[paused].tell("goes on (SIGCONT) where it was stopped");
+      at_work[paused].log("goes on (SIGCONT) where it was stopped");
       ::kill(std::exchange(paused, -1), SIGCONT);
     }
   }

@@ -20,15 +20,15 @@ ExitCode try_to_work(redlease::Client& redis, const Shift& shift) {
             return short_job ? mail_summary(shift, std::move(guard)) : post_invoices(shift, std::move(guard));
           },
           [&](redlease::Busy busy) {
-            shift.tell((busy.given_back ? "skips the night: done by " : "skips the night: held by ") + busy.holder);
+            shift.log((busy.given_back ? "skips the night: done by " : "skips the night: held by ") + busy.holder);
             return skipped;
           },
           [&](redlease::Claim doubtful) {  // dropping it withdraws it
-            shift.tell("does not know: " + doubtful.error().detail);
+            shift.log("does not know: " + doubtful.error().detail);
             return out_of_reach;
           },
           [&](redlease::Unavailable unavailable) {
-            shift.tell("can not: " + unavailable.error.detail);
+            shift.log("can not: " + unavailable.error.detail);
             return out_of_reach;
           });
 }

@@ -20,7 +20,7 @@ struct Shift {
   redlease::Millis min_hold{0};  // of a night with a short job; 0: the invoices are posted
 
   // One line of the story, with the time of that night.
-  void tell(const std::string& text) const {
+  void log(const std::string& text) const {
     const auto ms = std::chrono::duration_cast<redlease::Millis>(redlease::LeaseClock::now() - two_oclock).count();
     std::printf("  02:00:%02d.%03d  %-8s  %s\n", static_cast<int>(ms / 1000), static_cast<int>(ms % 1000),
                 worker.c_str(), text.c_str());

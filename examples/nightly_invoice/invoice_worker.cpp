@@ -18,30 +18,29 @@ ExitCode post_invoices(const Shift& shift, redlease::LeaseGuard lease) {
   // Where the one before came to, alive or not.
   const auto first = static_cast<std::size_t>(ledger.posted(shift.night));
   if (first == invoices.size()) {
-    shift.tell("has the lease now, finds every invoice posted and goes home");
+    shift.log("has the lease now, finds every invoice posted and goes home");
     return finished;
   }
-  shift.tell("has the lease, fence " + std::to_string(static_cast<std::uint64_t>(fence)) + "; begins at invoice " +
-             std::to_string(first + 1) + " of " + count);
+  shift.log("has the lease, fence " + std::to_string(static_cast<std::uint64_t>(fence)) + "; begins at invoice " +
+            std::to_string(first + 1) + " of " + count);
 
   for (std::size_t i = first; i < invoices.size(); ++i) {
     if (!lease.held()) {
-      shift.tell("lost the lease: " + std::string(to_string(lease.loss().value())));
+      shift.log("lost the lease: " + std::string(to_string(lease.loss().value())));
       return lost;
     }
     std::this_thread::sleep_for(80ms);  // printing and mailing it
     // The worst moment: the lease was checked, the write is still to come.
     if (i == accident_at && first < i && shift.accident != 0) ::raise(shift.accident);
     if (!ledger.post(shift.night, invoices[i], fence)) {
-      shift.tell("wants to post invoice " + std::to_string(i + 1) +
-                 "; the ledger refuses, a newer fence has opened it");
+      shift.log("wants to post invoice " + std::to_string(i + 1) + "; the ledger refuses, a newer fence has opened it");
       return fenced_off;
     }
   }
 
   const auto released = lease.release();
-  shift.tell("posted invoices " + std::to_string(first + 1) + " to " + count + ", lease " +
-             std::string(to_string(released)));
+  shift.log("posted invoices " + std::to_string(first + 1) + " to " + count + ", lease " +
+            std::string(to_string(released)));
   return finished;
 }
 
@@ -49,7 +48,7 @@ ExitCode mail_summary(const Shift& shift, redlease::LeaseGuard lease) {
   std::this_thread::sleep_for(50ms);
   Ledger(shift.ledger).mail_summary(shift.night, lease.fencing_token());
   const auto released = lease.release();
-  shift.tell("has mailed the summary, lease " + std::string(to_string(released)) + " but busy for " +
-             std::to_string(shift.min_hold.count() / 1000) + " s in all");
+  shift.log("has mailed the summary, lease " + std::string(to_string(released)) + " but busy for " +
+            std::to_string(shift.min_hold.count() / 1000) + " s in all");
   return finished;
 }

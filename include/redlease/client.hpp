@@ -55,7 +55,7 @@ class REDLEASE_EXPORT Client {
   Client& operator=(const Client&) = delete;
 
   /// Tries once; LeaseOptions::wait is ignored. Takes at most one op_timeout. Throws std::invalid_argument, before
-  /// anything is sent, if the options have a flaw, or if prefix and name together are no valid LeaseKey.
+  /// anything is sent, if the options are invalid, or if prefix and name together are no valid LeaseKey.
   AcquireResult try_acquire(const LeaseKey&, const LeaseOptions& = {});
 
   /// Keeps trying until LeaseOptions::wait has passed, as long as trying again may help: while the lease is busy, the
@@ -63,7 +63,7 @@ class REDLEASE_EXPORT Client {
   /// not_a_lease, unsupported, server_error, tls_failed). The first attempt always gets a whole op_timeout. Waiters are
   /// served in the order they came, except at a quorum.
   ///
-  /// At the end it returns unknown if the last request may have been executed, busy if the last answer was busy, and
+  /// At the end it returns unknown if the last request may have been executed, busy if the last reply was busy, and
   /// unavailable otherwise. A stop ends it within 50 ms, or 60 ms if the server does not answer: with unavailable
   /// (cancelled) if nothing is left on the server, else with unknown. Throws as try_acquire does.
   AcquireResult acquire(const LeaseKey&, const LeaseOptions& = {}, std::stop_token = {});
@@ -75,7 +75,7 @@ class REDLEASE_EXPORT Client {
   /// again; it counts from the grant. Throws as try_acquire does.
   Lease adopt(const LeaseKey&, const OwnerToken&, const LeaseOptions& = {});
 
-  /// Tells who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
+  /// Reports who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   Result<LeaseInfo> inspect(const LeaseKey&);
 

@@ -97,7 +97,7 @@ class [[nodiscard]] REDLEASE_EXPORT Claim {
   Claim(Claim&&) noexcept;             ///< the other has nothing to withdraw
   Claim& operator=(Claim&&) noexcept;  ///< drops what was claimed before
 
-  /// Sends the withdrawal on the connection of the doubtful request and does not wait for the answer. The Client
+  /// Sends the withdrawal on the connection of the doubtful request and does not wait for the reply. The Client
   /// repeats it in the background until the server has answered or the ttl has passed. Never throws.
   ~Claim();
 

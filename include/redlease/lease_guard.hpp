@@ -43,7 +43,7 @@ namespace redlease::inline v0 {
 class [[nodiscard]] REDLEASE_EXPORT LeaseGuard {
  public:
   /// Waits for up to LeaseOptions::wait. Throws AcquireError if the lease was not acquired, std::invalid_argument for
-  /// flawed options, and std::system_error if no thread can be started to renew it (it is then released). The
+  /// invalid options, and std::system_error if no thread can be started to renew it (it is then released). The
   /// constructors below throw the same.
   [[nodiscard]] LeaseGuard(Client&, const LeaseKey&, const LeaseOptions& = {}, std::stop_token = {});
 
@@ -110,7 +110,7 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard {
   struct TryOnce {};
   LeaseGuard(TryOnce, Client&, const LeaseKey&, const LeaseOptions&);
   struct State;
-  static std::unique_ptr<State> kept(Lease, const LeaseOptions&);
+  static std::unique_ptr<State> start_renewing(Lease, const LeaseOptions&);
   std::unique_ptr<State> state_;
 };
 

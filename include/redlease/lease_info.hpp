@@ -8,7 +8,7 @@
 
 namespace redlease::inline v0 {
 
-/// The answer if somebody else holds the lease.
+/// The reply if somebody else holds the lease.
 struct Busy {
   std::optional<Millis> remaining;  ///< until it ends if nobody renews it; none: never
   std::string holder;               ///< "host:pid label", if it is one of ours

@@ -56,7 +56,7 @@ struct MetricsSnapshot {
   std::uint64_t released{};          ///< releases that the server confirmed
   std::uint64_t release_failed{};    ///< not held any more, unknown or unavailable
 
-  /// Acquires, renewals and releases whose request left and whose answer did not come.
+  /// Acquires, renewals and releases whose request left and whose reply did not come.
   std::uint64_t unknown_outcomes{};
   std::uint64_t orphans_withdrawn{};  ///< what these left on the server and the Client has removed
   std::uint64_t orphans_dropped{};    ///< what was left to its ttl instead

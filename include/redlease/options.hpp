@@ -12,13 +12,13 @@
 
 namespace redlease::inline v0 {
 
-/// How one lease is acquired and kept. Options with a flaw() make a call throw std::invalid_argument before it sends
-/// anything.
+/// How one lease is acquired and kept. Options that fail validate() make a call throw std::invalid_argument before it
+/// sends anything.
 struct LeaseOptions {
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
   /// (ClientOptions::drift).
   Millis ttl{30'000};
-  /// How long Client::acquire and LeaseGuard keep trying. 0: once. `forever`: no limit. Negative is a flaw.
+  /// How long Client::acquire and LeaseGuard keep trying. 0: once. `forever`: no limit. Negative is invalid.
   Millis wait{0};
   /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
   /// with ClientOptions::on_disk.
@@ -48,7 +48,7 @@ struct LeaseOptions {
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
-REDLEASE_EXPORT std::optional<std::string_view> flaw(const LeaseOptions&) noexcept;
+REDLEASE_EXPORT std::optional<std::string_view> validate(const LeaseOptions&) noexcept;
 
 /// LeaseOptions::op_timeout, or what it is by default. `on_disk`: see ClientOptions.
 REDLEASE_EXPORT Millis op_timeout_of(const LeaseOptions&, bool on_disk = false) noexcept;
@@ -123,6 +123,6 @@ struct ClientOptions {
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
-REDLEASE_EXPORT std::optional<std::string_view> flaw(const ClientOptions&) noexcept;
+REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
 
 }  // namespace redlease::inline v0

@@ -10,7 +10,7 @@ script 'a lease is busy for another token' acquire 's/^if holder and holder ~= t
   queue_test QueueOrder.WaitersStandInTheOrderInWhichTheyFirstAsked
 script 'the last request leaves the queue' acquire 's/return leave() or {BUSY/return {BUSY/' \
   queue_test QueueLeave.TheLastQuestionLeavesTheQueue
-script 'the queue entry of a waiter without an inbox names none' acquire "/^    if inbox == '-' then own_entry/d" \
+script 'the queue entry of a waiter without a subscription names none' acquire "/^    if channel_id == '-' then own_entry/d" \
   script_rules_test ScriptRules.AWaiterWhoseTurnIsToBeReservedStandsWithoutItsInbox
 script 'a waiter that asks again keeps its place' acquire "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
   queue_test QueueOrder.ARepeatedFirstQuestionFindsItsOldArrival
@@ -26,7 +26,7 @@ script 'nobody gets a place in a queue that cannot expire' acquire "s/^      cal
   script_rules_test ScriptRules.NobodyStandsInAQueueThatCannotExpire
 script 'a repeated first request is told its old arrival' acquire "s/tonumber(call('ZSCORE', queue_key, own_entry)) or now/now/" \
   queue_test QueueOrder.ARepeatedFirstQuestionFindsItsOldArrival
-script 'a repeated first request keeps its place if the waiter has lost its inbox since' acquire "s/ = moves and call('ZSCORE'.*/ = nil/" \
+script 'a repeated first request keeps its place if the waiter has lost its subscription since' acquire "s/ = moves and call('ZSCORE'.*/ = nil/" \
   queue_test QueueOrder.ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox
 script 'a waiter that has waited for a heartbeat writes a sign of life' acquire 's/now - arrival >= lifetime \* 250 or //' \
   queue_test QueueOfTheDead.OneThatHasWaitedLongAndStillAsksIsAlive
@@ -38,9 +38,9 @@ script 'signs of life expire' acquire "/type(written) == 'number'/d" \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
 script 'a waiter is told its place' acquire "s/type(ahead) == 'number' and ahead or 0/0/" \
   queue_test QueueOrder.WaitersStandInTheOrderInWhichTheyFirstAsked
-script 'a waiter is told that its inbox cannot be reached' acquire 's/numsub\[2\] > 0 and 1 or 0/1/' \
+script 'a waiter is told that its subscription cannot be reached' acquire 's/numsub\[2\] > 0 and 1 or 0/1/' \
   queue_test QueueReserve.AWaiterWhoseInboxIsGoneLearnsItWhenItAsks
-script 'a waiter is told if nobody knows whether its inbox can be reached' acquire 's/numsub.err and -1 or/numsub.err and 1 or/' \
+script 'a waiter is told if nobody knows whether its subscription can be reached' acquire 's/numsub.err and -1 or/numsub.err and 1 or/' \
   queue_test QueueReserve.AWaiterWhoseInboxCannotBeCheckedIsToldOnceAndStillWaits
 script 'a holder of another library has no name' acquire "s/^  if old_fence and string.sub(.*then/  if old_fence then/" \
   script_rules_test ScriptRules.AHolderOfAnotherLibraryHasNoName
@@ -131,7 +131,7 @@ script 'a release with waiters does not free the key' release 's/^    if not nex
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
 script 'a waiter that leaves takes its entry out' release 's/^  -- insert leave_queue$//' \
   queue_test QueueLeave.LeavingLeavesTheQueueAndNothingElse
-script 'a release reports that the next holder could not be told' release 's/if unheard then answer = 2 end//' \
+script 'a release reports that the next holder could not be told' release 's/if notify_failed then reply = 2 end//' \
   script_rules_test ScriptRules.AReleaseTellsThatTheNextHolderMayNotKnow
 script 'a refused release says whether the lease is gone or taken' release 's/^return holder and -1 or 0/return 0/' \
   script_rules_test ScriptRules.OnlyTheHolderReleases
@@ -145,11 +145,11 @@ script 'the min_hold counts from the grant' release 's/(since or now) + minimum/
   script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
 script 'the min_hold counts from now if the grant is forgotten' release 's/(since or now) + minimum/(since or 0) + minimum/' \
   min_hold_test MinHoldQueue.WithoutItsMetaItStaysForTheWholeMinimumAtMost
-script 'a second release is told that it was given back' release 's/answer, stands = 3, true/stands = true/' \
+script 'a second release is told that it was given back' release 's/reply, stands = 3, true/stands = true/' \
   script_rules_test ScriptRules.NobodyAdoptsWhatWasGivenBack
 script 'the first waiters are told that a min_hold ends the lease sooner' release "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
   min_hold_test MinHoldQueue.TheFirstAreToldThatItEndsSoonerAndKeepTheirPlaces
-script 'no more than three waiters are told that a min_hold ends the lease sooner' release 's/if told > 2 then break end//' \
+script 'no more than three waiters are told that a min_hold ends the lease sooner' release 's/if notified > 2 then break end//' \
   min_hold_test MinHoldQueue.ItCostsTheSameForFourWaitersAndForTwoThousand
 script 'only the holder frees' free 's/^if holder ~= ARGV\[1\]/if not holder/' \
   script_rules_test ScriptRules.OnlyTheHolderFrees
@@ -157,7 +157,7 @@ script 'a break does not delete a key that is no lease' break '/NO_TOKEN, #token
   script_rules_test ScriptRules.ABreakLeavesWhatIsNoLease
 script 'a break hands the lease to the first waiter' break 's/if not next_holder then/if true then/' \
   queue_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
-script 'a break reports that the next holder could not be told' break 's/return unheard and 2 or 1/return 1/' \
+script 'a break reports that the next holder could not be told' break 's/return notify_failed and 2 or 1/return 1/' \
   script_rules_test ScriptRules.ABreakTellsThatTheNextHolderMayNotKnow
 
 # --- Handing over ---
@@ -175,9 +175,9 @@ script 'an entry of the releasing token is dropped' insert/hand_over 's/if waite
   queue_test QueueLeave.AnEntryOfWhoeverReleasesIsDroppedAndNotGranted
 script 'whoever cannot be reached is passed over' insert/hand_over 's/if alive and subscribers ~= 0/if alive/' \
   queue_test QueueOfTheDead.WhoCannotBeReachedIsPassedOver
-script 'a lease is reserved for a waiter without an inbox for half its lifetime' insert/hand_over 's/subscribers and granted_ttl or until_it_asks/granted_ttl/' \
+script 'a lease is reserved for a waiter without a subscription for half its lifetime' insert/hand_over 's/subscribers and granted_ttl or until_it_asks/granted_ttl/' \
   queue_test QueueReserve.TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsItsOwnWhenItAsks
-script 'whoever finds the lease reserved for a waiter is told for how long' insert/hand_over 's/next_ttl, unheard = until_it_asks, true/unheard = true/' \
+script 'whoever finds the lease reserved for a waiter is told for how long' insert/hand_over 's/next_ttl, notify_failed = until_it_asks, true/notify_failed = true/' \
   script_rules_test ScriptRules.WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserved
 script 'no fence above 2^53 - 2 is handed over' insert/hand_over 's/local set = fence <= 2^53 - 2 and/local set =/' \
   queue_test QueueHandOver.AFenceThatCannotGrowIsNotGrantedAndTheWaiterStaysWithItsQueueExpiring
@@ -195,7 +195,7 @@ script 'a lease is reserved for a waiter that could not be told for half its lif
   queue_test QueueReserve.WhoMayNotPublishReservesInOrder
 script 'if the server does not say who listens, the waiter is told to ask' insert/hand_over "s/^        call('PUBLISH', channel, waiter)//" \
   queue_test QueueReserve.WhoMayNotSeeSubscribersHintsThatATurnIsKept
-script 'a waiter leaves the queue whether or not its entry names an inbox' insert/leave_queue "s/, (string.gsub(.*$/)/" \
+script 'a waiter leaves the queue whether or not its entry names a subscription' insert/leave_queue "s/, (string.gsub(.*$/)/" \
   queue_test QueueLeave.TakesItsEntryOutInWhicheverFormItStands
 script 'an error of ZREM is reported when a waiter leaves the queue' insert/leave_queue "s/type(removed) == 'table' and/false and/" \
   queue_test QueueLeave.ThatTheServerRefusesIsNotTakenForDone
@@ -247,7 +247,7 @@ script 'quorum: a break spends the token' quorum_break 's/^-- insert spend_token
 # --- Connections ---
 mutant 'nothing is sent on a connection after half a command' wire/connection.cpp 's/dead_ = !whole || (\(.*\));/dead_ = \1;/' \
   pool_rules_test BrokenConnection.SendsNothingBehindHalfACommand
-mutant 'a reply that is owed answers no later request' wire/connection.cpp 's/if (!exchange.saw_reply()) continue;//' \
+mutant 'a reply that is owed answers no later request' wire/connection.cpp 's/if (!exchange.on_reply()) continue;//' \
   protocol_test Connection.ALateReplyNeverAnswersALaterQuestion
 mutant 'an unanswered request owes its reply' wire/connection.cpp 's/if (!dead_) owed_ = exchange.due();//' \
   protocol_test Connection.ALateReplyNeverAnswersALaterQuestion
@@ -255,7 +255,7 @@ mutant 'a reply that came is owed no more' wire/connection.cpp 's/if (reply != n
   protocol_test Connection.SettlesWhenTheOwedRepliesHaveCome
 mutant 'bytes that nobody asked for answer nothing' wire/connection.cpp 's/if (owed_ == 0 \&\& !reader_.empty()) {/if (false) {/' \
   protocol_test Connection.AReplyThatNobodyAskedForAnswersNothing
-mutant 'a server that keeps sending a few bytes extends no call' wire/connection.cpp '/if (heard && LeaseClock::now() >= limits.deadline)/d' \
+mutant 'a server that keeps sending a few bytes extends no call' wire/connection.cpp '/if (subscribed && LeaseClock::now() >= limits.deadline)/d' \
   protocol_test Connection.BytesThatAlwaysComeJustInTimeDoNotCarryACallPastItsLimit
 mutant "the server's time counts from before the request" wire/connection.cpp 's/ServerTime{before, micros/ServerTime{after, micros/' \
   protocol_test Connection.ItsGuessOfTheServersTimeIsNeverTooEarly
@@ -271,7 +271,7 @@ mutant 'those who release are called before those who acquire' wire/pool.cpp 's/
   pool_rules_test PoolOfConnections.ServesThoseWhoReleaseBeforeThoseWhoAcquire
 
 # --- One call ---
-mutant 'a request that came too late is sent once more' store/redis/redis_node.cpp 's/if (!answer.again || tries/if (true || tries/' \
+mutant 'a request that came too late is sent once more' store/redis/redis_node.cpp 's/if (!reply.again || tries/if (true || tries/' \
   node_rules_test AnAcquire.ThatCameTooLateIsSentOnceMore
 mutant "the error of the server's clock delays the time from which a request is refused" store/redis/not_after.hpp \
   's/deadline_after(end, connection.server_time_error(end))/end/' \
@@ -279,15 +279,15 @@ mutant "the error of the server's clock delays the time from which a request is 
 mutant 'a request that a new connection did not take is not sent on another' store/redis/redis_node.cpp 's/ || !connection.used()//' \
   node_rules_test AnAcquire.ThatANewConnectionDidNotTakeIsNotSentOnAnother
 mutant 'what may have been executed is not sent again, if that does harm' store/redis/redis_node.cpp \
-  's/ \&\& !(doubted_ \&\& after_ == AfterDoubt::tell)//' \
+  's/ \&\& !(doubted_ \&\& after_ == AfterDoubt::notify)//' \
   command_test Resending.HappensWhereAConnectionProvedStaleAndNotAfterDoubtUnlessHarmless
 mutant 'a second sending that failed proves nothing about the first' store/redis/redis_node.cpp \
-  's/if (answer.reply != nullptr || !doubted_) return answer;/return answer;/' \
+  's/if (reply.reply != nullptr || !doubted_) return reply;/return reply;/' \
   command_test Resending.HappensWhereAConnectionProvedStaleAndNotAfterDoubtUnlessHarmless
 
 # --- Doubt ---
 mutant 'a retry remembers the latest time of its requests' store/redis/redis_doubt.cpp \
-  's/std::max(refused_after_, answer.refused_after)/answer.refused_after/' \
+  's/std::max(refused_after_, reply.refused_after)/reply.refused_after/' \
   node_rules_test ADoubt.ThatIsRetriedRemembersTheLatestOfItsTimes
 mutant 'an abandoned request keeps its connection' store/redis/redis_doubt.cpp \
   '/::abandon/,/^}/s/pool_.park(std::move(connection_));/connection_.reset();/' \
@@ -307,27 +307,27 @@ mutant 'a closed connection is not asked again' store/redis/redis_wait_session.c
 mutant 'a waiter remembers the latest time of its lost requests' store/redis/redis_wait_session.cpp \
   's/std::max({lost_refused_after_, refused_after_, refused_after})/refused_after/' \
   node_rules_test AWaiter.RemembersTheLatestTimeOfItsLostRequests
-mutant 'a waiter leaves behind its unanswered request' store/redis/redis_wait_session.cpp 's/owes() ? std::move(owing_) : nullptr;$/nullptr;/' \
+mutant 'a waiter leaves behind its unanswered request' store/redis/redis_wait_session.cpp 's/is_pending() ? std::move(owing_) : nullptr;$/nullptr;/' \
   node_rules_test AWaiter.LeavesBehindItsUnansweredRequest
 mutant 'a waiter leaves a connection that was silent twice' store/redis/redis_wait_session.cpp \
-  's/^    pool_.park(std::move(owing_));$/    return answer;/' \
+  's/^    pool_.park(std::move(owing_));$/    return reply;/' \
   queue_test QueueTrouble.AWaiterLeavesAConnectionThatStaysSilent
 mutant 'a grant for another key is only a hint' store/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
   node_rules_test AWaiter.TakesAGrantOfAnotherKeyForAHint
-mutant 'a message for the former user of an inbox is skipped' store/redis/inboxes.cpp '/if (!GrantMessage::is_for/d' \
+mutant 'a message for the former user of a subscription is skipped' store/redis/inboxes.cpp '/if (!GrantMessage::is_for/d' \
   node_rules_test AWaiter.DoesNotHearWhatWasSaidToAnother
-mutant 'the inbox of a waiter that is still in the queue is not used again' store/redis/redis_wait_session.cpp \
+mutant 'the subscription of a waiter that is still in the queue is not used again' store/redis/redis_wait_session.cpp \
   's/const bool clean = !in_queue_ \&\& /const bool clean = /' \
   node_rules_test AWaiter.ThatGoesAwayInTheQueueLeavesItsInboxToNobody
-mutant 'an inbox that nobody uses is closed' store/redis/inboxes.cpp 's/if (left <= LeaseClock::duration::zero()) {/if (false) {/' \
+mutant 'a subscription that nobody uses is closed' store/redis/inboxes.cpp 's/if (left <= LeaseClock::duration::zero()) {/if (false) {/' \
   queue_test QueueLeave.AnInboxThatNobodyUsesIsClosed
-mutant 'a shared inbox is given up with a waiter that is still in the queue' store/redis/inboxes.cpp \
+mutant 'a shared subscription is given up with a waiter that is still in the queue' store/redis/inboxes.cpp \
   's/if (!clean \&\& shared == shared_.get()) /if (false) /' \
   queue_test QueueLeave.ASharedInboxIsNotJoinedAnyMoreAfterAWaiterWentAwayInTheQueue
 
 # --- Many requests at once ---
 mutant 'a pipeline takes no more than the buffer of the socket holds' store/redis/pipeline.cpp \
-  's/return line_ \&\& line_->size < most_on_the_way;/return line_.has_value();/' \
+  's/return line_ \&\& line_->size < max_on_the_way;/return line_.has_value();/' \
   node_rules_test RequestsOfAPipeline.FitIntoTheSocketsBufferUntilTheyAreAnswered
 mutant 'an answered request makes room for others in a pipeline' store/redis/pipeline.cpp 's/line.size -= answered.size;//' \
   node_rules_test RequestsOfAPipeline.FitIntoTheSocketsBufferUntilTheyAreAnswered
@@ -342,15 +342,15 @@ mutant 'there are pauses between attempts to connect' store/redis/pipeline.cpp '
 mutant 'the pauses between attempts to connect grow' store/redis/pipeline.cpp 's/(pause_ \* 2, Millis(5))/(pause_, Millis(5))/' \
   node_rules_test AttemptsToConnect.HaveGrowingPausesInBetween
 
-mutant 'questions that wait for a connection leave together' store/redis/shared_questions.cpp \
+mutant 'requests that wait for a connection leave together' store/redis/shared_questions.cpp \
   's/count < waiting_.size() \&\& frame/count < 1 \&\& frame/' \
   node_rules_test QuestionsOnOneConnection.LeaveTogetherAndTheFirstHasTheTextOfTheScript
-mutant 'the first of several questions that leave together has the text of the script' store/redis/shared_questions.cpp 's/count == 0 ? append_eval/false ? append_eval/' \
+mutant 'the first of several requests that leave together has the text of the script' store/redis/shared_questions.cpp 's/count == 0 ? append_eval/false ? append_eval/' \
   node_rules_test QuestionsOnOneConnection.LeaveTogetherAndTheFirstHasTheTextOfTheScript
-mutant 'a question for which the server lacks the script is asked again' store/redis/shared_questions.cpp \
+mutant 'a request for which the server lacks the script is asked again' store/redis/shared_questions.cpp \
   '/needs_eval(\*reply)/d' \
   node_rules_test QuestionsOnOneConnection.AreAskedAgainIfTheServerForgetsTheScriptInBetween
-mutant 'the answer to a question that was given up goes to no other question' store/redis/shared_questions.cpp \
+mutant 'the answer to a request that was given up goes to no other request' store/redis/shared_questions.cpp \
   's/if (asked == nullptr) return;/if (asked == nullptr) return trip.asked.empty() ? void() : conclude(trip, reply);/' \
   node_rules_test QuestionsOnOneConnection.GetTheirOwnAnswersThoughOneHasGivenUp
 mutant 'a stop of the thread that sends for others does not break their connection' store/redis/shared_questions.cpp \
@@ -359,31 +359,31 @@ mutant 'a stop of the thread that sends for others does not break their connecti
 mutant 'a connection stays open until all answers have come, even if nobody waits for them' store/redis/shared_questions.cpp \
   '/if (connection.broken()) pool_.park/d' \
   node_rules_test QuestionsOnOneConnection.LeaveItOpenWhenAllHaveGivenUp
-mutant 'a question that left is in doubt when its connection breaks' store/redis/shared_questions.cpp \
+mutant 'a request that left is in doubt when its connection breaks' store/redis/shared_questions.cpp \
   's/: ScriptAnswer{.delivery = Delivery::in_doubt/: ScriptAnswer{.delivery = Delivery::not_executed/' \
   node_rules_test QuestionsOnOneConnection.AreGrantedOrInDoubtWhereverItBreaks
 
-# --- The Keeper ---
+# --- The Renewer ---
 mutant 'an answer for a lease that has ended is not for the next one' service/keeper_step.cpp \
-  's/ || slot.generation != answer.ticket >> 32//' \
-  keeper_rules_test KeptByHand.AnAnswerForALeaseThatHasEndedIsNotForTheNextOne
+  's/ || slot.generation != reply.ticket >> 32//' \
+  renewer_rules_test KeptByHand.AnAnswerForALeaseThatHasEndedIsNotForTheNextOne
 mutant 'close to the deadline the clock is read again' service/keeper_step.cpp '/if (before - now < near_the_end)/d' \
-  keeper_rules_test KeptByHand.AnAnswerCloseToTheDeadlineIsJudgedByTheTimeAtWhichItIsRead
-mutant 'nothing is renewed while losses are to be signalled' service/keeper_step.cpp '/if (out.signals >= most_signals) return/d' \
-  keeper_rules_test KeptByHand.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
+  renewer_rules_test KeptByHand.AnAnswerCloseToTheDeadlineIsJudgedByTheTimeAtWhichItIsRead
+mutant 'nothing is renewed while losses are to be signalled' service/keeper_step.cpp '/if (out.signals >= max_signals) return/d' \
+  renewer_rules_test KeptByHand.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.cpp \
-  's/saw_renewed(number, renewal.counted_from, answered)/saw_renewed(number, renewal.counted_from, begun)/' \
-  late_answer_test LateAnswer.OfARenewalDoesNotReviveALeaseWhoseDeadlineHasPassed
+  's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
+  late_reply_test LateAnswer.OfARenewalDoesNotReviveALeaseWhoseDeadlineHasPassed
 mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.cpp 's/if (answered >= deadline) {/if (false) {/' \
-  late_answer_test LateAnswer.OfAnAdoptionIsNoLeaseIfItsOwnDeadlineHasPassed
+  late_reply_test LateAnswer.OfAnAdoptionIsNoLeaseIfItsOwnDeadlineHasPassed
 mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.cpp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
-  late_answer_test LateAnswer.OfAReleaseSaysThatTheDeadlineHasPassed
+  late_reply_test LateAnswer.OfAReleaseSaysThatTheDeadlineHasPassed
 mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.cpp \
   's/const bool late_comers = .*/const bool late_comers = false;/' \
-  late_answer_test LateRequest.ThatIsExecutedAfterTheReleaseIsWithdrawn
+  late_reply_test LateRequest.ThatIsExecutedAfterTheReleaseIsWithdrawn
 
 # --- Fork ---
 mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \
@@ -403,9 +403,9 @@ mutant 'a child does not release the lease of its parent' lease/lease_state.cpp 
 
 # --- A server that hangs, or is a replica now ---
 mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (at_the_end \&\& /if (false \&\& /' \
-  keeper_test LifeOfAKeeper.TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHangs
+  renewer_test LifeOfAKeeper.TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHangs
 mutant 'a server that has become a replica is left, also without sentinels' wire/connection.cpp \
-  '/Connection::saw_replica()/,/^}/s/^  dead_ = true;/  if (end_) dead_ = true;/' \
+  '/Connection::on_replica()/,/^}/s/^  dead_ = true;/  if (end_) dead_ = true;/' \
   faults_test ServerBehindAName.IsLeftWhenItHasBecomeAReplica
 mutant 'a withdrawal of several requests is repeated until the server refuses them' store/redis/redis_doubt.hpp \
   's/return several_ || /return /' \
@@ -416,7 +416,7 @@ mutant 'a renewal counts once enough replicas have it' store/redis/redis_node.cp
   's/if (!acks_ || renewal.outcome != RenewOutcome::renewed) return renewal;/return renewal;/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a renewal in the background counts once enough replicas have it' store/redis/redis_batch_executor.cpp \
-  's/if (acks_ \&\& verb != Verb::release \&\& answer.said == Said::done) {/if (false) {/' \
+  's/if (acks_ \&\& verb != Verb::release \&\& reply.said == Said::done) {/if (false) {/' \
   replica_acks_test Acks.WithoutItsReplicaAGuardIsLostAtItsDeadlineAndNoSooner
 
 # --- Quorum ---
@@ -442,7 +442,7 @@ mutant 'a quorum asks for the fence of a lease that another Client acquired' sto
   quorum_client_test QuorumGuardOfAnotherClient.IsPutBack
 mutant 'the first renewal of a quorum waits for all servers' store/quorum/quorum_batch_executor.cpp 's/if (now < introduced) {/if (false) {/' \
   quorum_client_test QuorumGuardAtABareMajority.IsPutBackByTheFirstRenewal
-mutant 'a new run of a server began after the latest answer of the run before' store/quorum/quorum_call.cpp '/lanes_.heard(request);/d' \
+mutant 'a new run of a server began after the latest answer of the run before' store/quorum/quorum_call.cpp '/lanes_.subscribed(request);/d' \
   quorum_client_test QuorumServerWithAWrongAge.CannotHaveRestartedLongAgoIfItHasJustAnswered
 mutant 'URLs without a vote are looked at again' store/quorum/quorum_state.cpp '/nodes.look_again();/d' \
   quorum_client_test QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
@@ -477,7 +477,7 @@ mutant 'a withdrawal goes to the node that has the slot' store/cluster/cluster_d
 mutant 'a node that was replaced behind the grant is asked for again' store/redis/redis_node.cpp \
   's/connection.cluster() != nullptr \&\& connection.cluster()->redirection/connection.cluster() == nullptr \&\& connection.cluster()->redirection/' \
   node_rules_test ALeaseThatReplicasMustHave.IsAskedForAgainIfItsNodeIsReplaced
-mutant 'a token that was given back is not used again' store/redis/redis_doubt.cpp '/if (is_passing(too_few.code) /d' \
+mutant 'a token that was given back is not used again' store/redis/redis_doubt.cpp '/if (is_transient(too_few.code) /d' \
   node_rules_test ALeaseThatReplicasMustHave.IsNotAskedForAgainWithATokenThatWasGivenBack
 mutant 'a request behind a blocking one is late if the first is unanswered too' store/redis/pipeline.cpp \
   's/->sent.front().blocks \&\& /->sent.size() > 1 \&\& /' node_rules_test RequestsOfAPipeline.GoOutOnANewConnectionThoughOneBlocks

@@ -1,41 +1,41 @@
-# The table of `scripts/mutants`: rule, change and test, and whether the simulated worlds must notice too. Sourced.
+# The table of `scripts/mutants`: rule, change and test, and whether the simulations must notice too. Sourced.
 # A rule is written as it is when the line is there. The change takes it away.
 
-worlds=Worlds.NoTwoClientsHoldTheLeaseAtOnceAndEveryLossIsSignalled
-queue_worlds=QueueWorlds.NoTwoClientsHoldTheLeaseAtOnceAndAllWaitersGetTheirTurns
-quorum_worlds=QuorumWorlds.NoTwoClientsHoldTheLeaseAtOnceAndFencesGrow
+simulations=Worlds.NoTwoClientsHoldTheLeaseAtOnceAndEveryLossIsSignalled
+queue_simulations=QueueWorlds.NoTwoClientsHoldTheLeaseAtOnceAndAllWaitersGetTheirTurns
+quorum_simulations=QuorumWorlds.NoTwoClientsHoldTheLeaseAtOnceAndFencesGrow
 
-plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3" ${4:+"$worlds"}; }
+plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3" ${4:+"$simulations"}; }
 orphans() { mutant "$1" src/plan/orphans.cpp "$2" "Orphans.$3" ${4:+"${!4}"}; }
-rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3" ${4:+"$quorum_worlds"}; }
-waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3" ${4:+"$queue_worlds"}; }
+rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3" ${4:+"$quorum_simulations"}; }
+waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3" ${4:+"$queue_simulations"}; }
 
 plan 'a renewal counts from the time before its request was sent' \
   's/deadline_after(counted_from, term_), cap_/deadline_after(now, term_), cap_/' \
-  ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin worlds
+  ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin simulations
 plan 'the deadline is earlier than the end of the ttl by the margin' \
-  's/term_(terms.ttl - terms.margin)/term_(terms.ttl)/' ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin worlds
-plan 'a renewal that is answered after the deadline does not count' '/::saw_renewed/,/^}/s/ || now >= deadline_//' \
-  AnAnswerAtOrAfterTheDeadlineDoesNotCount worlds
-plan 'a "not held" answer after the deadline does not count' '/::saw_not_ours/,/^}/s/ || now >= deadline_//' \
-  AnAnswerAtOrAfterTheDeadlineDoesNotCount worlds
-plan 'a renewal does not count once a later one was answered' '/::saw_renewed/,/^}/s/number <= answered_ || //' \
-  AnAnswerDoesNotCountOnceALaterRenewalWasAnswered worlds
+  's/term_(config.ttl - config.margin)/term_(config.ttl)/' ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin simulations
+plan 'a renewal that is answered after the deadline does not count' '/::on_renewed/,/^}/s/ || now >= deadline_//' \
+  AnAnswerAtOrAfterTheDeadlineDoesNotCount simulations
+plan 'a "not held" answer after the deadline does not count' '/::on_not_ours/,/^}/s/ || now >= deadline_//' \
+  AnAnswerAtOrAfterTheDeadlineDoesNotCount simulations
+plan 'a renewal does not count once a later one was answered' '/::on_renewed/,/^}/s/number <= answered_ || //' \
+  AnAnswerDoesNotCountOnceALaterRenewalWasAnswered simulations
 plan 'a "not held" answer does not count once a later renewal was answered' \
-  '/::saw_not_ours/,/^}/s/number <= answered_ || //' AnAnswerDoesNotCountOnceALaterRenewalWasAnswered
+  '/::on_not_ours/,/^}/s/number <= answered_ || //' AnAnswerDoesNotCountOnceALaterRenewalWasAnswered
 plan 'the answer to a renewal counts even if the renewal was given up' \
-  '/::saw_renewed/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
+  '/::on_renewed/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
   AnAnswerCountsEvenIfItsRenewalWasGivenUp
 plan 'the answer to an earlier renewal does not end the wait for the later one' \
   's/if (number == number_) limit_/limit_/' AnAnswerToAnEarlierRenewalDoesNotEndTheWaitForTheLaterOne
 plan 'a failed renewal does not move the deadline' \
-  '/::saw_failed/,/^}/s/limit_ = Deadline::max();/limit_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
-  AFailedRenewalDoesNotMoveTheDeadline worlds
-plan 'the failure of an earlier renewal does not end the one in flight' '/::saw_failed/,/^}/s/number != number_ || //' \
+  '/::on_failed/,/^}/s/limit_ = Deadline::max();/limit_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
+  AFailedRenewalDoesNotMoveTheDeadline simulations
+plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != number_ || //' \
   AFailureOfARenewalThatIsNotInFlightChangesNothing
-plan 'a failed renewal is tried again' 's/renew_at(left < shortest_pause.*/renew_at(Deadline::max());/' \
+plan 'a failed renewal is tried again' 's/renew_at(left < min_retry_backoff.*/renew_at(Deadline::max());/' \
   AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain
-plan 'a failed renewal is tried again before the deadline' 's/std::clamp(pause, shortest_pause, left)/pause * 32/' \
+plan 'a failed renewal is tried again before the deadline' 's/std::clamp(backoff, min_retry_backoff, left)/backoff * 32/' \
   AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline
 plan 'the pauses between failed renewals grow' 's/ \* (1 << failures_)//' \
   AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline
@@ -46,32 +46,32 @@ plan 'a renewal that was not executed is sent again at once' 's/renew_at(now);/r
 plan 'a renewal without an answer is given up after op_timeout' \
   's/std::min(deadline_after(now, op_timeout()), deadline_)/deadline_/' \
   AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain
-plan 'a lease is lost as soon as the server answers "not held"' '/::saw_not_ours/,/^}/s/  ended_ = true;//' \
+plan 'a lease is lost as soon as the server answers "not held"' '/::on_not_ours/,/^}/s/  ended_ = true;//' \
   ALeaseIsLostAsSoonAsTheServerAnswersNotHeld
 plan 'a lease is lost at its deadline even if a renewal is in flight' \
-  's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight worlds
+  's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight simulations
 plan 'a lease that was lost or released gets no further signal' '/::signal/,/^}/s/if (ended_) return.*//' \
   NothingChangesALostOrReleasedLease
-plan 'a renewal does not revive a lease that was lost or released' '/::saw_renewed/,/^}/s/ended_ || //' \
+plan 'a renewal does not revive a lease that was lost or released' '/::on_renewed/,/^}/s/ended_ || //' \
   NothingChangesALostOrReleasedLease
 plan 'a lease that was released is not lost afterwards' '/::lost/,/^}/s/if (ended_) return;//' \
   NothingChangesALostOrReleasedLease
-plan 'a "not held" answer does not count for a lease that was lost or released' '/::saw_not_ours/,/^}/s/ended_ || //' \
-  ALeaseIsLostAsSoonAsTheServerAnswersNotHeld worlds
+plan 'a "not held" answer does not count for a lease that was lost or released' '/::on_not_ours/,/^}/s/ended_ || //' \
+  ALeaseIsLostAsSoonAsTheServerAnswersNotHeld simulations
 plan 'no renewal moves the deadline past the end of max_hold' \
   's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' \
-  NoRenewalMovesTheDeadlinePastTheEndOfMaxHold worlds
+  NoRenewalMovesTheDeadlinePastTheEndOfMaxHold simulations
 plan 'the first deadline is no later than the end of max_hold' \
-  's/deadline_(std::min(deadline, terms.cap))/deadline_(deadline)/' \
-  AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal worlds
+  's/deadline_(std::min(deadline, config.cap))/deadline_(deadline)/' \
+  AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal simulations
 plan 'a lease is not renewed once its deadline is the end of max_hold' \
-  's/renew_ && deadline_ < cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold worlds
+  's/renew_ && deadline_ < cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold simulations
 plan 'max_hold is reported as the cause if it ended the lease' \
-  's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold worlds
+  's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold simulations
 plan 'a lease with renew = false is not renewed' 's/renew_ && deadline_ < cap_ ? at/deadline_ < cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
-  TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter worlds
+  TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter simulations
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
   TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter
 plan 'a renewal is due sooner if margin and stop_before leave little of the ttl' \
@@ -80,36 +80,36 @@ plan 'there is a pause between renewals even if margin and stop_before leave not
   's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/std::min(room * 9 \/ 4, whole)/' \
   IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause
 plan 'the work is asked to stop before the deadline' 's/if (asked_ || stop_before_ == 0)/if (true)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed worlds
+  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
 plan 'the work is asked to stop as long before the deadline as stop_before says' 's/-Millis(stop_before_)/Millis(0)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed worlds
+  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed worlds
+  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
 orphans 'withdrawing: "released" is final if refused_after is unknown' \
   's/ || (released && refused_after == Deadline::max())//' ReleasedIsFinalIfRefusedAfterIsUnknown
 orphans 'withdrawing: "released" is not final before refused_after, if that is known' \
-  's/(released && refused_after == Deadline::max())/released/' ReleasedIsNotFinalBeforeRefusedAfter queue_worlds
+  's/(released && refused_after == Deadline::max())/released/' ReleasedIsNotFinalBeforeRefusedAfter queue_simulations
 orphans 'withdrawing: "not held" is not final before refused_after' \
-  's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter worlds
+  's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter simulations
 orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
-  's/ && number >= entry->first_refused//' ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal worlds
+  's/ && number >= entry->first_refused//' ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal simulations
 orphans 'withdrawing: the pauses between withdrawals grow' \
-  's/first_pause \* (1 << .*, longest_pause/first_pause, longest_pause/' AfterAFailurePausesGrowFrom50MsTo5S
+  's/min_backoff \* (1 << .*, max_backoff/min_backoff, max_backoff/' AfterAFailurePausesGrowFrom50MsTo5S
 orphans 'withdrawing: the pauses between withdrawals are no longer than 5 s' \
-  's/return std::min<LeaseClock::duration>(\(first_pause .*\), longest_pause);/return \1;/' \
+  's/return std::min<LeaseClock::duration>(\(min_backoff .*\), max_backoff);/return \1;/' \
   AfterAFailurePausesGrowFrom50MsTo5S
 orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 already' \
-  's/if (all_.size() >= most)/if (false)/' TheOldestOrphanIsRemovedIfThereAreTooMany
+  's/if (all_.size() >= max_entries)/if (false)/' TheOldestOrphanIsRemovedIfThereAreTooMany
 
 decides=DecidesAsDefinedForAllAnswersOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
-  's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides" worlds
+  's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides" simulations
 rounds 'a server does not agree on a fence merely because it granted the lease' \
-  's/if (holds \&\& .*) ++agree/if (holds) ++agree/' "$decides" worlds
-rounds 'a server that stores a lower fence does not agree' 's/ \&\& fence <= nodes_\[j\].stored//' "$decides" worlds
+  's/if (holds \&\& .*) ++agree/if (holds) ++agree/' "$decides" simulations
+rounds 'a server that stores a lower fence does not agree' 's/ \&\& fence <= nodes_\[j\].stored//' "$decides" simulations
 rounds 'a server that granted a higher fence does not agree' 's/nodes_\[j\].granted <= fence \&\& //' "$decides" \
-  worlds
-rounds 'no fence is raised before a majority has granted the lease' 's/ || !ballot_.carried()) return/) return/' \
+  simulations
+rounds 'no fence is raised before a majority has granted the lease' 's/ || !ballot_.has_majority()) return/) return/' \
   DecidesAsDefinedForManyAnswersOfFiveServers
 rounds 'lower fences are raised to the highest one' \
   's/target = std::max(target, nodes_\[i\].stored)/target = nodes_[i].stored/' "$decides"
@@ -120,25 +120,25 @@ rounds 'an attempt ends when no majority can grant the lease any more' \
 rounds 'the outcome is unknown if a majority may have granted the lease' 's/if (ballot_.may_be_done()) return.*//' \
   "$decides"
 rounds 'a lease is busy only if a majority names the same holder' \
-  's/most_of_one_holder().nodes >= ballot_.majority()/true/' "$decides"
-rounds 'the main holder is the one that the most servers name' 's/if (one.nodes > most.nodes) most/most/' \
+  's/largest_share().nodes >= ballot_.majority()/true/' "$decides"
+rounds 'the main holder is the one that the most servers name' 's/if (one.nodes > largest.nodes) largest/largest/' \
   TheMainHolderIsTheOneWithTheMostServers
-rounds 'a contended attempt does not wait for a much slower server' 's/ballot_.count(Vote::no) > 0 ? patience_ : //' \
+rounds 'a contended attempt does not wait for a much slower server' 's/ballot_.count(Vote::no) > 0 ? straggler_deadline_ : //' \
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
 rounds 'an uncontended attempt waits for slow servers' \
-  's/ballot_.count(Vote::no) > 0 ? patience_ : Deadline::max()/patience_/' AnUncontendedRoundWaitsForASlowServer
+  's/ballot_.count(Vote::no) > 0 ? straggler_deadline_ : Deadline::max()/straggler_deadline_/' AnUncontendedRoundWaitsForASlowServer
 rounds 'a contended attempt waits for the others four times as long as for the majority' \
   's/(now - begun) \* times_slower/now - begun/' AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
-rounds 'a contended attempt waits for the others for at least 10 ms' 's/least_patience{10}/least_patience{0}/' \
+rounds 'a contended attempt waits for the others for at least 10 ms' 's/min_straggler_timeout{10}/min_straggler_timeout{0}/' \
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
-rounds 'a later answer does not extend a contended attempt' 's/patience_ == Deadline::max() \&\& //' \
+rounds 'a later answer does not extend a contended attempt' 's/straggler_deadline_ == Deadline::max() \&\& //' \
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
 
 waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*//' \
   AWaiterAsksAtOnceEvenIfItsTimeIsOver
-waits 'a waiter without time for a second request takes no place in the queue' 's/latest() > terms_.start/true/' \
+waits 'a waiter without time for a second request takes no place in the queue' 's/latest() > config_.start/true/' \
   AVeryShortWaitIsOneRequestThatTakesNoPlaceInTheQueue
-waits 'a waiter opens no inbox if the store has no queue' 's/!first || !terms_.queue/!first/' \
+waits 'a waiter opens no subscription if the store has no queue' 's/!first || !config_.queue/!first/' \
   WithoutAQueueAWaiterPollsAndOpensNoInbox
 waits 'a waiter that polls makes longer and longer pauses' \
   's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/first_interval;/' \
@@ -147,17 +147,17 @@ waits 'a waiter that polls pauses for at most 250 ms' \
   's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/interval_ * 8 \/ 5;/' PausesStayBetween7And250Ms
 waits 'the pauses of a waiter that polls vary by up to 25 %' \
   's/interval_ \* 3 \/ 4 + jitter(interval_ \/ 2)/interval_/' JitterFillsItsRange
-waits 'a waiter opens an inbox once another client holds the lease' \
-  's/if (inbox_ == Inbox::none) subscribe_at_ = now;//' AWaiterOpensAnInboxOnlyIfAnotherHoldsTheLeaseAndThereIsAQueue
-waits 'a waiter with a new inbox asks for a place in the queue at once' '/::saw_inbox(/,/^}/s/ask_at_ = now;//' \
+waits 'a waiter opens a subscription once another client holds the lease' \
+  's/if (subscription_ == SubscriptionState::none) subscribe_at_ = now;//' AWaiterOpensAnInboxOnlyIfAnotherHoldsTheLeaseAndThereIsAQueue
+waits 'a waiter with a new subscription asks for a place in the queue at once' '/::on_subscribed(/,/^}/s/ask_at_ = now;//' \
   AWaiterWithANewInboxAsksForAPlaceInTheQueueAtOnce
-waits 'the first request asks for a place in the queue if an inbox is open already' \
-  's/inbox_ == Inbox::up ? Ask::queue : Ask::once/Ask::once/' TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready
-waits 'a waiter that may have a place keeps asking for it after it lost its inbox' \
+waits 'the first request asks for a place in the queue if a subscription is open already' \
+  's/subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once/QueueMode::once/' TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready
+waits 'a waiter that may have a place keeps asking for it after it lost its subscription' \
   's/!contended_ \&\& !in_queue_/!contended_/' AWaiterThatMayHaveAPlaceKeepsAskingForItAfterItLostItsInbox
-waits 'a request without an answer may have taken a place in the queue' '/::saw_trouble/,/^}/s/in_queue_ = true;/;/' \
+waits 'a request without an answer may have taken a place in the queue' '/::on_failure/,/^}/s/in_queue_ = true;/;/' \
   TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready
-waits 'a heartbeat is a sixth of the ttl' 's/terms.ttl \/ 6/terms.ttl \/ 5/' \
+waits 'a heartbeat is a sixth of the ttl' 's/config.ttl \/ 6/config.ttl \/ 5/' \
   APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl
 waits 'the time between two requests of a waiter in the queue is random' 's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)//' \
   AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat
@@ -165,7 +165,7 @@ waits 'a waiter in the queue asks again within a heartbeat' 's/ \* 9 \/ 10 + jit
   AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat
 waits 'a waiter in the queue does not ask again before 0.9 heartbeats' \
   's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat \
-  worlds
+  simulations
 waits 'a waiter asks again when the ttl of the holder ends' 's/no_later(std::clamp.*//' \
   WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
 waits 'each waiter asks 5 ms after the one ahead when the ttl of the holder ends' 's/near \* in_turn + //' \
@@ -175,91 +175,91 @@ waits 'from the eighteenth on, waiters ask 20 ms apart when the ttl of the holde
 waits 'a waiter adds up to 10 ms at random when the ttl of the holder ends' 's/ + turn + jitter(spread)/ + turn/' \
   WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
 waits 'an extremely long ttl of the holder does not make a waiter ask at once' \
-  's/std::clamp(\*place.remaining, Millis{0}, heartbeat_)/std::max(*place.remaining, Millis{0})/' \
+  's/std::clamp(\*position.remaining, Millis{0}, heartbeat_)/std::max(*position.remaining, Millis{0})/' \
   AWaiterPausesAfterAnyAnswerButNotForLongerThanAHeartbeat
 waits 'a waiter asks again at once if the lease is free but too many dead waiters were ahead' \
-  's/if (\*place.remaining <= Millis{0}).*//' AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead
-waits 'a waiter asks more often if the holder does not use redlease' 's/if (place.foreign).*//' \
+  's/if (\*position.remaining <= Millis{0}).*//' AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead
+waits 'a waiter asks more often if the holder does not use redlease' 's/if (position.foreign).*//' \
   WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften
 waits 'waiters further back ask less often if the holder does not use redlease' \
   's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften
 waits 'a waiter asks again after a failed request' \
-  '/::saw_trouble/,/^}/s/deadline_after(now, grown())/Deadline::max()/' \
-  AfterFailedRequestsThePausesGrowUntilTheServerAnswers worlds
+  '/::on_failure/,/^}/s/deadline_after(now, grown())/Deadline::max()/' \
+  AfterFailedRequestsThePausesGrowUntilTheServerAnswers simulations
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
   AfterFailedRequestsThePausesGrowUntilTheServerAnswers
 waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= latest()) return.*//' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
 waits 'the last request leaves time for two round trips' 's/slack + 2 \* std::clamp.*/slack;/' \
   TheLastRequestLeavesTimeForTwoRoundTrips
-waits 'a waiter stops opening an inbox when its last request is due' \
+waits 'a waiter stops opening a subscription when its last request is due' \
   's/std::min(latest(), deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
   AWaiterStopsOpeningAnInboxWhenItsLastRequestIsDue
-waits 'the last request leaves the queue' 's/{Step::ask, Ask::last, {}}/{Step::ask, how(), {}}/' \
+waits 'the last request leaves the queue' 's/{Step::ask, QueueMode::last, {}}/{Step::ask, how(), {}}/' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
-waits 'a waiter gives up if the lease is busy at its last request' '/::saw_busy/,/^}/s/over_ = near_end(now);//' \
+waits 'a waiter gives up if the lease is busy at its last request' '/::on_busy/,/^}/s/over_ = near_end(now);//' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
-waits 'a waiter gives up if its last request fails' '/::saw_trouble/,/^}/s/over_ = near_end(now);//' \
+waits 'a waiter gives up if its last request fails' '/::on_failure/,/^}/s/over_ = near_end(now);//' \
   AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue
-waits 'a waiter gives up when its time is over' 's/if (now >= terms_.give_up).*//' \
+waits 'a waiter gives up when its time is over' 's/if (now >= config_.give_up).*//' \
   AWaiterGivesUpWhenItsTimeIsOverAndMayStillBeInTheQueue
-waits 'a waiter that lost its inbox opens a new one before it asks' \
-  '/if (inbox_ == Inbox::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' AWaiterThatLostItsInboxOpensANewOneBeforeItAsks
-waits 'a waiter that cannot open an inbox asks at once' 's/if (!polling) ask_at_.*//' \
+waits 'a waiter that lost its subscription opens a new one before it asks' \
+  '/if (subscription_ == SubscriptionState::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' AWaiterThatLostItsInboxOpensANewOneBeforeItAsks
+waits 'a waiter that cannot open a subscription asks at once' 's/if (!polling) ask_at_.*//' \
   AWaiterThatCannotOpenAnInboxAsksAtOnceAndTriesAgainLater
-waits 'the pauses between attempts to open an inbox grow' 's/} else if (inbox_ != Inbox::none) {/} else {/' \
+waits 'the pauses between attempts to open a subscription grow' 's/} else if (subscription_ != SubscriptionState::none) {/} else {/' \
   PausesBetweenAttemptsToOpenAnInboxGrowThoughTheServerAnswers
-waits 'a waiter that gets no inbox for a heartbeat goes on without one' 's/if (for_long) inbox_.*//' \
+waits 'a waiter that gets no subscription for a heartbeat goes on without one' 's/if (for_long) subscription_.*//' \
   AWaiterThatGetsNoInboxForAHeartbeatGoesOnWithoutOne
-waits 'a waiter that gets no inbox for a heartbeat tries again after six heartbeats' \
+waits 'a waiter that gets no subscription for a heartbeat tries again after six heartbeats' \
   's/for_long ? heartbeat_ \* once_more : grown()/grown()/' \
   AWaiterThatGetsNoInboxForAHeartbeatTriesAgainAfterSixHeartbeats
-waits 'time without an inbox counts only since the waiter last had one' \
-  '/had_inbox_ = true;/,+1s/no_inbox_since_.reset();//' TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne
-waits 'a waiter that goes on without an inbox asks the server to reserve its turn' \
-  's/if (inbox_ == Inbox::refused) return Ask::reserve;//' AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn
-waits 'an inbox that the server cannot reach is replaced' 's/inbox_ == Inbox::up \&\& !place.heard/false/' \
+waits 'time without a subscription counts only since the waiter last had one' \
+  '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne
+waits 'a waiter that goes on without a subscription asks the server to reserve its turn' \
+  's/if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;//' AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn
+waits 'a subscription that the server cannot reach is replaced' 's/subscription_ == SubscriptionState::up \&\& !position.subscribed/false/' \
   AnInboxThatTheServerCannotReachIsReplacedOnlyOnce
-waits 'a waiter goes on without an inbox if the server cannot reach two in a row' 's/++unheard_ < 2/true/' \
+waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/++no_subscriber_count_ < 2/true/' \
   AnInboxThatTheServerCannotReachIsReplacedOnlyOnce
-waits 'an inbox is replaced again if the server could reach it meanwhile' 's/  unheard_ = 0;//' \
+waits 'a subscription is replaced again if the server could reach it meanwhile' 's/  no_subscriber_count_ = 0;//' \
   AnInboxIsReplacedAgainIfTheServerCouldReachItMeanwhile
-waits 'the loss of an inbox does not matter to a waiter that goes on without one' \
-  's/polling = inbox_ == Inbox::refused;/polling = (inbox_ = Inbox::none, false);/' \
+waits 'the loss of a subscription does not matter to a waiter that goes on without one' \
+  's/polling = subscription_ == SubscriptionState::refused;/polling = (subscription_ = SubscriptionState::none, false);/' \
   TheLossOfAnInboxDoesNotMatterToAWaiterThatGoesOnWithoutOne
-waits 'the first waiter in the queue polls if it has no inbox' \
-  's/inbox_ == Inbox::refused || //' \
+waits 'the first waiter in the queue polls if it has no subscription' \
+  's/subscription_ == SubscriptionState::refused || //' \
   TheFirstWaiterPollsWithGrowingPausesIfItHasNoInbox
-waits 'a waiter polls if the server cannot publish' 's/ || place.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
+waits 'a waiter polls if the server cannot publish' 's/ || position.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
   WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
-waits 'a waiter that gets a hint asks at once' '/::saw_hint/s/ask_at_ = at;//' AWaiterThatGetsAHintAsksAtOnce
+waits 'a waiter that gets a hint asks at once' '/::on_hint/s/ask_at_ = at;//' AWaiterThatGetsAHintAsksAtOnce
 waits 'a grant counts from the earliest time at which the server can have made it' \
   's/const Deadline from = .*/const Deadline from = now;/' AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade \
-  worlds
-waits 'the time of a grant allows for the drift between the clocks' 's/since \* (1 - terms_.drift)/since/' \
+  simulations
+waits 'the time of a grant allows for the drift between the clocks' 's/since \* (1 - config_.drift)/since/' \
   AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade
-waits 'the time of a grant is measured from the latest request, not from its answer' 's/Told{place.sent, /Told{now, /' \
-  TheTimeOfAGrantIsMeasuredFromTheLatestRequestNotFromItsAnswer worlds
-waits 'a grant message of an earlier turn is not believed' 's/ || server_time < told_->server_time//' \
+waits 'the time of a grant is measured from the latest request, not from its answer' 's/TimeReference{position.sent, /TimeReference{now, /' \
+  TheTimeOfAGrantIsMeasuredFromTheLatestRequestNotFromItsAnswer simulations
+waits 'a grant message of an earlier turn is not believed' 's/ || server_time < reference_->server_time//' \
   AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks
 waits 'a grant message is not believed if the clock of the server was set forward' \
-  's/if (deadline_after(told_->sent, nanos(since \/.*//' AGrantMessageIsNotBelievedIfTheServersClockWasSetForward
+  's/if (deadline_after(reference_->sent, nanos(since \/.*//' AGrantMessageIsNotBelievedIfTheServersClockWasSetForward
 waits 'a grant message that comes late is not believed' \
-  's/if (deadline_after(deadline_after(told_->sent, nanos(since)), room_) < now).*//' \
+  's/if (deadline_after(deadline_after(reference_->sent, nanos(since)), room_) < now).*//' \
   AGrantMessageThatComesLateIsNotBelieved
 waits 'a grant message is not believed if less than two thirds of the ttl are left' \
   's/if (deadline_after(from, whole - .*//' AGrantMessageIsNotBelievedIfLessThanTwoThirdsOfTheTtlAreLeft
-waits 'a grant message is not believed after a failed request' '/::saw_trouble/,/^}/s/told_.reset();//' \
+waits 'a grant message is not believed after a failed request' '/::on_failure/,/^}/s/reference_.reset();//' \
   AGrantMessageIsNotBelievedAfterAFailedRequest
-waits 'a grant message is not believed if the server could not reach the inbox' \
-  '/::saw_queued/,/^}/s/told_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
-waits 'a grant message is not believed after the inbox was lost' '/::saw_no_inbox/,/^}/s/told_.reset();//' \
+waits 'a grant message is not believed if the server could not reach the subscription' \
+  '/::on_queued/,/^}/s/reference_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+waits 'a grant message is not believed after the subscription was lost' '/::on_unsubscribed/,/^}/s/reference_.reset();//' \
   AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
-waits 'a grant message is not believed after the server refused an inbox' \
-  '/::saw_inbox_refused/,/^}/s/told_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
-waits 'a grant message is not believed after the inbox was replaced' '/::saw_inbox(/,/^}/s/told_.reset();.*//' \
+waits 'a grant message is not believed after the server refused a subscription' \
+  '/::on_subscription_refused/,/^}/s/reference_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+waits 'a grant message is not believed after the subscription was replaced' '/::on_subscribed(/,/^}/s/reference_.reset();.*//' \
   AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
-waits 'a waiter asks at once if it does not believe a grant message' '/::saw_grant/,/^}/s/  ask_at_ = now;//' \
+waits 'a waiter asks at once if it does not believe a grant message' '/::on_grant/,/^}/s/  ask_at_ = now;//' \
   AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks

@@ -215,8 +215,9 @@ void read_unix(const Url& url, Endpoint& endpoint) {
   endpoint.display = display_of(endpoint);  // as in read_sentinels
   endpoint.path = decode_part(url.path, "path");
   if (endpoint.path == "/") refuse("the path of the socket is missing, as in unix:///run/redis.sock");
-  if (constexpr std::size_t most = sizeof(sockaddr_un{}.sun_path) - 1; endpoint.path.size() > most) {
-    refuse(fmt::format("the path of the socket has {} bytes, and the system takes {}", endpoint.path.size(), most));
+  if (constexpr std::size_t max_length = sizeof(sockaddr_un{}.sun_path) - 1; endpoint.path.size() > max_length) {
+    refuse(
+        fmt::format("the path of the socket has {} bytes, and the system takes {}", endpoint.path.size(), max_length));
   }
 }
 

@@ -8,7 +8,7 @@ namespace redlease::inline v0::detail {
 namespace {
 
 // Buffers for more events than this are freed after use.
-constexpr std::size_t most_kept = 4'096;
+constexpr std::size_t max_retained = 4'096;
 
 }  // namespace
 
@@ -20,7 +20,7 @@ void EventQueue::add(Method method, std::string_view key, const Event& event, st
 void EventQueue::push(Item item, std::string_view key, std::string_view server) noexcept {
   const std::size_t before = names_.size();
   try {
-    if (events_.size() < (item.renewal ? most_renewals : most)) {
+    if (events_.size() < (item.renewal ? max_renewals : max_events)) {
       names_.append(key).append(server);
       events_.push_back(std::move(item));
       return;
@@ -48,29 +48,29 @@ void EventQueue::take(EventQueue& other) noexcept {
   other.clear();
 }
 
-void EventQueue::tell(Observer& observer, std::string_view server, const std::atomic<Deadline>& until) noexcept {
+void EventQueue::deliver(Observer& observer, std::string_view server, const std::atomic<Deadline>& until) noexcept {
   const auto in_time = [&] {
     const Deadline end = until;
     return end == Deadline::max() || LeaseClock::now() < end;
   };
   std::string_view names = names_;
-  std::size_t told = 0;
+  std::size_t delivered = 0;
   for (Item& item : events_) {
     if (!in_time()) break;
-    ++told;
+    ++delivered;
     item.event.key = names.substr(0, item.key_size);
     item.event.server = item.server_size > 0 ? names.substr(item.key_size, item.server_size) : server;
     item.event.error = item.error.get();
     (observer.*item.method)(item.event);
     names.remove_prefix(item.key_size + item.server_size);
   }
-  missed_ += events_.size() - told;
+  missed_ += events_.size() - delivered;
   if (missed_ > 0 && until.load() != Deadline::min()) observer.missed({.server = server, .count = missed_});
   clear();
 }
 
 void EventQueue::clear() noexcept {
-  if (events_.capacity() > most_kept) {
+  if (events_.capacity() > max_retained) {
     std::vector<Item>().swap(events_);  // assigning {} would keep the capacity
     std::string().swap(names_);
   }

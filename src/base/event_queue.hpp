@@ -20,18 +20,18 @@ class EventQueue {
 
   // Renewals are dropped first: they are frequent, and each matters little. Code that counts leases needs every loss,
   // and 100,000 leases may be lost at once.
-  static constexpr std::size_t most_renewals = std::size_t{1} << 16;
-  static constexpr std::size_t most = std::size_t{1} << 20;
+  static constexpr std::size_t max_renewals = std::size_t{1} << 16;
+  static constexpr std::size_t max_events = std::size_t{1} << 20;
 
   bool empty() const noexcept { return events_.empty() && missed_ == 0; }
-  // The event's server, if it has one, goes before the one given to tell().
+  // The event's server, if it has one, goes before the one given to deliver().
   void add(Method, std::string_view key, const Event&, std::shared_ptr<const Error> = {},
            bool renewal = false) noexcept;
   // Moves all events of the other queue to the end of this one.
   void take(EventQueue& other) noexcept;
   // Reports the events until `until` has passed, then the number of missed and unreported ones, and empties the queue.
   // Deadline::min(): reports nothing more, since the caller that closed the queue does not wait.
-  void tell(Observer&, std::string_view server, const std::atomic<Deadline>& until) noexcept;
+  void deliver(Observer&, std::string_view server, const std::atomic<Deadline>& until) noexcept;
 
  private:
   struct Item {

@@ -9,7 +9,7 @@ namespace redlease::inline v0 {
 using namespace std::chrono_literals;
 
 // Durations are divided, never multiplied, since the caller may pass any value and a product could overflow.
-std::optional<std::string_view> flaw(const LeaseOptions& o) noexcept {
+std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   if (o.ttl < 10ms || o.ttl > 24h) return "ttl must be between 10 ms and 24 h";
   if (o.wait < 0ms) return "wait must not be negative (0 tries once, forever has no limit)";
   if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {
@@ -38,7 +38,7 @@ bool asks_for_tls(const TlsOptions& o) noexcept {
 
 }  // namespace
 
-std::optional<std::string_view> flaw(const ClientOptions& o) noexcept {
+std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
   if (o.max_connections < 1 || o.max_connections > 65'535) return "max_connections must be between 1 and 65,535";
   // The characters are the rule of CLIENT SETNAME; the size limit is ours.
   if (!std::ranges::all_of(o.name, [](char c) { return c > ' ' && c <= '~'; }) || o.name.size() > 256) {

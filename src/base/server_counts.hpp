@@ -18,7 +18,7 @@ namespace redlease::inline v0::detail {
 class ServerCounts {
  public:
   void add(std::string_view server, bool connected) noexcept {
-    if (server.empty() || server.size() > longest_name) return;
+    if (server.empty() || server.size() > max_name_size) return;
     // A place belongs to a server from the moment that it has the hash of its name, so nobody waits for the name
     // itself.
     const std::uint64_t id = std::hash<std::string_view>{}(server) | 1;  // 0: free
@@ -47,16 +47,16 @@ class ServerCounts {
   }
 
  private:
-  static constexpr std::size_t most_servers = 32;
-  static constexpr std::size_t longest_name = 352;  // the path of a unix socket, with each byte written as %XX
+  static constexpr std::size_t max_servers = 32;
+  static constexpr std::size_t max_name_size = 352;  // the path of a unix socket, with each byte written as %XX
 
   struct Place {
     std::atomic<std::uint64_t> id{0};
     std::atomic<std::uint64_t> connected{0}, failed{0};
     std::atomic<std::size_t> name_size{0};
-    std::array<char, longest_name> name{};
+    std::array<char, max_name_size> name{};
   };
-  std::array<Place, most_servers> places_{};
+  std::array<Place, max_servers> places_{};
 };
 
 }  // namespace redlease::inline v0::detail

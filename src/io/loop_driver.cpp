@@ -88,7 +88,7 @@ void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
 }
 
 void Loop::deliver_events(Caller& caller) const noexcept {
-  if (observer_ && !caller.events.empty()) caller.events.tell(*observer_, {}, Deadline::max());
+  if (observer_ && !caller.events.empty()) caller.events.deliver(*observer_, {}, Deadline::max());
 }
 
 void Loop::drive(FunctionRef<bool()> should_stop) noexcept {

@@ -44,7 +44,7 @@ Found addresses_of(const std::string& host, int flags) {
   return found;
 }
 
-// Whether the name server has answered. "No such name" is an answer: the old address may be another server's now.
+// Whether the name server has answered. "No such name" is a result: the old address may be another server's now.
 bool is_dns_answer(const Found& found) noexcept {
 #ifdef EAI_NODATA
   if (found.code == EAI_NODATA) return true;

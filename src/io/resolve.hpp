@@ -17,7 +17,7 @@ using Lookup = Found (*)(const std::string& host);
 Found system_lookup(const std::string& host);
 
 // Returns literal addresses at once. Looks up a name on a detached thread, which keeps running if it exceeds the
-// limits; its answer then serves later calls. If the name server fails, or is silent for half of the limit, returns
+// limits; its reply then serves later calls. If the name server fails, or is silent for half of the limit, returns
 // the last addresses that it gave. Calls for the same name share a recent lookup. At most 16 lookups run in the
 // process. `lookup` is for tests. Errors: resolve_failed, timed_out, cancelled.
 Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Limits&,

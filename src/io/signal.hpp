@@ -95,7 +95,7 @@ class TimerQueue {
   std::size_t reserved_{0};
 };
 
-// Tells tasks on any loop that shared state has changed. Thread-safe.
+// Notifies tasks on any loop that shared state has changed. Thread-safe.
 class Broadcast {
  public:
   // Create it before reading the state, so that no change is missed.

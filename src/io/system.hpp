@@ -1,5 +1,5 @@
 #pragma once
-// The seam between a Loop and the world. A simulation replaces it.
+// The seam between a Loop and the operating system. A simulation replaces it.
 #include <cstdint>
 #include <memory>
 #include <span>

@@ -12,7 +12,7 @@ using namespace detail;
 
 AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits) {
   const OwnerToken token = OwnerToken::generate();
-  const Deadline begun = spec.core->told_at();
+  const Deadline begun = spec.core->reported_at();
   try {
     return settle(spec, token, spec.core->store->acquire(spec.request(token.str()), limits), begun, limits);
   } catch (...) {
@@ -42,7 +42,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
     clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
     return too_late(spec, token, limits);
   }
-  core.tell(&Observer::acquired, {.key = spec.key.str(), .elapsed = now - begun});
+  core.notify(&Observer::acquired, {.key = spec.key.str(), .elapsed = now - begun});
   return Lease(std::move(state));
 }
 
@@ -52,21 +52,21 @@ AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& toke
     return hold(spec, token, *granted, begun, limits, unanswered);
   }
   const Core& core = *spec.core;
-  Event event{.key = spec.key.str(), .elapsed = core.told_at() - begun};
+  Event event{.key = spec.key.str(), .elapsed = core.reported_at() - begun};
   if (auto* busy = std::get_if<Busy>(&acquisition)) {
     clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
-    core.tell(&Observer::busy, event);
+    core.notify(&Observer::busy, event);
     return std::move(*busy);
   }
   if (auto* doubtful = std::get_if<Doubtful>(&acquisition)) {
     event.error = &doubtful->error;
-    core.tell(&Observer::unknown, event);
+    core.notify(&Observer::unknown, event);
     return claim(spec, token, std::move(*doubtful));
   }
   clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
   auto& error = std::get<Error>(acquisition);
   event.error = &error;
-  core.tell(&Observer::unavailable, event);
+  core.notify(&Observer::unavailable, event);
   return Unavailable{std::move(error)};
 }
 
@@ -91,12 +91,12 @@ AcquireResult LeaseMaker::too_late(const AcquireSpec& spec, const OwnerToken& to
   Claim late = claim(spec, token, {Doubt(), error});
   if (nothing_left(withdraw(late, {until, limits.stop}))) {
     error.detail += "was given back. Was this process paused?";
-    spec.core->tell(&Observer::unavailable, {.key = spec.key.str(), .error = &error});
+    spec.core->notify(&Observer::unavailable, {.key = spec.key.str(), .error = &error});
     return Unavailable{std::move(error)};
   }
   late.state_->error.code = Errc::unknown_outcome;
   late.state_->error.detail += "could not be given back and stands until its ttl. Was this process paused?";
-  spec.core->tell(&Observer::unknown, {.key = spec.key.str(), .error = &late.state_->error});
+  spec.core->notify(&Observer::unknown, {.key = spec.key.str(), .error = &late.state_->error});
   return late;
 }
 

@@ -61,21 +61,21 @@ struct Core {
   Limits call_limits() const noexcept { return {deadline_in(call_timeout), {}}; }
 
   // The time for observer events. Without an observer the clock is not read.
-  Deadline told_at() const noexcept { return observer ? clock.now() : Deadline(); }
+  Deadline reported_at() const noexcept { return observer ? clock.now() : Deadline(); }
 
-  // Tells the observer, if there is one. Fills in the server's name.
-  void tell(void (Observer::*method)(const Event&) noexcept, Event event) const noexcept {
+  // Notifies the observer, if there is one. Fills in the server's name.
+  void notify(void (Observer::*method)(const Event&) noexcept, Event event) const noexcept {
     if (!observer) return;
     event.server = store->server();
     ((*observer).*method)(event);
   }
 };
 
-// Throws std::invalid_argument if the options have a flaw.
+// Throws std::invalid_argument if the options are invalid.
 template <class Options>
 const Options& checked(const Options& options) {
   constexpr std::string_view type = std::is_same_v<Options, LeaseOptions> ? "LeaseOptions" : "ClientOptions";
-  if (const auto what = flaw(options)) throw std::invalid_argument(fmt::format("redlease: {}::{}", type, *what));
+  if (const auto what = validate(options)) throw std::invalid_argument(fmt::format("redlease: {}::{}", type, *what));
   return options;
 }
 
@@ -95,7 +95,7 @@ struct LeaseContext {
   std::chrono::duration<std::int32_t, std::milli> ttl{}, op_timeout{};  // 32 bits, since there may be very many leases
   std::uint64_t generation{fork_generation()};
 
-  // Throws std::invalid_argument for flawed options and names.
+  // Throws std::invalid_argument for invalid options and names.
   LeaseContext(const std::shared_ptr<Core>&, const LeaseKey&, const LeaseOptions&);
 
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
@@ -137,7 +137,7 @@ struct Lease::State {
   LeaseContext context;
   OwnerToken token;
   Phase phase;
-  bool loss_told : 1 {false};
+  bool loss_reported : 1 {false};
   bool contended : 1 {false};        // we waited for it, so others may be waiting too
   bool partial : 1 {false};          // see Granted::partial
   bool unexplained : 1 {false};      // the last operation failed, and there was no memory for its error
@@ -162,9 +162,9 @@ struct Lease::State {
   std::optional<LossCause> loss() const noexcept;
   // Why it is not held, for messages.
   std::string_view why_not_held() const noexcept;
-  // Moves the lease to this Client. It keeps its key, and the new terms apply from the next renewal on. If the lease
+  // Moves the lease to this Client. It keeps its key, and the new options apply from the next renewal on. If the lease
   // belongs to another Client, it is renewed now, to prove that the new Client reaches the same server. Throws
-  // LeaseLost if that fails, and std::invalid_argument for flawed options. The lease is then unchanged.
+  // LeaseLost if that fails, and std::invalid_argument for invalid options. The lease is then unchanged.
   void pass_to(std::shared_ptr<Core>, const LeaseOptions&);
   Renewal extend(LeaseStore&, Millis ttl, const Limits&);
   RenewOutcome renew() noexcept;
@@ -179,7 +179,7 @@ struct Lease::State {
   void remember(Error) noexcept;
   void explain(std::string_view why) noexcept;
   const Error* last_error() const noexcept { return error().code ? &error() : nullptr; }
-  void orphan(Deadline refused_after, std::string_view queue_entry, std::optional<Millis> least) noexcept;
+  void orphan(Deadline refused_after, std::string_view queue_entry, std::optional<Millis> release_hold) noexcept;
 };
 
 struct Claim::State {

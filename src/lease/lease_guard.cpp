@@ -59,10 +59,10 @@ struct LeaseGuard::State {
   // Nothing may throw between taking the lease and the point from which it can be released.
   State(Lease& of, const LeaseOptions& options, std::shared_ptr<Notice> notice)
       : lease(std::move(*LeaseMaker::take(of))),
-        kept(lease.context.full_key(), lease.token.str(), lease.acquired, plan(options), std::move(notice),
-             lease.min_hold) {
+        entry(lease.context.full_key(), lease.token.str(), lease.acquired, plan(options), std::move(notice),
+              lease.min_hold) {
     try {
-      renewer().keep(kept);
+      renewer().keep(entry);
     } catch (...) {
       if (!lease.taken_over) lease.min_hold = {};  // no work has begun, so min_hold does not apply
       (void)lease.release();
@@ -74,13 +74,14 @@ struct LeaseGuard::State {
   ~State() { (void)release(true); }
 
   RenewalPlan plan(const LeaseOptions& options) const noexcept {
-    const KeepTerms terms{.ttl = options.ttl,
-                          .margin = lease.core().margin(options.ttl),
-                          .op_timeout = lease.context.op_timeout,
-                          .stop_before = options.stop_before,
-                          .cap = options.max_hold ? deadline_after(lease.acquired, *options.max_hold) : Deadline::max(),
-                          .renew = options.renew};
-    RenewalPlan renewals(terms, lease.deadline, std::hash<std::string>{}(lease.token.str()));
+    const RenewalConfig config{
+        .ttl = options.ttl,
+        .margin = lease.core().margin(options.ttl),
+        .op_timeout = lease.context.op_timeout,
+        .stop_before = options.stop_before,
+        .cap = options.max_hold ? deadline_after(lease.acquired, *options.max_hold) : Deadline::max(),
+        .renew = options.renew};
+    RenewalPlan renewals(config, lease.deadline, std::hash<std::string>{}(lease.token.str()));
     if (lease.partial) renewals.repair(lease.acquired);
     return renewals;
   }
@@ -89,24 +90,24 @@ struct LeaseGuard::State {
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
   // The cause of the loss if the deadline passes.
   LossCause end() const noexcept {
-    return kept.deadline.load() == kept.plan.cap() ? LossCause::max_hold : LossCause::deadline;
+    return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;
   }
 
-  bool in_time() const noexcept { return lease.now() < kept.deadline.load() && !kept.loss.load(); }
+  bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
 
   // After a return of false this object may be gone: notice() may run callbacks, and they may destroy the guard.
   bool held() noexcept {
     if (released || in_forked_child()) return false;
-    return in_time() || (renewer().notice(kept) && in_time());
+    return in_time() || (renewer().notice(entry) && in_time());
   }
 
   std::optional<LossCause> loss() const noexcept {
     if (released || in_forked_child()) return lease.loss();
-    if (const auto told = kept.loss.load()) return told;
-    if (lease.now() < kept.deadline.load()) return std::nullopt;
+    if (const auto signalled = entry.loss.load()) return signalled;
+    if (lease.now() < entry.deadline.load()) return std::nullopt;
     renewer().settle();  // a renewal may have been answered at this moment
-    if (const auto told = kept.loss.load()) return told;
-    return lease.now() < kept.deadline.load() ? std::nullopt : std::optional(end());
+    if (const auto signalled = entry.loss.load()) return signalled;
+    return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(end());
   }
 
   // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew, and releases it.
@@ -114,30 +115,30 @@ struct LeaseGuard::State {
     if (released) return ReleaseOutcome::not_held;
     if (in_forked_child()) return lease.release();  // sends nothing
     released = true;
-    renewer().let_go(kept);
-    const auto loss = kept.loss.load();
-    lease.deadline = kept.deadline;
+    renewer().unregister(entry);
+    const auto loss = entry.loss.load();
+    lease.deadline = entry.deadline;
     lease.cause = loss.value_or(end());
-    lease.loss_told = loss.has_value();
+    lease.loss_reported = loss.has_value();
     if (loss == LossCause::gone || loss == LossCause::taken) lease.phase = Phase::lost;
     return lease.release(at_the_end);
   }
 
   LeaseMaker::State lease;
-  Kept kept;
+  RenewalEntry entry;
   bool released{false};
 };
 
 LeaseGuard::LeaseGuard(Client& client, const LeaseKey& key, const LeaseOptions& options, std::stop_token stop) {
   const std::shared_ptr<Core> core = LeaseMaker::core(client);
-  state_ = kept(lease_of(client.acquire(key, options, std::move(stop)), *core, key), options);
+  state_ = start_renewing(lease_of(client.acquire(key, options, std::move(stop)), *core, key), options);
 }
 
 LeaseGuard::LeaseGuard(TryOnce, Client& client, const LeaseKey& key, const LeaseOptions& options) {
   const std::shared_ptr<Core> core = LeaseMaker::core(client);
   AcquireResult result = client.try_acquire(key, options);
   if (result.outcome() == AcquireOutcome::busy) return;
-  state_ = kept(lease_of(std::move(result), *core, key), options);
+  state_ = start_renewing(lease_of(std::move(result), *core, key), options);
 }
 
 LeaseGuard::LeaseGuard(Client& client, Lease lease, const LeaseOptions& options) {
@@ -150,10 +151,10 @@ LeaseGuard::LeaseGuard(Client& client, Lease lease, const LeaseOptions& options)
     if (renewed == RenewOutcome::lost) throw lost(lease.key(), state->why_not_held());
     if (renewed != RenewOutcome::renewed && !lease.held()) throw LeaseLost({Errc::lost, lease.last_error().detail});
   }
-  state_ = kept(std::move(lease), options);
+  state_ = start_renewing(std::move(lease), options);
 }
 
-std::unique_ptr<LeaseGuard::State> LeaseGuard::kept(Lease lease, const LeaseOptions& options) {
+std::unique_ptr<LeaseGuard::State> LeaseGuard::start_renewing(Lease lease, const LeaseOptions& options) {
   return std::make_unique<State>(lease, options, options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr);
 }
 
@@ -186,8 +187,8 @@ void LeaseGuard::ensure_held() const {
 std::stop_token LeaseGuard::stop_token() const noexcept {
   if (!state_) return {};
   if (state_->in_forked_child()) return state_->lease.core().stopped;
-  std::stop_token token = state_->renewer().stop_token(state_->kept);
-  (void)state_->renewer().notice(state_->kept);  // may destroy this guard
+  std::stop_token token = state_->renewer().stop_token(state_->entry);
+  (void)state_->renewer().notice(state_->entry);  // may destroy this guard
   return token;
 }
 
@@ -198,7 +199,7 @@ FencingToken LeaseGuard::fencing_token() const {
   return state_->lease.fence;
 }
 
-Deadline LeaseGuard::deadline() const noexcept { return state_ ? state_->kept.deadline.load() : Deadline::min(); }
+Deadline LeaseGuard::deadline() const noexcept { return state_ ? state_->entry.deadline.load() : Deadline::min(); }
 const LeaseKey& LeaseGuard::key() const noexcept { return state_->lease.context.key; }
 const OwnerToken& LeaseGuard::token() const noexcept { return state_->lease.token; }
 std::optional<LossCause> LeaseGuard::loss() const noexcept { return state_ ? state_->loss() : std::nullopt; }

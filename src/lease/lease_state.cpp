@@ -46,7 +46,7 @@ void Lease::State::lose(LossCause why) noexcept {
   const bool was_held = phase == Phase::held;  // an adopted lease was not held here before its first renewal
   phase = Phase::lost;
   cause = why;
-  if (was_held && !loss_told) core().tell(&Observer::lost, {.key = name(), .held = at - acquired, .loss = why});
+  if (was_held && !loss_reported) core().notify(&Observer::lost, {.key = name(), .held = at - acquired, .loss = why});
 }
 
 void Lease::State::remember(Error error) noexcept {
@@ -71,10 +71,11 @@ void Lease::State::explain(std::string_view why) noexcept {
 }
 
 // The lease may still be on the server: withdraws it in the background.
-void Lease::State::orphan(Deadline refused_after, std::string_view queue_entry, std::optional<Millis> least) noexcept {
+void Lease::State::orphan(Deadline refused_after, std::string_view queue_entry,
+                          std::optional<Millis> release_hold) noexcept {
   try {
     Orphan left = context.orphan(token, min_hold, refused_after, queue_entry);
-    left.min_hold = least;
+    left.min_hold = release_hold;
     (void)core().renewer.get().withdraw(std::move(left));
   } catch (...) {
     // Out of memory: the lease stays on the server until its ttl ends.
@@ -111,9 +112,9 @@ void Lease::State::pass_to(std::shared_ptr<Core> client, const LeaseOptions& opt
            fmt::format("lease {} was acquired by another Client, and could not be renewed by this guard's: {}",
                        in_quotes(context.key.str()), renewal.error.detail)});
     }
-    if (!held()) return;  // the answer came too late
+    if (!held()) return;  // the reply came too late
     const auto held_for = now() - acquired;
-    core().tell(&Observer::abandoned, {.key = name(), .held = held_for});
+    core().notify(&Observer::abandoned, {.key = name(), .held = held_for});
     acquired = client->clock.now() - held_for;
   }
   context.core = std::move(client);
@@ -123,7 +124,7 @@ void Lease::State::pass_to(std::shared_ptr<Core> client, const LeaseOptions& opt
   if (options.min_hold) min_hold = *options.min_hold;
   if (!foreign) return;
   count_from(renewal.counted_from);
-  core().tell(&Observer::renewed, {.key = name(), .elapsed = now() - begun});
+  core().notify(&Observer::renewed, {.key = name(), .elapsed = now() - begun});
 }
 
 // With a min_hold the key outlives its release. If this renewal is executed after the release, renew would extend the
@@ -158,7 +159,7 @@ RenewOutcome Lease::State::renew() noexcept {
   Event event{.key = name(), .elapsed = answered - begun, .error = last_error()};
   switch (renewal.outcome) {
     case RenewOutcome::renewed:
-      if (!plan.saw_renewed(number, renewal.counted_from, answered)) {
+      if (!plan.on_renewed(number, renewal.counted_from, answered)) {
         explain("it was renewed, but the answer was read after the deadline");
         return RenewOutcome::lost;
       }
@@ -174,14 +175,14 @@ RenewOutcome Lease::State::renew() noexcept {
       }
       event.error = nullptr;
       event.slack = adopted ? LeaseClock::duration::zero() : old_deadline - answered;
-      core().tell(&Observer::renewed, event);
+      core().notify(&Observer::renewed, event);
       return RenewOutcome::renewed;
     case RenewOutcome::lost:
-      (void)plan.saw_not_ours(number, renewal.cause.value_or(LossCause::gone), answered);
+      (void)plan.on_not_ours(number, renewal.cause.value_or(LossCause::gone), answered);
       lose(plan.loss().value_or(LossCause::deadline));
       explain(why_not_held());
       return RenewOutcome::lost;
-    default: core().tell(&Observer::renew_failed, event); return renewal.outcome;
+    default: core().notify(&Observer::renew_failed, event); return renewal.outcome;
   }
 }
 
@@ -203,8 +204,8 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   // by the time of the release's reply.
   const bool late_comers = aside && LeaseClock::now() < aside->refused_after;
   // The previous owner of an adopted lease may have released it already, with a min_hold.
-  std::optional<Millis> least;
-  if (min_hold > Millis(0) || !was_held) least = min_hold;
+  std::optional<Millis> release_hold;
+  if (min_hold > Millis(0) || !was_held) release_hold = min_hold;
   Released released;
   const Limits limits{deadline_in(context.op_timeout), {}};
   try {
@@ -215,23 +216,23 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
           fmt::format("release {}: {} has just not answered another release. This one is sent in the background",
                       in_quotes(name()), store.server())};
     } else {
-      released = least       ? store.release_after(context.full_key(), token.str(), *least, limits)
-                 : contended ? store.hand_over(context.full_key(), token.str(), limits)
-                             : store.release(context.full_key(), token.str(), limits);
+      released = release_hold ? store.release_after(context.full_key(), token.str(), *release_hold, limits)
+                 : contended  ? store.hand_over(context.full_key(), token.str(), limits)
+                              : store.release(context.full_key(), token.str(), limits);
       const bool silent = !nothing_left(released.outcome) && LeaseClock::now() >= limits.deadline;
       core().silent_until = silent ? deadline_in(context.op_timeout) : Deadline::min();
     }
   } catch (...) {
     released = {ReleaseOutcome::unknown, {}, {Errc::unknown_outcome, out_of_memory}};
   }
-  const Deadline answered = core().told_at();
+  const Deadline answered = core().reported_at();
   if (late_comers || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
     // A grant that arrives after the release covers no work, so min_hold does not apply to it.
-    if (least && nothing_left(released.outcome)) least = Millis(0);
+    if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
     if (late_comers) {
-      orphan(aside->refused_after, aside->queue_entry, least);
+      orphan(aside->refused_after, aside->queue_entry, release_hold);
     } else {
-      orphan(Deadline::min(), {}, least);
+      orphan(Deadline::min(), {}, release_hold);
     }
   }
   remember(std::move(released.error));
@@ -239,14 +240,14 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   if (was_held) event.held = std::min(begun, deadline) - acquired;
   if (too_late) event.loss = cause;
   if (released.outcome == ReleaseOutcome::released) {
-    core().tell(&Observer::released, event);
+    core().notify(&Observer::released, event);
   } else {
     if (released.outcome == ReleaseOutcome::not_held && !too_late) {
       // After the deadline, a missing or taken key only shows that the lease has expired.
       cause = was_held && now() >= deadline ? LossCause::deadline : released.cause;
       if (cause != LossCause::deadline) event.loss = cause;  // `deadline` would say that lost() came before
     }
-    core().tell(&Observer::release_failed, event);
+    core().notify(&Observer::release_failed, event);
   }
   if (!too_late && released.outcome != ReleaseOutcome::not_held) return released.outcome;
   explain(why_not_held());
@@ -259,7 +260,7 @@ void Lease::State::abandon() noexcept {
   const bool was_held = phase == Phase::held;
   if (was_held && at >= deadline) lose(*loss());
   phase = Phase::released;
-  if (was_held && at < deadline) core().tell(&Observer::abandoned, {.key = name(), .held = at - acquired});
+  if (was_held && at < deadline) core().notify(&Observer::abandoned, {.key = name(), .held = at - acquired});
 }
 
 }  // namespace redlease::inline v0

@@ -23,7 +23,7 @@ LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped
 
 }  // namespace
 
-bool detail::may_pass(const Error& error) noexcept {
+bool detail::is_retryable(const Error& error) noexcept {
   for (const Errc final : {Errc::denied, Errc::not_a_lease, Errc::unsupported, Errc::server_error, Errc::tls_failed}) {
     if (error.code == final) return false;
   }
@@ -36,11 +36,11 @@ Wait::Wait(AcquireSpec spec, Millis limit, std::stop_token stop)
       begun_(now()),
       give_up_(deadline_after(begun_, limit)),
       backend_(spec_.core->backend()) {
-  spec_.core->tell(&Observer::waiting, {.key = spec_.key.str()});
+  spec_.core->notify(&Observer::waiting, {.key = spec_.key.str()});
 }
 
 Wait::~Wait() {
-  spec_.core->tell(&Observer::waited, {.key = spec_.key.str(), .elapsed = now() - begun_, .attempts = attempts_});
+  spec_.core->notify(&Observer::waited, {.key = spec_.key.str(), .elapsed = now() - begun_, .attempts = attempts_});
 }
 
 AcquireResult Wait::run() try {
@@ -69,12 +69,12 @@ Task<Acquisition> Wait::wait() {
                  .margin = spec_.core->margin(spec_.ttl),
                  .drift = spec_.core->drift,
                  .queue = backend_.has_queue(),
-                 .inbox = subscribed,
+                 .subscribed = subscribed,
                  .seed = std::hash<std::string_view>{}(token_.str())});
 
   bool done = false;
   while (!done && !stop_.stop_requested()) {
-    plan.saw_round_trip(waiter.round_trip.known());
+    plan.on_round_trip(waiter.round_trip.known());
     step_begun_ = now();
     const WaitPlan::Next next = plan.next(step_begun_);
     if (next.step == WaitPlan::Step::give_up) {
@@ -119,7 +119,7 @@ Task<void> Wait::await_turn(Waiter& waiter) {
 }
 
 // True: the wait is over.
-Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, Ask how) {
+Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how) {
   // A wait lasts at least one op_timeout for its first request; later ones end with the wait.
   const LeaseClock::duration whole = spec_.op_timeout;
   auto timeout = std::min(whole, give_up_ - step_begun_);
@@ -139,19 +139,19 @@ Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, Ask how) {
     const auto method = busy != nullptr    ? &Observer::busy
                         : error != nullptr ? &Observer::unavailable
                                            : &Observer::unknown;
-    spec_.core->tell(method,
-                     {.key = spec_.key.str(), .elapsed = now() - step_begun_, .error = error_in(reply.outcome)});
+    spec_.core->notify(method,
+                       {.key = spec_.key.str(), .elapsed = now() - step_begun_, .error = error_in(reply.outcome)});
   };
   if (spec_.core->observer) co_await backend_.loop().on_caller(report);
 
-  if (reply.place) {
-    plan.saw_queued(now(), *reply.place);
+  if (reply.position) {
+    plan.on_queued(now(), *reply.position);
   } else if (busy != nullptr) {
-    plan.saw_busy(now(), busy->remaining);
+    plan.on_busy(now(), busy->remaining);
   } else {
-    plan.saw_trouble(now());
+    plan.on_failure(now());
   }
-  const bool final = error != nullptr && !may_pass(*error);
+  const bool final = error != nullptr && !is_retryable(*error);
   // If the wait ended before this request was sent, its error says nothing about the lease.
   const bool cut_short = error != nullptr && error->code == Errc::timed_out && timeout < whole && attempts_ > 1;
   if (!cut_short || std::holds_alternative<Doubtful>(latest_)) latest_ = std::move(reply.outcome);
@@ -163,19 +163,19 @@ Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
                       stop_};
   const Subscribed subscribed = co_await backend_.subscribe(waiter, limits);
   switch (subscribed) {
-    case Subscribed::yes: plan.saw_inbox(now()); break;
-    case Subscribed::no: plan.saw_no_inbox(now()); break;
-    case Subscribed::refused: plan.saw_inbox_refused(now());
+    case Subscribed::yes: plan.on_subscribed(now()); break;
+    case Subscribed::no: plan.on_unsubscribed(now()); break;
+    case Subscribed::refused: plan.on_subscription_refused(now());
   }
 }
 
 // True: the lease is granted.
 bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   const Deadline at = now();
-  if (notification.kind == Notification::Kind::subscription_lost) plan.saw_no_inbox(at);
-  if (notification.kind == Notification::Kind::hint) plan.saw_hint(at + notification.delay);
+  if (notification.kind == Notification::Kind::subscription_lost) plan.on_unsubscribed(at);
+  if (notification.kind == Notification::Kind::hint) plan.on_hint(at + notification.delay);
   if (notification.kind != Notification::Kind::grant) return false;
-  const std::optional<Deadline> counted_from = plan.saw_grant(at, notification.server_time);
+  const std::optional<Deadline> counted_from = plan.on_grant(at, notification.server_time);
   if (counted_from) latest_ = Granted{notification.fence, *counted_from};
   return counted_from.has_value();
 }

@@ -9,11 +9,11 @@ using namespace detail;
 
 namespace detail {
 // Whether another try may succeed.
-REDLEASE_EXPORT bool may_pass(const Error&) noexcept;
+REDLEASE_EXPORT bool is_retryable(const Error&) noexcept;
 }  // namespace detail
 
 // One acquire() that may wait, in any topology. Carries out the steps of a WaitPlan and reports their results to it.
-// Tells the observer when the wait begins and ends.
+// Notifies the observer when the wait begins and ends.
 class Wait {
  public:
   Wait(AcquireSpec, Millis limit, std::stop_token);
@@ -29,7 +29,7 @@ class Wait {
 
   Task<Acquisition> wait();
   Task<void> await_turn(Waiter&);
-  Task<bool> request(Waiter&, WaitPlan&, Ask);
+  Task<bool> request(Waiter&, WaitPlan&, QueueMode);
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
   Task<void> leave(Waiter&, bool stopped);

@@ -7,7 +7,7 @@ namespace redlease::inline v0::detail {
 
 std::optional<Orphan> Orphans::add(Orphan orphan, Deadline first) {
   std::optional<Orphan> oldest;
-  if (all_.size() >= most) {
+  if (all_.size() >= max_entries) {
     oldest = std::move(all_.front().orphan);
     all_.pop_front();
   }
@@ -29,23 +29,23 @@ void Orphans::hurry(Deadline now) noexcept {
   plan();
 }
 
-std::optional<Orphan> Orphans::saw_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now) {
+std::optional<Orphan> Orphans::on_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now) {
   Entry* entry = find(ticket);
   if (entry == nullptr) return std::nullopt;
   const Deadline refused_after = entry->orphan.refused_after;
   const bool spent = entry->first_refused != 0 && number >= entry->first_refused;
   if (spent || (released && refused_after == Deadline::max())) return remove(*entry);
   // Not final: the withdrawal may have overtaken the request, or undone only one of several.
-  const Deadline again = deadline_after(now, pause(*entry));
+  const Deadline again = deadline_after(now, backoff(*entry));
   entry->next = refused_after == Deadline::max() ? again : std::max(again, refused_after);
   plan();
   return std::nullopt;
 }
 
-void Orphans::saw_failed(std::uint64_t ticket, Deadline now) noexcept {
+void Orphans::on_failed(std::uint64_t ticket, Deadline now) noexcept {
   Entry* entry = find(ticket);
   if (entry == nullptr) return;
-  entry->next = deadline_after(now, pause(*entry));
+  entry->next = deadline_after(now, backoff(*entry));
   plan();
 }
 
@@ -59,8 +59,8 @@ std::vector<Orphan> Orphans::over(Deadline now) {
   return over;
 }
 
-LeaseClock::duration Orphans::pause(const Entry& entry) noexcept {
-  return std::min<LeaseClock::duration>(first_pause * (1 << std::min(entry.tries, 8U)) / 2, longest_pause);
+LeaseClock::duration Orphans::backoff(const Entry& entry) noexcept {
+  return std::min<LeaseClock::duration>(min_backoff * (1 << std::min(entry.tries, 8U)) / 2, max_backoff);
 }
 
 Orphans::Entry* Orphans::find(std::uint64_t ticket) noexcept {

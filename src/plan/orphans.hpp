@@ -29,11 +29,11 @@ struct Orphan {
 // times.
 class Orphans {
  public:
-  static constexpr std::size_t most = 1'024;
-  static constexpr Millis first_pause{50}, longest_pause{5'000};
+  static constexpr std::size_t max_entries = 1'024;
+  static constexpr Millis min_backoff{50}, max_backoff{5'000};
 
-  // Adds an orphan whose first withdrawal is due at `first`. If there are `most` orphans already, removes the oldest
-  // and returns it: it is not withdrawn any more.
+  // Adds an orphan whose first withdrawal is due at `first`. If there are `max_entries` orphans already, removes the
+  // oldest and returns it: it is not withdrawn any more.
   std::optional<Orphan> add(Orphan, Deadline first);
   // Removes the orphan with this token, because other code takes care of it.
   void forget(std::string_view token) noexcept;
@@ -43,7 +43,7 @@ class Orphans {
   // early after add() has returned an orphan.
   Deadline next() const noexcept { return next_; }
   Deadline next_over() const noexcept { return next_over_; }
-  // For a Client that ends: every withdrawal is due now, and the first answer to it is final. A withdrawal that was
+  // For a Client that ends: every withdrawal is due now, and the first reply to it is final. A withdrawal that was
   // sent behind its request on the same connection needs no help.
   void hurry(Deadline now) noexcept;
 
@@ -56,14 +56,14 @@ class Orphans {
       send(entry.ticket, entry.orphan, entry.tries + 1);
       ++entry.tries;
       if (entry.first_refused == 0 && now >= entry.orphan.refused_after) entry.first_refused = entry.tries;
-      entry.next = deadline_after(now, entry.orphan.op_timeout + pause(entry));
+      entry.next = deadline_after(now, entry.orphan.op_timeout + backoff(entry));
     }
     plan();
   }
 
   // The server answered try `number`: the lease is gone. Returns the orphan if that answer was final.
-  std::optional<Orphan> saw_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now);
-  void saw_failed(std::uint64_t ticket, Deadline now) noexcept;
+  std::optional<Orphan> on_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now);
+  void on_failed(std::uint64_t ticket, Deadline now) noexcept;
   // Removes and returns the orphans whose ttl has passed.
   std::vector<Orphan> over(Deadline now);
 
@@ -74,7 +74,7 @@ class Orphans {
     Deadline next;
     std::uint32_t tries{0}, first_refused{0};  // first_refused: the first try after refused_after
   };
-  static LeaseClock::duration pause(const Entry&) noexcept;
+  static LeaseClock::duration backoff(const Entry&) noexcept;
   Entry* find(std::uint64_t ticket) noexcept;
   Orphan remove(Entry&);
   void plan() noexcept;

@@ -8,44 +8,44 @@ namespace {
 
 // How much longer than the majority a server may take while others contend for the lease.
 constexpr int times_slower = 4;
-constexpr Millis least_patience{10};
+constexpr Millis min_straggler_timeout{10};
 
 }  // namespace
 
-Deadline patience_until(Deadline begun, Deadline now) noexcept {
-  return now + std::max<LeaseClock::duration>((now - begun) * times_slower, least_patience);
+Deadline straggler_deadline(Deadline begun, Deadline now) noexcept {
+  return now + std::max<LeaseClock::duration>((now - begun) * times_slower, min_straggler_timeout);
 }
 
 std::size_t Ballot::count(Vote vote) const noexcept {
   return static_cast<std::size_t>(std::count(votes_.begin(), votes_.begin() + nodes_, vote));
 }
 
-void AcquireRound::saw(std::size_t node, Vote vote, Deadline now) noexcept {
-  ballot_.saw(node, vote);
-  if (patience_ == Deadline::max() && ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority()) {
-    patience_ = patience_until(begun_, now);
+void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
+  ballot_.record(node, vote);
+  if (straggler_deadline_ == Deadline::max() && ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority()) {
+    straggler_deadline_ = straggler_deadline(begun_, now);
   }
   settle();
 }
 
-void AcquireRound::saw_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
+void AcquireRound::on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
   const auto number = static_cast<std::uint64_t>(fence);
   // A repeated request names no time.
   nodes_[node] = {
       .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
-  saw(node, Vote::yes, now);
+  record(node, Vote::yes, now);
 }
 
-void AcquireRound::saw_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept {
+void AcquireRound::on_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept {
   nodes_[node].holder = holder;
-  saw(node, Vote::no, now);
+  record(node, Vote::no, now);
 }
 
-void AcquireRound::saw_failure(std::size_t node, bool executed, Deadline now) noexcept {
-  saw(node, executed ? Vote::unknown : Vote::unavailable, now);
+void AcquireRound::on_failure(std::size_t node, bool executed, Deadline now) noexcept {
+  record(node, executed ? Vote::unknown : Vote::unavailable, now);
 }
 
-void AcquireRound::saw_raised(std::size_t node, FencingToken stored) noexcept {
+void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   nodes_[node].stored = static_cast<std::uint64_t>(stored);
   settle();
 }
@@ -75,7 +75,7 @@ void AcquireRound::settle() noexcept {
 }
 
 std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
-  if (ballot_.vote(node) != Vote::yes || !ballot_.carried()) return std::nullopt;
+  if (ballot_.vote(node) != Vote::yes || !ballot_.has_majority()) return std::nullopt;
   std::uint64_t target = fence_ ? static_cast<std::uint64_t>(*fence_) : min_fence();
   for (std::size_t i = 0; !fence_ && i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) == Vote::yes) target = std::max(target, nodes_[i].stored);
@@ -92,19 +92,21 @@ bool AcquireRound::decided(Deadline now) const noexcept {
   return now >= until();
 }
 
-Deadline AcquireRound::until() const noexcept { return ballot_.count(Vote::no) > 0 ? patience_ : Deadline::max(); }
+Deadline AcquireRound::until() const noexcept {
+  return ballot_.count(Vote::no) > 0 ? straggler_deadline_ : Deadline::max();
+}
 
-AcquireRound::Share AcquireRound::most_of_one_holder() const noexcept {
-  Share most;
+AcquireRound::Share AcquireRound::largest_share() const noexcept {
+  Share largest;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
     if (ballot_.vote(i) != Vote::no) continue;
     Share one{nodes_[i].holder, 0};
     for (std::size_t j = 0; j < ballot_.nodes(); ++j) {
       if (ballot_.vote(j) == Vote::no && nodes_[j].holder == one.holder) ++one.nodes;
     }
-    if (one.nodes > most.nodes) most = one;
+    if (one.nodes > largest.nodes) largest = one;
   }
-  return most;
+  return largest;
 }
 
 AcquireRound::Outcome AcquireRound::outcome() const noexcept {
@@ -112,7 +114,7 @@ AcquireRound::Outcome AcquireRound::outcome() const noexcept {
   if (ballot_.may_be_done()) return Outcome::unknown;
   const std::size_t unavailable = ballot_.count(Vote::unavailable);
   if (ballot_.nodes() - unavailable < ballot_.majority()) return Outcome::unavailable;
-  return most_of_one_holder().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
+  return largest_share().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
 }
 
 }  // namespace redlease::inline v0::detail

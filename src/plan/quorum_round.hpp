@@ -10,7 +10,7 @@
 namespace redlease::inline v0::detail {
 
 /// The largest quorum.
-inline constexpr std::size_t most_nodes = 15;
+inline constexpr std::size_t max_nodes = 15;
 
 constexpr std::size_t majority_of(std::size_t nodes) noexcept { return nodes / 2 + 1; }
 
@@ -21,33 +21,33 @@ constexpr std::uint64_t fence_of_time(std::int64_t micros) noexcept {
 }
 
 /// Until when to wait for the other servers, if a majority has answered by `now`.
-Deadline patience_until(Deadline begun, Deadline now) noexcept;
+Deadline straggler_deadline(Deadline begun, Deadline now) noexcept;
 
-/// Counts the answers of a quorum's servers to one request. No I/O, no clock.
+/// Counts the replies of a quorum's servers to one request. No I/O, no clock.
 class Ballot {
  public:
   enum class Vote : std::uint8_t {
-    open,         ///< no answer yet
+    open,         ///< no reply yet
     yes,          ///< the server did it
     no,           ///< the server refused, since another holds the lease or nobody does
     unavailable,  ///< nothing was executed
-    unknown,      ///< it may have been executed, and no answer will come
+    unknown,      ///< it may have been executed, and no reply will come
   };
 
   explicit Ballot(std::size_t nodes) noexcept : nodes_(nodes) {}
 
-  void saw(std::size_t node, Vote vote) noexcept { votes_[node] = vote; }
+  void record(std::size_t node, Vote vote) noexcept { votes_[node] = vote; }
   Vote vote(std::size_t node) const noexcept { return votes_[node]; }
   std::size_t nodes() const noexcept { return nodes_; }
   std::size_t majority() const noexcept { return majority_of(nodes_); }
   std::size_t count(Vote) const noexcept;
 
   /// A majority said yes.
-  bool carried() const noexcept { return count(Vote::yes) >= majority(); }
+  bool has_majority() const noexcept { return count(Vote::yes) >= majority(); }
   /// So many said no that the others are no majority.
   bool refused() const noexcept { return count(Vote::no) > nodes_ - majority(); }
-  /// No open answer can change whether it is carried.
-  bool decided() const noexcept { return carried() || count(Vote::yes) + count(Vote::open) < majority(); }
+  /// No open reply can change whether it has a majority.
+  bool decided() const noexcept { return has_majority() || count(Vote::yes) + count(Vote::open) < majority(); }
   /// A majority may have done it, answered or not.
   bool may_be_done() const noexcept {
     return count(Vote::yes) + count(Vote::open) + count(Vote::unknown) >= majority();
@@ -55,7 +55,7 @@ class Ballot {
 
  private:
   std::size_t nodes_;
-  std::array<Vote, most_nodes> votes_{};
+  std::array<Vote, max_nodes> votes_{};
 };
 
 /// Decides about one attempt to acquire a lease at the servers of a quorum. No I/O, no clock.
@@ -71,7 +71,7 @@ class AcquireRound {
   enum class Outcome : std::uint8_t {
     acquired,
     busy,         ///< another holds it, at a majority
-    contested,    ///< others have grants too, and nobody a majority: withdraw, and try again after a random pause
+    contested,    ///< others have grants too, and nobody a majority: withdraw, and try again after a random backoff
     unknown,      ///< a majority may have granted it
     unavailable,  ///< so few servers can be reached that there is no majority
   };
@@ -81,12 +81,12 @@ class AcquireRound {
 
   /// What a server answered. `holder` identifies the one who holds the lease there. `fence_time`: in server
   /// microseconds; 0: none.
-  void saw_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
-  void saw_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept;
+  void on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time = 0) noexcept;
+  void on_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept;
   /// It will not answer. `executed`: the request may have been executed.
-  void saw_failure(std::size_t node, bool executed, Deadline now) noexcept;
+  void on_failure(std::size_t node, bool executed, Deadline now) noexcept;
   /// The server still holds the lease for us, and now stores this fence, as raise() asked.
-  void saw_raised(std::size_t node, FencingToken stored) noexcept;
+  void on_raised(std::size_t node, FencingToken stored) noexcept;
 
   /// The fence that this server is to be raised to, if one is to be sent to it now. Each is returned once.
   std::optional<FencingToken> raise(std::size_t node) noexcept;
@@ -100,7 +100,7 @@ class AcquireRound {
   /// The outcome now. Servers that have not answered may still grant the lease.
   Outcome outcome() const noexcept;
   /// Of `busy` and `contested`: the one who holds the lease at most servers.
-  std::uint64_t main_holder() const noexcept { return most_of_one_holder().holder; }
+  std::uint64_t main_holder() const noexcept { return largest_share().holder; }
   /// Of `acquired`.
   FencingToken fence() const noexcept { return *fence_; }
   const Ballot& ballot() const noexcept { return ballot_; }
@@ -119,19 +119,19 @@ class AcquireRound {
   };
 
   std::uint64_t min_fence() const noexcept;
-  void saw(std::size_t node, Vote, Deadline now) noexcept;
+  void record(std::size_t node, Vote, Deadline now) noexcept;
   void settle() noexcept;
   struct Share {
     std::uint64_t holder{0};
     std::size_t nodes{0};
   };
-  Share most_of_one_holder() const noexcept;
+  Share largest_share() const noexcept;
 
   Ballot ballot_;
   const Deadline begun_;
-  Deadline patience_{Deadline::max()};
+  Deadline straggler_deadline_{Deadline::max()};
   std::optional<FencingToken> fence_{};
-  std::array<Node, most_nodes> nodes_{};
+  std::array<Node, max_nodes> nodes_{};
 };
 
 }  // namespace redlease::inline v0::detail

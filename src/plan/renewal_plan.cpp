@@ -6,8 +6,8 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// After a shorter pause than this, a retry could not be answered before the deadline.
-constexpr LeaseClock::duration shortest_pause = std::chrono::microseconds(300);
+// After a shorter backoff than this, a retry could not be answered before the deadline.
+constexpr LeaseClock::duration min_retry_backoff = std::chrono::microseconds(300);
 
 // Time for rivals to withdraw their grants. A lease that is released sooner costs no renewal.
 constexpr Millis first_repair_backoff{10};
@@ -15,15 +15,15 @@ constexpr std::uint32_t max_repairs = 12;
 
 }  // namespace
 
-RenewalPlan::RenewalPlan(const KeepTerms& terms, Deadline deadline, std::uint64_t seed) noexcept
-    : deadline_(std::min(deadline, terms.cap)),
-      cap_(terms.cap),
-      term_(terms.ttl - terms.margin),
-      ttl_(static_cast<std::int32_t>(terms.ttl.count())),
-      op_timeout_(static_cast<std::int32_t>(terms.op_timeout.count())),
-      stop_before_(static_cast<std::int32_t>(terms.stop_before.count())),
+RenewalPlan::RenewalPlan(const RenewalConfig& config, Deadline deadline, std::uint64_t seed) noexcept
+    : deadline_(std::min(deadline, config.cap)),
+      cap_(config.cap),
+      term_(config.ttl - config.margin),
+      ttl_(static_cast<std::int32_t>(config.ttl.count())),
+      op_timeout_(static_cast<std::int32_t>(config.op_timeout.count())),
+      stop_before_(static_cast<std::int32_t>(config.stop_before.count())),
       random_(static_cast<std::uint32_t>(seed ^ (seed >> 32)) | 1),
-      renew_(terms.renew) {
+      renew_(config.renew) {
   schedule(deadline_after(deadline, -term_));
 }
 
@@ -45,7 +45,7 @@ std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
   return ++number_;
 }
 
-void RenewalPlan::gave_up(Deadline now) noexcept { (void)saw_failed(number_, now); }
+void RenewalPlan::gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
 
 void RenewalPlan::lost() noexcept {
   if (ended_) return;
@@ -53,7 +53,7 @@ void RenewalPlan::lost() noexcept {
   loss_ = deadline_ == cap_ ? LossCause::max_hold : LossCause::deadline;
 }
 
-bool RenewalPlan::saw_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
+bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   answered_ = number;
   deadline_ = std::min(deadline_after(counted_from, term_), cap_);
@@ -63,23 +63,23 @@ bool RenewalPlan::saw_renewed(std::uint32_t number, Deadline counted_from, Deadl
   return true;
 }
 
-bool RenewalPlan::saw_failed(std::uint32_t number, Deadline now) noexcept {
+bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   if (ended_ || number != number_ || !in_flight()) return false;
   limit_ = Deadline::max();
   const LeaseClock::duration left = (deadline_ - now) / 2;
-  const LeaseClock::duration pause = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
+  const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
   failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
-  renew_at(left < shortest_pause ? Deadline::max() : now + std::clamp(pause, shortest_pause, left));
+  renew_at(left < min_retry_backoff ? Deadline::max() : now + std::clamp(backoff, min_retry_backoff, left));
   return true;
 }
 
-void RenewalPlan::saw_unsent(std::uint32_t number, Deadline now) noexcept {
+void RenewalPlan::on_unsent(std::uint32_t number, Deadline now) noexcept {
   if (ended_ || number != number_ || !in_flight()) return;
   limit_ = Deadline::max();
   renew_at(now);
 }
 
-bool RenewalPlan::saw_not_ours(std::uint32_t number, LossCause cause, Deadline now) noexcept {
+bool RenewalPlan::on_not_ours(std::uint32_t number, LossCause cause, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   ended_ = true;
   loss_ = cause;

@@ -8,7 +8,7 @@
 namespace redlease::inline v0::detail {
 
 /// How to keep one lease.
-struct KeepTerms {
+struct RenewalConfig {
   Millis ttl{};                   ///< requested with every renewal
   LeaseClock::duration margin{};  ///< how much earlier than the ttl the holder's deadline is
   Millis op_timeout{};            ///< how long to wait for the reply to one renewal
@@ -21,7 +21,7 @@ struct KeepTerms {
 /// the randomness comes from the seed.
 ///
 /// Usage: next() returns the next step and its time. Do it, then call the function of the same name. Report each reply
-/// with a saw_ function. The rules:
+/// with an on_ function. The rules:
 ///
 /// - The next renewal is due a third of the ttl after the time from which the last one counted, give or take 10 %, so
 ///   that many clients do not renew at the same time. It is due sooner if margin and stop_before leave the work less
@@ -48,7 +48,7 @@ class RenewalPlan {
   };
 
   /// Plans for a lease that is held until `deadline`.
-  RenewalPlan(const KeepTerms&, Deadline deadline, std::uint64_t seed) noexcept;
+  RenewalPlan(const RenewalConfig&, Deadline deadline, std::uint64_t seed) noexcept;
 
   Next next() const noexcept;
   /// The next step if no renewal succeeds: ask_to_stop, lose or nothing.
@@ -63,7 +63,7 @@ class RenewalPlan {
   /// How much earlier than due a renewal may be sent, to share a batch with others. A repair keeps its backoff.
   LeaseClock::duration early() const noexcept { return repairing_ ? Millis(0) : Millis(ttl_) / 60; }
 
-  /// A renewal is sent now. Returns its number, which the saw_ functions take.
+  /// A renewal is sent now. Returns its number, which the on_ functions take.
   std::uint32_t sent(Deadline now) noexcept;
   void gave_up(Deadline now) noexcept;
   void asked() noexcept { asked_ = true; }
@@ -72,14 +72,14 @@ class RenewalPlan {
   void end() noexcept { ended_ = true; }
 
   /// Returns true if the deadline was moved.
-  bool saw_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept;
+  bool on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept;
   /// The outcome is unknown, or the server was unavailable: try again. Returns false if this renewal was no longer in
   /// flight.
-  bool saw_failed(std::uint32_t number, Deadline now) noexcept;
+  bool on_failed(std::uint32_t number, Deadline now) noexcept;
   /// The renewal was not executed and may be sent again at once.
-  void saw_unsent(std::uint32_t number, Deadline now) noexcept;
+  void on_unsent(std::uint32_t number, Deadline now) noexcept;
   /// The server no longer has the lease, or another holder has it. Returns false if the reply came too late to count.
-  bool saw_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
+  bool on_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
   /// Some servers of a quorum may lack the lease, so one failure could end it. Brings the next renewal forward to 10 ms
   /// after `from`. That backoff doubles with each renewal sent, until the usual time comes first.
   void repair(Deadline from) noexcept;

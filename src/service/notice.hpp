@@ -12,7 +12,7 @@
 
 namespace redlease::inline v0::detail {
 
-// Tells the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. It is allocated in
+// Notifies the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. It is allocated in
 // advance, so that signalling a loss allocates nothing. Whoever drops the last reference destroys what on_lost
 // captured.
 class Notice {
@@ -62,7 +62,7 @@ class Notice {
     const std::thread::id runner = runner_;
     if (runner == std::thread::id{}) return;
     const WaitsFor wait(runner_);
-    if (!wait.in_circle()) runner_.wait(runner);
+    if (!wait.would_deadlock()) runner_.wait(runner);
   }
 
  private:

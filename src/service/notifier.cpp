@@ -17,19 +17,19 @@ namespace redlease::inline v0::detail {
 struct Notifier::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::seconds linger{1};
 
-  State(std::shared_ptr<Observer> told, std::string_view of) : observer(std::move(told)), server(of) {}
+  State(std::shared_ptr<Observer> target, std::string_view of) : observer(std::move(target)), server(of) {}
 
   const std::shared_ptr<Observer> observer;
   const std::string server;
   std::atomic<Deadline> events_until{Deadline::max()};
-  EventQueue being_told;  // used without the mutex, by the one thread that calls the Observer
+  EventQueue in_delivery;  // used without the mutex, by the one thread that calls the Observer
 
   std::mutex mutex;
   std::condition_variable posted;
   StopQueue stops;
   LossQueue losses;
   EventQueue events;
-  std::size_t stopping{0}, losing{0}, telling{0};  // calls in progress, by kind
+  std::size_t stopping{0}, losing{0}, delivering{0};  // calls in progress, by kind
   std::vector<std::jthread> threads;
   std::size_t free{0};  // threads that are not in a call
   std::jthread ended;   // the last thread that ended, not joined yet
@@ -37,13 +37,13 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   bool standing_by{false};  // the last free threads do not end
 
   bool ready() const noexcept {
-    return (!stops.empty() && stopping < most) || (!losses.empty() && losing < most) ||
-           (!events.empty() && telling == 0);
+    return (!stops.empty() && stopping < max_threads) || (!losses.empty() && losing < max_threads) ||
+           (!events.empty() && delivering == 0);
   }
 
   // Gets a thread for the next call: if one is ready, or to stand by. False: a call is ready, but no thread is free and
   // none can be started.
-  bool staff() noexcept {
+  bool ensure_worker() noexcept {
     const bool needed = ready();
     if (free > 0) {
       if (needed) posted.notify_one();
@@ -69,7 +69,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     for (;;) {
       if (!ready() && !closing) posted.wait_for(lock, linger, [&] { return closing || ready(); });
       if (!ready()) {
-        // With an Observer, two: else each renewal would start a thread, to stand by while the Observer is told of it.
+        // With an Observer, two: else each renewal would start a thread, to stand by while the Observer is notified of
+        // it.
         if (standing_by && free <= (observer ? 2U : 1U) && !closing) continue;
         break;
       }
@@ -91,25 +92,25 @@ struct Notifier::State : std::enable_shared_from_this<State> {
 
   // Makes the next call; at least one must be posted. If every kind has reached its limit, the limits are ignored.
   void call_next(std::unique_lock<std::mutex>& lock) noexcept {
-    if (!stops.empty() && (stopping < most || !ready())) {
+    if (!stops.empty() && (stopping < max_threads || !ready())) {
       call(lock, stopping, [notice = stops.pop()]() mutable {
         notice->stop();
         notice.reset();
       });
-    } else if (!losses.empty() && (losing < most || !ready())) {
+    } else if (!losses.empty() && (losing < max_threads || !ready())) {
       call(lock, losing, [notice = losses.pop()]() mutable {
         notice->lose();
         notice.reset();  // may destroy what on_lost captured
       });
     } else {
-      being_told.take(events);
-      call(lock, telling, [this] { being_told.tell(*observer, server, events_until); });
+      in_delivery.take(events);
+      call(lock, delivering, [this] { in_delivery.deliver(*observer, server, events_until); });
     }
   }
 
   void call(std::unique_lock<std::mutex>& lock, std::size_t& going, auto function) noexcept {
     ++going;
-    (void)staff();  // each call gets a thread for the next, so that post() starts at most one
+    (void)ensure_worker();  // each call gets a thread for the next, so that post() starts at most one
     lock.unlock();
     function();
     lock.lock();
@@ -132,7 +133,7 @@ bool Notifier::post(StopQueue& stops, LossQueue& losses, EventQueue& events) noe
   state_->stops.take(stops);
   state_->losses.take(losses);
   state_->events.take(events);
-  return state_->staff();
+  return state_->ensure_worker();
 }
 
 void Notifier::close(Deadline events_until) noexcept {
@@ -149,7 +150,7 @@ void Notifier::close(Deadline events_until) noexcept {
       for (std::jthread& thread : threads) join(thread);
       join(last);
       lock.lock();
-    } else if (!state->stops.empty() || !state->losses.empty() || (!state->events.empty() && state->telling == 0)) {
+    } else if (!state->stops.empty() || !state->losses.empty() || (!state->events.empty() && state->delivering == 0)) {
       state->call_next(lock);  // no thread could be started
     } else {
       break;

@@ -17,7 +17,7 @@ class Notifier {
  public:
   // The most stop requests that run at once, and the most on_lost. Stop requests go first. The Observer's methods are
   // called one at a time.
-  static constexpr std::size_t most = 64;
+  static constexpr std::size_t max_threads = 64;
 
   // `observer` may be null if no event is posted. `server`: the name that events carry.
   Notifier(std::shared_ptr<Observer>, std::string_view server);

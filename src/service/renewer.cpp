@@ -33,30 +33,30 @@ Renewer::Renewer(Backend& backend, std::shared_ptr<LeaseStore> store, std::share
       stopped_(std::move(stopped)),
       notifier_(observer_, store_->server()) {}
 
-void Renewer::keep(Kept& kept) {
+void Renewer::keep(RenewalEntry& entry) {
   const std::scoped_lock lock(loop_);
   if (closed_) return;
   start();
-  timers_.make_room(std::max(timers_.size(), kept_) + 1);
-  take_slot(kept);
+  timers_.make_room(std::max(timers_.size(), entry_count_) + 1);
+  take_slot(entry);
   try {
-    if (has_to_tell(kept)) stand_by();
+    if (needs_notice(entry)) stand_by();
   } catch (...) {
-    free_slot(kept);
+    free_slot(entry);
     throw;
   }
-  schedule(kept);
-  // let_go() leaves the lease's node behind.
-  if (timers_.size() > 2 * kept_ + 64) {
+  schedule(entry);
+  // unregister() leaves the lease's node behind.
+  if (timers_.size() > 2 * entry_count_ + 64) {
     timers_.sweep([this](const TimerHeap::Node& node) { return awake(node, Where::timers) == nullptr; });
   }
-  longest_op_timeout_ = std::max(longest_op_timeout_, kept.plan.op_timeout());
-  if (slots_[kept.slot].alarm < wake_at_ || out_of_step_) wakeup_->post();
+  max_op_timeout_ = std::max(max_op_timeout_, entry.plan.op_timeout());
+  if (slots_[entry.slot].alarm < wake_at_ || out_of_step_) wakeup_->post();
 }
 
 // One more lease has a loss to report. A thread stands by for that, since it may be impossible to start one then.
 void Renewer::stand_by() {
-  ++to_tell_;
+  ++pending_notices_;
   if (!stands_by_) notifier_.stand_by(true);
   stands_by_ = true;
 }
@@ -66,29 +66,29 @@ bool Renewer::open() noexcept {
   return !closed_;
 }
 
-void Renewer::let_go(Kept& kept) noexcept {
+void Renewer::unregister(RenewalEntry& entry) noexcept {
   {
     const std::scoped_lock lock(loop_);
-    free_slot(kept);
+    free_slot(entry);
     busy_until_ = loop_.cached_now();
-    kept.plan.end();
-    if (kept.loss.load()) orphans_.forget(kept.token());
+    entry.plan.end();
+    if (entry.loss.load()) orphans_.forget(entry.token());
   }
-  if (kept.notice) kept.notice->withdraw();
+  if (entry.notice) entry.notice->withdraw();
 }
 
-std::stop_token Renewer::stop_token(Kept& kept) noexcept {
+std::stop_token Renewer::stop_token(RenewalEntry& entry) noexcept {
   const std::scoped_lock lock(loop_);
-  const bool counted = has_to_tell(kept);
+  const bool counted = needs_notice(entry);
   std::stop_token token;
   try {
-    if (!kept.notice) kept.notice = std::make_shared<Notice>();
-    token = kept.notice->stop_token(kept.stopped);
+    if (!entry.notice) entry.notice = std::make_shared<Notice>();
+    token = entry.notice->stop_token(entry.stopped);
   } catch (const std::bad_alloc&) {
     return stopped_;  // better than a token that is never stopped
   }
   try {
-    if (!counted && has_to_tell(kept)) stand_by();
+    if (!counted && needs_notice(entry)) stand_by();
   } catch (...) {
     // Then a thread is started when there is something to report.
   }
@@ -101,7 +101,7 @@ bool Renewer::withdraw(Orphan orphan) noexcept {
     const std::scoped_lock lock(loop_);
     if (closed_) return false;
     start();
-    longest_op_timeout_ = std::max(longest_op_timeout_, orphan.op_timeout);
+    max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
     adopt(std::move(orphan), loop_.cached_now(), out);
     wakeup_->post();
   } catch (...) {
@@ -111,12 +111,12 @@ bool Renewer::withdraw(Orphan orphan) noexcept {
   return true;
 }
 
-bool Renewer::notice(Kept& kept) noexcept {
+bool Renewer::notice(RenewalEntry& entry) noexcept {
   Outbox out;
   {
     const std::scoped_lock lock(loop_);
     if (!closed_) return true;
-    while (kept.plan.signal().at <= clock_.now()) signal(kept, out);  // first to stop the work, then the loss
+    while (entry.plan.signal().at <= clock_.now()) signal(entry, out);  // first to stop the work, then the loss
   }
   call_here(out);
   return false;
@@ -125,10 +125,10 @@ bool Renewer::notice(Kept& kept) noexcept {
 void Renewer::close() noexcept {
   std::unique_lock lock(loop_);
   if (std::exchange(closed_, true)) return;
-  close_by_ = loop_.now() + longest_op_timeout_;
+  close_by_ = loop_.now() + max_op_timeout_;
   orphans_.hurry(loop_.now());
   for (const Slot& slot : slots_) {
-    if (slot.kept != nullptr) free_slot(*slot.kept);
+    if (slot.entry != nullptr) free_slot(*slot.entry);
   }
   if (wakeup_ != nullptr) {
     wakeup_->post();
@@ -140,32 +140,32 @@ void Renewer::close() noexcept {
   notifier_.close(close_by_);
 }
 
-void Renewer::take_slot(Kept& kept) {
-  if (free_slot_ == Kept::no_slot) {
+void Renewer::take_slot(RenewalEntry& entry) {
+  if (free_slot_ == RenewalEntry::no_slot) {
     if (slots_.size() == slots_.capacity()) slots_.reserve(slots_.size() + slots_.size() / 8 + 64);
     slots_.emplace_back();
     free_slot_ = static_cast<std::uint32_t>(slots_.size() - 1);
   }
-  kept.slot = free_slot_ & Kept::no_slot;
-  free_slot_ = slots_[kept.slot].next_free;
-  Slot& slot = slots_[kept.slot];
-  slot.kept = &kept;
+  entry.slot = free_slot_ & RenewalEntry::no_slot;
+  free_slot_ = slots_[entry.slot].next_free;
+  Slot& slot = slots_[entry.slot];
+  slot.entry = &entry;
   slot.alarm = Deadline::max();
   slot.where = Where::timers;
-  ++kept_;
+  ++entry_count_;
 }
 
-void Renewer::free_slot(Kept& kept) {
-  if (kept.slot == Kept::no_slot) return;
-  if (has_to_tell(kept)) --to_tell_;
-  kept.renewals.cancel();
-  Slot& slot = slots_[kept.slot];
-  slot.kept = nullptr;
+void Renewer::free_slot(RenewalEntry& entry) {
+  if (entry.slot == RenewalEntry::no_slot) return;
+  if (needs_notice(entry)) --pending_notices_;
+  entry.renewals.cancel();
+  Slot& slot = slots_[entry.slot];
+  slot.entry = nullptr;
   ++slot.generation;
-  slot.next_free = free_slot_ & Kept::no_slot;
-  free_slot_ = kept.slot;
-  kept.slot = Kept::no_slot;
-  --kept_;
+  slot.next_free = free_slot_ & RenewalEntry::no_slot;
+  free_slot_ = entry.slot;
+  entry.slot = RenewalEntry::no_slot;
+  --entry_count_;
 }
 
 void Renewer::start() {
@@ -186,9 +186,9 @@ Task<void> Renewer::run() {
   do {
     co_await wakeup.wait(until);
     // All losses were handed to the Notifier in the last round.
-    if (to_tell_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
+    if (pending_notices_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
       notifier_.stand_by(false);
-    if (const auto late = loop_.now() - until; late > stall) tell(outbox_, &Observer::stalled, {}, {.elapsed = late});
+    if (const auto late = loop_.now() - until; late > stall) notify(outbox_, &Observer::stalled, {}, {.elapsed = late});
     wake_at_ = step();
 
     EventQueue unobserved;
@@ -210,7 +210,7 @@ Task<void> Renewer::run() {
 bool Renewer::is_finished() noexcept {
   const Deadline now = loop_.cached_now();
   if (closed_) return orphans_.empty() || now >= close_by_;
-  if (!orphans_.empty() || kept_ > 0) busy_until_ = now;
+  if (!orphans_.empty() || entry_count_ > 0) busy_until_ = now;
   return now - busy_until_ >= linger;
 }
 
@@ -219,18 +219,18 @@ void Renewer::call_here(Outbox& out) const noexcept {
   const std::shared_ptr<Observer> observer = observer_;
   while (!out.stops.empty()) out.stops.pop()->stop();
   while (!out.losses.empty()) out.losses.pop()->lose();
-  if (observer) out.events.tell(*observer, store->server(), Deadline::max());
+  if (observer) out.events.deliver(*observer, store->server(), Deadline::max());
 }
 
-void Renewer::tell(Outbox& out, EventQueue::Method method, std::string_view key, const Event& event,
-                   std::shared_ptr<const Error> error) noexcept {
+void Renewer::notify(Outbox& out, EventQueue::Method method, std::string_view key, const Event& event,
+                     std::shared_ptr<const Error> error) noexcept {
   if (observer_) out.events.add(method, name_under(prefix_, key), event, std::move(error));
 }
 
-void Renewer::tell_renewal(EventQueue::Method method, const Kept& kept, const Event& event) noexcept {
+void Renewer::notify_renewal(EventQueue::Method method, const RenewalEntry& entry, const Event& event) noexcept {
   if (!observer_) return;
   auto error = event.error != nullptr ? shared_error([&] { return *event.error; }) : nullptr;
-  outbox_.events.add(method, name_under(prefix_, kept.key()), event, std::move(error), true);
+  outbox_.events.add(method, name_under(prefix_, entry.key()), event, std::move(error), true);
 }
 
 void Renewer::adopt(Orphan orphan, Deadline first, Outbox& out) {
@@ -240,11 +240,12 @@ void Renewer::adopt(Orphan orphan, Deadline first, Outbox& out) {
 
 void Renewer::give_up(const Orphan& orphan, Errc code, std::string_view why, Outbox& out) noexcept {
   if (!observer_) return;
-  tell(out, &Observer::orphan_withdrawn, orphan.key, {}, shared_error([&] {
-         return Error{code, fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: "
-                                        "{}. It ends with its ttl at the latest",
-                                        in_quotes(orphan.key), store_->server(), why)};
-       }));
+  notify(out, &Observer::orphan_withdrawn, orphan.key, {}, shared_error([&] {
+           return Error{code,
+                        fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: "
+                                    "{}. It ends with its ttl at the latest",
+                                    in_quotes(orphan.key), store_->server(), why)};
+         }));
 }
 
 }  // namespace redlease::inline v0::detail

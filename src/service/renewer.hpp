@@ -10,8 +10,8 @@
 
 #include "../plan/orphans.hpp"
 #include "../store/backend.hpp"
-#include "kept_lease.hpp"
 #include "notifier.hpp"
+#include "renewal_entry.hpp"
 #include "timer_heap.hpp"
 
 namespace redlease::inline v0::detail {
@@ -33,21 +33,21 @@ class Renewer {
 
   // Renews and watches this lease from now on. Does nothing after close(). Throws std::bad_alloc, and std::system_error
   // if no thread can be started.
-  void keep(Kept&);
+  void keep(RenewalEntry&);
 
   // Ends renewing and watching: no renewal is sent, no loss is noticed and on_lost is not called after this. A loss
   // that was noticed before may still stop the work. Waits for the lease's on_lost if that is running, unless called
   // from inside it.
-  void let_go(Kept&) noexcept;
+  void unregister(RenewalEntry&) noexcept;
 
   // A token that is stopped when the lease is lost or about to be lost. If there is no memory for one, the token
   // returned is stopped already.
-  std::stop_token stop_token(Kept&) noexcept;
+  std::stop_token stop_token(RenewalEntry&) noexcept;
 
   // Called by a holder that has seen the deadline pass. After this call that deadline does not change, even if a
   // renewal was answered at the same moment. False: the Renewer is closed. Then this thread has signalled what was due,
   // and the functions that it called may have destroyed the lease.
-  bool notice(Kept&) noexcept;
+  bool notice(RenewalEntry&) noexcept;
 
   // The same for a holder that only looks: it signals nothing.
   void settle() noexcept { const std::scoped_lock lock(loop_); }
@@ -67,15 +67,15 @@ class Renewer {
     LossQueue losses;
     EventQueue events;
   };
-  // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or an answer (no
+  // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or a reply (no
   // node).
   enum class Where : std::uint8_t { timers, due, in_flight };
   // What a round reads for each node. Slots lie close together; the leases themselves are far apart.
   struct Slot {
-    Kept* kept{nullptr};
+    RenewalEntry* entry{nullptr};
     Deadline alarm{Deadline::max()};  // time of the only valid node; if in flight: of the next signal
     std::uint32_t generation : 31 {0};
-    std::uint32_t next_free : 30 {Kept::no_slot};
+    std::uint32_t next_free : 30 {RenewalEntry::no_slot};
     Where where : 2 {Where::timers};
   };
 
@@ -83,8 +83,8 @@ class Renewer {
 
   void start();
   void stand_by();
-  static bool has_to_tell(const Kept& kept) noexcept {
-    return kept.notice && kept.slot != Kept::no_slot && !kept.loss.load();
+  static bool needs_notice(const RenewalEntry& entry) noexcept {
+    return entry.notice && entry.slot != RenewalEntry::no_slot && !entry.loss.load();
   }
   Task<void> run();
   bool is_finished() noexcept;
@@ -92,21 +92,21 @@ class Renewer {
   // with it.
   void call_here(Outbox&) const noexcept;
   // `key` includes the prefix.
-  void tell(Outbox&, EventQueue::Method, std::string_view key, const Event&,
-            std::shared_ptr<const Error> = {}) noexcept;
-  void tell_renewal(EventQueue::Method, const Kept&, const Event&) noexcept;
+  void notify(Outbox&, EventQueue::Method, std::string_view key, const Event&,
+              std::shared_ptr<const Error> = {}) noexcept;
+  void notify_renewal(EventQueue::Method, const RenewalEntry&, const Event&) noexcept;
   void adopt(Orphan, Deadline first, Outbox&);
   void give_up(const Orphan&, Errc, std::string_view why, Outbox&) noexcept;
-  void take_slot(Kept&);
-  void free_slot(Kept&);
+  void take_slot(RenewalEntry&);
+  void free_slot(RenewalEntry&);
 
   // Requests and their results: renewer_requests.cpp.
   bool has_room() noexcept;
   Deadline window_ends() const noexcept;
-  void send(Kept&, Deadline now);
-  Task<void> renew(Kept&, Deadline now);
-  void on_renewal(Kept&, std::uint32_t number, const Renewal&) noexcept;
-  void on_overdue(Kept&, std::uint32_t number) noexcept;
+  void send(RenewalEntry&, Deadline now);
+  Task<void> renew(RenewalEntry&, Deadline now);
+  void on_renewal(RenewalEntry&, std::uint32_t number, const Renewal&) noexcept;
+  void on_overdue(RenewalEntry&, std::uint32_t number) noexcept;
   void expire_in_flight(Deadline now) noexcept;
   void send_withdrawals();
   Task<void> withdraw_orphan(Orphan, std::uint64_t id, std::uint32_t number);
@@ -116,13 +116,13 @@ class Renewer {
   Deadline step() noexcept;
   void fire(Deadline now);
   std::span<const TimerHeap::Node> take_turn(std::span<TimerHeap::Node> room, Deadline until);
-  void signal(Kept&, Outbox&);
-  void ask_to_stop(Kept&, Outbox&);
-  void lose(Kept&, LossCause, Outbox&);
-  void schedule(const Kept&);
+  void signal(RenewalEntry&, Outbox&);
+  void ask_to_stop(RenewalEntry&, Outbox&);
+  void lose(RenewalEntry&, LossCause, Outbox&);
+  void schedule(const RenewalEntry&);
   void push(TimerHeap&, const TimerHeap::Node&) noexcept;
   void schedule_all();
-  Kept* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
+  RenewalEntry* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
 
   Backend& backend_;
   Loop& loop_;
@@ -134,8 +134,8 @@ class Renewer {
   const std::stop_token stopped_;
 
   std::vector<Slot> slots_;
-  std::uint32_t free_slot_{Kept::no_slot};
-  std::size_t kept_{0};
+  std::uint32_t free_slot_{RenewalEntry::no_slot};
+  std::size_t entry_count_{0};
   TimerHeap timers_;         // by the time of the next step
   TimerHeap due_;            // renewals that wait for room, by the time of their next signal
   bool out_of_step_{false};  // memory was short: a lease may have no node
@@ -150,15 +150,15 @@ class Renewer {
   Deadline window_began_{};
 
   Orphans orphans_;
-  Millis longest_op_timeout_{1};
+  Millis max_op_timeout_{1};
   Signal* wakeup_{nullptr};            // of run(), while it runs
   Deadline wake_at_{Deadline::min()};  // when its current wait ends
   Deadline busy_until_{};              // when there was work last
   Deadline close_by_{};
   bool closed_{false};
-  Semaphore finished_;      // run() has ended, after close()
-  std::size_t to_tell_{0};  // kept leases with a Notice that are not lost
-  bool stands_by_{false};   // the Notifier keeps a thread ready
+  Semaphore finished_;              // run() has ended, after close()
+  std::size_t pending_notices_{0};  // kept leases with a Notice that are not lost
+  bool stands_by_{false};           // the Notifier keeps a thread ready
   Notifier notifier_;
   TaskGroup task_, withdrawals_;
 };

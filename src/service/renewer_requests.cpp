@@ -25,11 +25,11 @@ constexpr Millis near_the_end{50};
 
 // A renewal that is not overdue. Its lease has no timer meanwhile, since nearly all get their reply in time.
 struct Renewer::InFlight : ListHook<> {
-  InFlight(Renewer& by, Kept& of, std::uint32_t sent, Deadline limit) noexcept
-      : renewer(by), kept(of), number(sent), overdue_at(limit + timeout_grace), window(by.window_began_) {
+  InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline limit) noexcept
+      : renewer(by), entry(of), number(sent), overdue_at(limit + timeout_grace), window(by.window_began_) {
     renewer.in_flight_.push_back(*this);
     ++renewer.window_used_;
-    renewer.in_flight_alarm_ = std::min({renewer.in_flight_alarm_, overdue_at, kept.plan.signal().at});
+    renewer.in_flight_alarm_ = std::min({renewer.in_flight_alarm_, overdue_at, entry.plan.signal().at});
   }
   ~InFlight() { end(); }
 
@@ -39,7 +39,7 @@ struct Renewer::InFlight : ListHook<> {
   }
 
   Renewer& renewer;
-  Kept& kept;
+  RenewalEntry& entry;
   const std::uint32_t number;
   const Deadline overdue_at, window;
 };
@@ -55,13 +55,13 @@ bool Renewer::has_room() noexcept {
 Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
 
 // Without room, the lease waits in due_.
-void Renewer::send(Kept& kept, Deadline now) {
-  Slot& slot = slots_[kept.slot];
-  slot.alarm = kept.plan.signal().at;
+void Renewer::send(RenewalEntry& entry, Deadline now) {
+  Slot& slot = slots_[entry.slot];
+  slot.alarm = entry.plan.signal().at;
   try {
     if (has_room()) {
       slot.where = Where::in_flight;
-      kept.renewals.spawn(renew(kept, now));
+      entry.renewals.spawn(renew(entry, now));
       if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
       return;
     }
@@ -69,49 +69,49 @@ void Renewer::send(Kept& kept, Deadline now) {
     out_of_step_ = true;
   }
   slot.where = Where::due;
-  push(due_, {slot.alarm, kept.slot, slot.generation});
+  push(due_, {slot.alarm, entry.slot, slot.generation});
 }
 
 // A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
-Task<void> Renewer::renew(Kept& kept, Deadline now) {
-  const auto left = kept.plan.deadline() - now;
-  const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(kept.plan.op_timeout(), left), {}};
-  InFlight in_flight(*this, kept, kept.plan.sent(now), limits.deadline);
+Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
+  const auto left = entry.plan.deadline() - now;
+  const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left), {}};
+  InFlight in_flight(*this, entry, entry.plan.sent(now), limits.deadline);
   const auto on_result = [&](const Renewal& renewal) {
     in_flight.end();
-    on_renewal(kept, in_flight.number, renewal);
+    on_renewal(entry, in_flight.number, renewal);
   };
   // With a min_hold the key outlives its release, and this renewal may arrive after that: see Lease::State::extend.
-  const RenewRequest request{kept.key(), kept.token(), kept.plan.ttl(), kept.has_min_hold, loop_.cached_now() + left,
-                             on_result};
+  const RenewRequest request{
+      entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left, on_result};
   try {
     const Renewal renewal = co_await backend_.renew(request, limits);
     on_result(renewal);
   } catch (const std::exception&) {  // out of memory
-    kept.plan.saw_unsent(in_flight.number, now);
+    entry.plan.on_unsent(in_flight.number, now);
     out_of_step_ = true;
     if (!stepping_) wakeup_->set();
   }
 }
 
 // The plan ignores a result that it has had before.
-void Renewer::on_renewal(Kept& kept, std::uint32_t number, const Renewal& renewal) noexcept {
-  const Deadline before = kept.plan.deadline();
+void Renewer::on_renewal(RenewalEntry& entry, std::uint32_t number, const Renewal& renewal) noexcept {
+  const Deadline before = entry.plan.deadline();
   // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
   const Deadline now = real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : clock_.now();
   if (renewal.outcome == RenewOutcome::renewed) {
-    if (kept.plan.saw_renewed(number, renewal.counted_from, now)) {
-      kept.deadline = kept.plan.deadline();
-      tell_renewal(&Observer::renewed, kept, {.elapsed = now - renewal.counted_from, .slack = before - now});
+    if (entry.plan.on_renewed(number, renewal.counted_from, now)) {
+      entry.deadline = entry.plan.deadline();
+      notify_renewal(&Observer::renewed, entry, {.elapsed = now - renewal.counted_from, .slack = before - now});
     }
-    if (renewal.partial) kept.plan.repair(now);
+    if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const LossCause cause = renewal.cause.value_or(LossCause::gone);
-    if (kept.plan.saw_not_ours(number, cause, now)) lose(kept, cause, outbox_);
-  } else if (kept.plan.saw_failed(number, now)) {
-    tell_renewal(&Observer::renew_failed, kept, {.elapsed = kept.plan.op_timeout(), .error = &renewal.error});
+    if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause, outbox_);
+  } else if (entry.plan.on_failed(number, now)) {
+    notify_renewal(&Observer::renew_failed, entry, {.elapsed = entry.plan.op_timeout(), .error = &renewal.error});
   }
-  schedule(kept);
+  schedule(entry);
   if (!stepping_) wakeup_->set();
 }
 
@@ -121,20 +121,20 @@ void Renewer::expire_in_flight(Deadline now) noexcept {
   in_flight_.for_each([&](InFlight& each) {
     if (each.overdue_at <= loop_.cached_now()) {
       each.end();
-      return on_overdue(each.kept, each.number);
+      return on_overdue(each.entry, each.number);
     }
-    const Deadline signal_at = each.kept.plan.signal().at;
-    if (signal_at <= now) schedule(each.kept);
+    const Deadline signal_at = each.entry.plan.signal().at;
+    if (signal_at <= now) schedule(each.entry);
     in_flight_alarm_ = std::min({in_flight_alarm_, each.overdue_at, signal_at});
   });
 }
 
-void Renewer::on_overdue(Kept& kept, std::uint32_t number) noexcept {
+void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
   const auto late = [this] {
     return Error{Errc::unknown_outcome,
                  fmt::format("{} did not answer within the limit, and may yet", backend_.server())};
   };
-  on_renewal(kept, number, {.outcome = RenewOutcome::unknown, .error = error_or(Errc::unknown_outcome, late)});
+  on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = error_or(Errc::unknown_outcome, late)});
 }
 
 void Renewer::send_withdrawals() {
@@ -153,9 +153,9 @@ Task<void> Renewer::withdraw_orphan(Orphan orphan, std::uint64_t id, std::uint32
   const Limits limits{loop_.now() + orphan.op_timeout, {}};
   const Released released = co_await backend_.release(request, limits);
   if (!nothing_left(released.outcome)) {
-    orphans_.saw_failed(id, loop_.now());
-  } else if (orphans_.saw_gone(id, number, released.outcome == ReleaseOutcome::released, loop_.now())) {
-    tell(outbox_, &Observer::orphan_withdrawn, orphan.key, {});
+    orphans_.on_failed(id, loop_.now());
+  } else if (orphans_.on_gone(id, number, released.outcome == ReleaseOutcome::released, loop_.now())) {
+    notify(outbox_, &Observer::orphan_withdrawn, orphan.key, {});
   }
   wakeup_->set();
 }

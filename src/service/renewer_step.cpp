@@ -17,11 +17,11 @@ constexpr Millis short_of_memory{2};  // until the next step
 constexpr std::size_t max_work_per_step = 256;
 
 // Prefetches a lease. Always inlined: g++ would otherwise drop the call, as one without effect.
-[[gnu::always_inline]] inline void fetch(const Kept* kept) noexcept {
-  if (kept == nullptr) return;
-  __builtin_prefetch(kept);
-  __builtin_prefetch(&kept->plan);
-  __builtin_prefetch(&kept->acquired);  // the cache line where the plan ends
+[[gnu::always_inline]] inline void fetch(const RenewalEntry* entry) noexcept {
+  if (entry == nullptr) return;
+  __builtin_prefetch(entry);
+  __builtin_prefetch(&entry->plan);
+  __builtin_prefetch(&entry->acquired);  // the cache line where the plan ends
 }
 
 }  // namespace
@@ -36,9 +36,9 @@ Deadline Renewer::step() noexcept {
   fire(now);
   // The remaining signals come first: a lease past its deadline must not be renewed.
   while (work_done_ < max_work_per_step && !due_.empty() && has_room()) {
-    Kept* const kept = awake(due_.top(), Where::due);
+    RenewalEntry* const entry = awake(due_.top(), Where::due);
     due_.pop();
-    if (kept != nullptr) send(*kept, now);
+    if (entry != nullptr) send(*entry, now);
   }
   try {
     send_withdrawals();
@@ -55,27 +55,27 @@ Deadline Renewer::step() noexcept {
 
 void Renewer::fire(Deadline now) {
   while (due_.next() <= now && work_done_ < max_work_per_step) {
-    Kept* kept = awake(due_.top(), Where::due);
+    RenewalEntry* entry = awake(due_.top(), Where::due);
     due_.pop();
-    if (kept != nullptr) signal(*kept, outbox_);
+    if (entry != nullptr) signal(*entry, outbox_);
   }
   std::array<TimerHeap::Node, 32> room;
   for (bool more = true; more && work_done_ < max_work_per_step;) {
     const Deadline until = has_room() ? deadline_after(now, early_) : now;
     if (timers_.next() > until) break;
     for (const TimerHeap::Node& node : take_turn(room, until)) {
-      Kept* kept = awake(node, Where::timers);
-      if (kept == nullptr) continue;
-      slots_[kept->slot].alarm = Deadline::max();
-      const RenewalPlan::Next next = kept->plan.next();
-      if (kept->plan.signal().at <= now) {
-        signal(*kept, outbox_);
-      } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, kept->plan.early()) <= now) {
-        early_ = kept->plan.early();
-        send(*kept, now);
+      RenewalEntry* entry = awake(node, Where::timers);
+      if (entry == nullptr) continue;
+      slots_[entry->slot].alarm = Deadline::max();
+      const RenewalPlan::Next next = entry->plan.next();
+      if (entry->plan.signal().at <= now) {
+        signal(*entry, outbox_);
+      } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, entry->plan.early()) <= now) {
+        early_ = entry->plan.early();
+        send(*entry, now);
       } else {
-        if (next.step == RenewalPlan::Step::give_up && next.at <= now) kept->plan.gave_up(now);
-        schedule(*kept);  // its time was moved
+        if (next.step == RenewalPlan::Step::give_up && next.at <= now) entry->plan.gave_up(now);
+        schedule(*entry);  // its time was moved
         more = more && node.at <= now;
       }
     }
@@ -91,54 +91,55 @@ std::span<const TimerHeap::Node> Renewer::take_turn(std::span<TimerHeap::Node> r
     __builtin_prefetch(&slots_[room[count++].slot]);
   }
   const auto turn = room.first(count);
-  for (const TimerHeap::Node& node : turn) fetch(slots_[node.slot].kept);
+  for (const TimerHeap::Node& node : turn) fetch(slots_[node.slot].entry);
   for (const TimerHeap::Node& node : turn) {
-    if (const Kept* kept = slots_[node.slot].kept; kept != nullptr) {
-      __builtin_prefetch(kept->key().data());
-      __builtin_prefetch(kept->token().data());
+    if (const RenewalEntry* entry = slots_[node.slot].entry; entry != nullptr) {
+      __builtin_prefetch(entry->key().data());
+      __builtin_prefetch(entry->token().data());
     }
   }
   return turn;
 }
 
-void Renewer::signal(Kept& kept, Outbox& out) {
+void Renewer::signal(RenewalEntry& entry, Outbox& out) {
   ++work_done_;
-  if (kept.plan.signal().step == RenewalPlan::Step::lose) {
-    kept.renewals.cancel();  // one that is still queued must not be sent
-    kept.plan.lost();
-    lose(kept, kept.plan.loss().value_or(LossCause::deadline), out);
+  if (entry.plan.signal().step == RenewalPlan::Step::lose) {
+    entry.renewals.cancel();  // one that is still queued must not be sent
+    entry.plan.lost();
+    lose(entry, entry.plan.loss().value_or(LossCause::deadline), out);
     return;
   }
-  ask_to_stop(kept, out);
-  kept.plan.asked();
-  schedule(kept);
+  ask_to_stop(entry, out);
+  entry.plan.asked();
+  schedule(entry);
 }
 
-void Renewer::ask_to_stop(Kept& kept, Outbox& out) {
-  if (!kept.stopped && kept.notice && kept.notice->has_stop()) out.stops.push(kept.notice);
-  kept.stopped = true;
+void Renewer::ask_to_stop(RenewalEntry& entry, Outbox& out) {
+  if (!entry.stopped && entry.notice && entry.notice->has_stop()) out.stops.push(entry.notice);
+  entry.stopped = true;
 }
 
-void Renewer::lose(Kept& kept, LossCause cause, Outbox& out) {
+void Renewer::lose(RenewalEntry& entry, LossCause cause, Outbox& out) {
   const Deadline now = clock_.now();
-  if (has_to_tell(kept)) --to_tell_;
-  ask_to_stop(kept, out);
-  if (kept.notice && kept.notice->has_on_lost()) {
-    kept.notice->set_loss(cause);
-    out.losses.push(kept.notice);
+  if (needs_notice(entry)) --pending_notices_;
+  ask_to_stop(entry, out);
+  if (entry.notice && entry.notice->has_on_lost()) {
+    entry.notice->set_loss(cause);
+    out.losses.push(entry.notice);
   }
-  kept.loss.store(cause);
-  tell(out, &Observer::lost, kept.key(), {.held = std::min(now, kept.plan.deadline()) - kept.acquired, .loss = cause});
+  entry.loss.store(cause);
+  notify(out, &Observer::lost, entry.key(),
+         {.held = std::min(now, entry.plan.deadline()) - entry.acquired, .loss = cause});
   if (closed_ || cause == LossCause::gone || cause == LossCause::taken) return;
   // Released one margin after the deadline. The server drops the key by then, unless a renewal was on its way.
   const Deadline begun = loop_.cached_now();
   try {
-    adopt({.key = std::string(kept.key()),
-           .token = std::string(kept.token()),
-           .op_timeout = kept.plan.op_timeout(),
-           .over = deadline_after(begun, std::max<Millis>(kept.plan.ttl(), kept.min_hold)),
-           .min_hold = kept.has_min_hold ? std::optional<Millis>(kept.min_hold) : std::nullopt},
-          deadline_after(begun, kept.plan.margin()), out);
+    adopt({.key = std::string(entry.key()),
+           .token = std::string(entry.token()),
+           .op_timeout = entry.plan.op_timeout(),
+           .over = deadline_after(begun, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
+           .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt},
+          deadline_after(begun, entry.plan.margin()), out);
   } catch (const std::bad_alloc&) {
     // The key ends with its ttl.
   }
@@ -146,14 +147,14 @@ void Renewer::lose(Kept& kept, LossCause cause, Outbox& out) {
 
 // Adds a node for the next step. If there is an earlier node, that one stays, and the lease is scheduled again at its
 // time.
-void Renewer::schedule(const Kept& kept) {
-  const Deadline at = kept.plan.next().at;
-  if (kept.slot == Kept::no_slot) return;
-  Slot& slot = slots_[kept.slot];
+void Renewer::schedule(const RenewalEntry& entry) {
+  const Deadline at = entry.plan.next().at;
+  if (entry.slot == RenewalEntry::no_slot) return;
+  Slot& slot = slots_[entry.slot];
   if (at >= slot.alarm && slot.where == Where::timers) return;
   slot.alarm = at;
   slot.where = Where::timers;
-  if (at < Deadline::max()) push(timers_, {at, kept.slot, slot.generation});
+  if (at < Deadline::max()) push(timers_, {at, entry.slot, slot.generation});
 }
 
 // If memory is short, the next round schedules all leases again.
@@ -172,14 +173,14 @@ void Renewer::schedule_all() {
   for (Slot& slot : slots_) {
     slot.alarm = Deadline::max();
     slot.where = Where::timers;
-    if (slot.kept != nullptr) schedule(*slot.kept);
+    if (slot.entry != nullptr) schedule(*slot.entry);
   }
 }
 
-Kept* Renewer::awake(const TimerHeap::Node& node, Where where) {
+RenewalEntry* Renewer::awake(const TimerHeap::Node& node, Where where) {
   const Slot& slot = slots_[node.slot];
   const bool counts = slot.generation == node.generation && slot.alarm == node.at && slot.where == where;
-  return counts ? slot.kept : nullptr;
+  return counts ? slot.entry : nullptr;
 }
 
 }  // namespace redlease::inline v0::detail

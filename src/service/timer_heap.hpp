@@ -95,13 +95,13 @@ class TimerHeap {
     for (;;) {
       const std::size_t first = place * 4 + 1;
       if (first >= soon_.size()) break;
-      std::size_t least = first;
+      std::size_t hold_at_least = first;
       for (std::size_t i = first + 1; i < std::min(first + 4, soon_.size()); ++i) {
-        if (soon_[i].at < soon_[least].at) least = i;
+        if (soon_[i].at < soon_[hold_at_least].at) hold_at_least = i;
       }
-      if (soon_[least].at >= node.at) break;
-      soon_[place] = soon_[least];
-      place = least;
+      if (soon_[hold_at_least].at >= node.at) break;
+      soon_[place] = soon_[hold_at_least];
+      place = hold_at_least;
     }
     soon_[place] = node;
   }

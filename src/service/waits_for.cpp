@@ -47,7 +47,7 @@ WaitsFor::WaitsFor(const Whom& whom) noexcept : who_(std::this_thread::get_id())
   // This loop ends, because a wait that would close a circle is never registered.
   for (std::thread::id whose = whom_.load(); whose != std::thread::id{};) {
     if (whose == who_) {
-      in_circle_ = true;
+      would_deadlock_ = true;
       return;
     }
     const WaitsFor* wait = waiting.first;
@@ -59,7 +59,7 @@ WaitsFor::WaitsFor(const Whom& whom) noexcept : who_(std::this_thread::get_id())
 }
 
 WaitsFor::~WaitsFor() {
-  if (in_circle_) return;
+  if (would_deadlock_) return;
   const std::scoped_lock lock(waiting.lock);
   WaitsFor** link = &waiting.first;
   while (*link != this) link = &(*link)->next_;
@@ -70,7 +70,7 @@ void join(std::jthread& thread) noexcept {
   if (!thread.joinable()) return;
   const WaitsFor::Whom whom{thread.get_id()};
   const WaitsFor wait(whom);
-  if (wait.in_circle()) {
+  if (wait.would_deadlock()) {
     thread.detach();
   } else {
     thread.join();

@@ -19,12 +19,12 @@ class WaitsFor {
 
   // True if that thread is this one or waits for this one, maybe through others. Do not wait then: it would be a
   // deadlock.
-  bool in_circle() const noexcept { return in_circle_; }
+  bool would_deadlock() const noexcept { return would_deadlock_; }
 
  private:
   const std::thread::id who_;
   const Whom& whom_;
-  bool in_circle_{false};
+  bool would_deadlock_{false};
   WaitsFor* next_{nullptr};
 };
 

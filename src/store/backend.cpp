@@ -47,7 +47,7 @@ Task<Released> Backend::withdraw(std::string_view key, std::string_view token, D
   co_return Released{ReleaseOutcome::unknown, {}, named("withdraw", key, std::move(error))};
 }
 
-Task<WaitReply> Backend::request(Waiter& waiter, Ask, Millis, const Limits& limits) {
+Task<WaitReply> Backend::request(Waiter& waiter, QueueMode, Millis, const Limits& limits) {
   if (waiter.in_doubt) {
     Released withdrawn = co_await withdraw(waiter.request.key, waiter.request.token, waiter.doubt, limits);
     if (!nothing_left(withdrawn.outcome)) co_return WaitReply{Doubtful{waiter.doubt, std::move(withdrawn.error)}};
@@ -59,7 +59,7 @@ Task<WaitReply> Backend::request(Waiter& waiter, Ask, Millis, const Limits& limi
 
   const Deadline begun = loop_.now();
   Acquisition outcome = co_await acquire(waiter.request, waiter.doubt, limits);
-  if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.saw(loop_.now() - begun);
+  if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.record(loop_.now() - begun);
   waiter.in_doubt = std::holds_alternative<Doubtful>(outcome);
   co_return WaitReply{std::move(outcome)};
 }

@@ -80,7 +80,7 @@ class Backend {
   // When the waiter may send its first request. Deadline::max(): call this again after a wake-up.
   virtual Deadline turn_of(const Waiter&) { return Deadline::min(); }
   // The store drops the queue entry unless another request comes within `lifetime`.
-  virtual Task<WaitReply> request(Waiter&, Ask, Millis lifetime, const Limits&);
+  virtual Task<WaitReply> request(Waiter&, QueueMode, Millis lifetime, const Limits&);
   virtual Task<Subscribed> subscribe(Waiter&, const Limits&);
   // Leaves the queue, and releases the lease if it was granted meanwhile. No other step may follow.
   Task<Released> leave(Waiter&, const Limits&);

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "../io/signal.hpp"
+#include "../plan/queue_position.hpp"
 #include "../wire/round_trip.hpp"
-#include "redlease/queue_place.hpp"
 #include "redlease/store/lease_store.hpp"
 
 namespace redlease::inline v0::detail {
@@ -55,7 +55,7 @@ struct Waiter {
 
 struct WaitReply {
   Acquisition outcome;
-  std::optional<QueuePlace> place{};  // if it is busy and the waiter is in the queue
+  std::optional<QueuePosition> position{};  // if it is busy and the waiter is in the queue
 };
 
 enum class Subscribed : std::uint8_t {

@@ -3,7 +3,7 @@
 add_library(redlease_testing STATIC
   command_names.cpp
   event_loop.cpp
-  fault_lane.cpp
+  fault_pipe.cpp
   fault_link.cpp
   fault_proxy.cpp
   redis_server.cpp

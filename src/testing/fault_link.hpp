@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "command_names.hpp"
-#include "fault_lane.hpp"
+#include "fault_pipe.hpp"
 #include "sockets.hpp"
 
 namespace redlease::inline v0::detail {
@@ -17,8 +17,8 @@ class FaultLink {
   FaultLink(TestFd client, const ServerAddress& target, const Faults&);
 
   void set(const Faults&);
-  FaultLane& up() { return up_; }
-  FaultLane& down() { return down_; }
+  FaultPipe& up() { return up_; }
+  FaultPipe& down() { return down_; }
   void cut();
 
   /// Adds the sockets to wait for; returns the time to wait for.
@@ -38,8 +38,8 @@ class FaultLink {
 
   TestFd client_;
   TestFd server_;
-  FaultLane up_;
-  FaultLane down_;
+  FaultPipe up_;
+  FaultPipe down_;
   bool reset_{};
   std::vector<std::string> cut_at_;
   CommandNames commands_;  // read only if there is one to cut at

@@ -25,7 +25,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds patience{20'000};
+constexpr milliseconds process_timeout{20'000};
 constexpr milliseconds to_load{60'000};  // much data, on a busy machine
 
 // Makes the server save its data upon SIGTERM.
@@ -39,12 +39,12 @@ std::string ping(const ServerAddress& server) {
   const timeval limit{5, 0};
   ::setsockopt(fd.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   send_all(fd, "PING\r\n");
-  std::string answer(256, '\0');
-  const ssize_t size = ::recv(fd.get(), answer.data(), answer.size(), 0);
+  std::string reply(256, '\0');
+  const ssize_t size = ::recv(fd.get(), reply.data(), reply.size(), 0);
   if (size < 0) throw_errno("recv");
   if (size == 0) throw std::runtime_error("it closed the connection");
-  answer.resize(static_cast<std::size_t>(size));
-  return answer;
+  reply.resize(static_cast<std::size_t>(size));
+  return reply;
 }
 
 }  // namespace
@@ -76,7 +76,7 @@ class RedisServer::Process {
 
  private:
   void write_config() const;
-  void await_answer(Await, const ServerLaunch&);
+  void await_reply(Await, const ServerLaunch&);
   void signal_all(int signal) const;
   void end(int signal);
   // What waitpid tells within the limit, or 0.
@@ -136,10 +136,10 @@ void RedisServer::Process::launch(Await await) {
   arguments.insert(arguments.end(), options_.arguments.begin(), options_.arguments.end());
   const ServerLaunch server(options_.program, arguments, dir() + "/server.log");
   pid_ = server.pid();
-  await_answer(await, server);
+  await_reply(await, server);
 }
 
-void RedisServer::Process::await_answer(Await await, const ServerLaunch& server) {
+void RedisServer::Process::await_reply(Await await, const ServerLaunch& server) {
   std::string last;
   const auto up = [&] {
     if (await_exit(milliseconds(0))) return true;
@@ -152,7 +152,7 @@ void RedisServer::Process::await_answer(Await await, const ServerLaunch& server)
       return false;
     }
   };
-  const bool answered = eventually(up, patience) || (last.starts_with("-LOADING") && eventually(up, to_load));
+  const bool answered = eventually(up, process_timeout) || (last.starts_with("-LOADING") && eventually(up, to_load));
   if (answered && pid_ > 0) return;
   if (answered) server.expect_program();
   const std::string text = log();
@@ -200,7 +200,7 @@ pid_t RedisServer::Process::pid() {
 void RedisServer::Process::pause() {
   if (pid() > 0 && paused_) return;
   signal_all(SIGSTOP);
-  if (!WIFSTOPPED(await_change(WUNTRACED, patience))) {
+  if (!WIFSTOPPED(await_change(WUNTRACED, process_timeout))) {
     throw std::runtime_error("redlease::RedisServer: the server did not stop");
   }
   paused_ = true;
@@ -210,7 +210,7 @@ void RedisServer::Process::resume() {
   if (pid_ < 0) return;
   if (!paused_ && !WIFSTOPPED(await_change(WUNTRACED, milliseconds(0)))) return;  // nor has anybody else stopped it
   signal_all(SIGCONT);
-  if (!WIFCONTINUED(await_change(WCONTINUED, patience)) && pid_ > 0) {
+  if (!WIFCONTINUED(await_change(WCONTINUED, process_timeout)) && pid_ > 0) {
     throw std::runtime_error("redlease::RedisServer: the server did not go on");
   }
   paused_ = false;
@@ -221,7 +221,7 @@ void RedisServer::Process::end(int signal) {
   if (pid_ < 0) return;
   signal_all(signal);
   signal_all(SIGCONT);  // a paused one heeds SIGTERM only then
-  if (!await_exit(patience)) throw std::runtime_error("redlease::RedisServer: the server did not end");
+  if (!await_exit(process_timeout)) throw std::runtime_error("redlease::RedisServer: the server did not end");
 }
 
 RedisServer::RedisServer(const RedisServerOptions& options) : process_(std::make_unique<Process>(options)) {}

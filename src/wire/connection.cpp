@@ -214,7 +214,7 @@ void Connection::parse(std::string_view bytes) {
       case ReplyReader::State::broken:
         return close({Errc::bad_reply,
                       fmt::format("{} answered something that is no reply ({}). Is it a Redis or Valkey server?",
-                                  server_, reader_.trouble())});
+                                  server_, reader_.last_error())});
     }
   }
 }
@@ -242,7 +242,7 @@ void Connection::on_reply(Reply& reply) {
   overdue_at_ = is_idle() ? Deadline::max() : in_flight_.front().deadline;
   if (request == nullptr) return;
   Response& response = request->response_;
-  round_trip_.saw(read_at_ - response.sent_at);
+  round_trip_.record(read_at_ - response.sent_at);
   response.delivery = Delivery::replied;
   response.received_at = read_at_;
   response.reply = std::move(reply);

@@ -30,15 +30,14 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
     };
     Response response;
     const auto on_reply = [&](const Reply& reply) {
-      if (handshake.saw_reply(reply))
-        connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
+      if (handshake.on_reply(reply)) connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
     };
     Request request(loop, encode, limits.deadline, response);
     request.on_reply = on_reply;
     connection.send(request);
     const bool done = co_await request.wait(limits);
     if (!done) connection.give_up(request, limits.stop.stop_requested());
-    if (!response.has_reply()) co_return handshake.saw_end(std::move(response.error));
+    if (!response.has_reply()) co_return handshake.on_closed(std::move(response.error));
   }
 }
 
@@ -77,7 +76,7 @@ Task<Opened> Dialer::dial_with_login(const Endpoint& endpoint, const Limits& lim
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
-    // retry a closed connection with one command at a time. That tells such a proxy from a server in trouble.
+    // retry a closed connection with one command at a time. That tells such a proxy from a failing server.
     Handshake handshake(endpoint, minimal, attempt == 2 ? Handshake::Pace::one_by_one : Handshake::Pace::together);
     std::optional<Error> error = co_await shake_hands(connection, handshake, limits);
     if (!error && !connection.is_open()) co_return connection.error();

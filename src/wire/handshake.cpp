@@ -36,7 +36,8 @@ bool Handshake::is_optional(Step step) noexcept { return step == Step::name || s
 
 std::size_t Handshake::append_next(std::string& frame) {
   // The server may be turning all clients away and closing the connection. A PING shows whether it is.
-  if (sent_ == count_ && !answers_ && steps_.front() != Step::ping && steps_[count_ - 1] != Step::ping) add(Step::ping);
+  if (sent_ == count_ && !has_replied_ && steps_.front() != Step::ping && steps_[count_ - 1] != Step::ping)
+    add(Step::ping);
   if (refusal_ || sent_ == count_) return 0;
   const std::size_t first = sent_;
   do append(frame, steps_[sent_++]);
@@ -58,13 +59,13 @@ void Handshake::append(std::string& frame, Step step) const {
   }
 }
 
-bool Handshake::saw_reply(const Reply& reply) {
+bool Handshake::on_reply(const Reply& reply) {
   const Step step = steps_[answered_++];
-  answers_ = answers_ || !reply.is_error() || reply.first_word() != "ERR";
+  has_replied_ = has_replied_ || !reply.is_error() || reply.first_word() != "ERR";
   if (!reply.is_error()) return step == Step::time;
   const std::string text(quotable(reply.text));
   if (!refusal_) refusal_ = refusal_of(step, text);
-  if (said_.empty()) said_ = text;
+  if (reply_text_.empty()) reply_text_ = text;
   return false;
 }
 
@@ -94,16 +95,16 @@ std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) c
   return error(code, "lets nobody in", advice(code, text));
 }
 
-Error Handshake::saw_end(Error error) {
+Error Handshake::on_closed(Error error) {
   const Step step = steps_[answered_];
   const bool closed = error.code == Errc::connection_closed;
-  if (refusal_ && (answers_ || !closed)) return *std::move(refusal_);
+  if (refusal_ && (has_replied_ || !closed)) return *std::move(refusal_);
   if (error.code == Errc::timed_out) {
     error.detail += " when the connection was made; nothing was executed. Does it hang, or is the limit too short?";
     return error;
   }
   // Only with one command at a time is it known which command made the server close.
-  const bool on_this = closed && answers_ && pace_ == Pace::one_by_one;
+  const bool on_this = closed && has_replied_ && pace_ == Pace::one_by_one;
   closed_on_optional_ = on_this && is_optional(step);
   if (on_this && !closed_on_optional_) {
     const bool select = step == Step::select;
@@ -112,9 +113,9 @@ Error Handshake::saw_end(Error error) {
                                            to_.display, select ? "SELECT" : "AUTH", select ? "database" : "user")};
   }
   error.detail += "; nothing was executed";
-  if (!said_.empty()) {
-    error.detail += fmt::format(". It had said: {}", said_);
-  } else if (closed && !answers_) {
+  if (!reply_text_.empty()) {
+    error.detail += fmt::format(". It had said: {}", reply_text_);
+  } else if (closed && !has_replied_) {
     error.detail += hint(to_);
   }
   return error;

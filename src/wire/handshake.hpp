@@ -27,9 +27,9 @@ class Handshake {
   // refusal().
   std::size_t append_next(std::string& frame);
   // Takes the next reply. Returns true if it holds the server's time.
-  bool saw_reply(const Reply&);
+  bool on_reply(const Reply&);
   // No further reply will come, because of `error`. Returns the error of the whole handshake.
-  Error saw_end(Error error);
+  Error on_closed(Error error);
 
   // Why the connection cannot be used. Empty if it can.
   const std::optional<Error>& refusal() const noexcept { return refusal_; }
@@ -49,9 +49,9 @@ class Handshake {
   std::array<Step, 5> steps_{};
   std::size_t count_{0}, sent_{0}, answered_{0};
   std::optional<Error> refusal_{};  // the error that the first error reply means
-  std::string said_{};              // the text of that reply
+  std::string reply_text_{};        // the text of that reply
   // The server has sent a reply other than a bare ERR. A full server sends a bare ERR to every client before it closes.
-  bool answers_{false};
+  bool has_replied_{false};
   bool closed_on_optional_{false};
 };
 

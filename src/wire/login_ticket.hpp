@@ -25,7 +25,7 @@ struct LoginTicket {
   explicit operator bool() const noexcept { return status != nullptr; }
   bool is_outdated() const noexcept { return expires && status->last_changed > version; }
 
-  // Tells the cache that the server refuses them.
+  // Notifies the cache that the server refuses them.
   void refuse() const noexcept {
     std::uint64_t known = status->last_refused;
     while (known < version && !status->last_refused.compare_exchange_weak(known, version)) continue;

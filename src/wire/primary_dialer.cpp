@@ -30,7 +30,7 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
 
     sentinels_->on_failure(primary, *error, loop().now());
     const Deadline next = loop().now() + backoff.next();
-    if (!is_passing(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
+    if (!is_transient(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;
       // The last attempt may have had almost no time, and then its timeout explains nothing.

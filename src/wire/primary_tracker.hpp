@@ -42,7 +42,7 @@ class PrimaryTracker {
   // A report has arrived.
   void on_reports(Reports, Deadline now);
   // A new connection to the current address has reached a server that calls itself a primary. Returns whether to use
-  // it; if not, newer reports may change that. `run_id`: empty if the server does not tell it.
+  // it; if not, newer reports may change that. `run_id`: empty if the server does not report it.
   bool on_connected(const std::string& run_id, Reports, Deadline now);
   // A new connection to the current address has reached no server, or a replica.
   void on_failure(Deadline now) noexcept;

@@ -188,23 +188,23 @@ void ReplyReader::restore_limits() noexcept {
 }
 
 void ReplyReader::feed(std::string_view bytes) {
-  if (!trouble_.empty()) return;
+  if (!last_error_.empty()) return;
   bytes_ += bytes.size();
   if (bytes_ > byte_limit_) {
-    trouble_ = fmt::format("a reply of more than {} MiB", byte_limit_ >> 20);
+    last_error_ = fmt::format("a reply of more than {} MiB", byte_limit_ >> 20);
     return;
   }
   if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) == REDIS_OK) return;
   if (reader_->err == REDIS_ERR_OOM) throw std::bad_alloc();
-  trouble_ = reader_->errstr;
+  last_error_ = reader_->errstr;
 }
 
 ReplyReader::State ReplyReader::next() {
-  if (!trouble_.empty()) return State::broken;
+  if (!last_error_.empty()) return State::broken;
   void* reply = nullptr;
   if (redisReaderGetReply(reader_.get(), &reply) != REDIS_OK) {
     if (short_of_memory_) throw std::bad_alloc();
-    trouble_ = reader_->err == REDIS_ERR_OOM ? "a reply that is too large or of an unknown type" : reader_->errstr;
+    last_error_ = reader_->err == REDIS_ERR_OOM ? "a reply that is too large or of an unknown type" : reader_->errstr;
     return State::broken;
   }
   if (reply == nullptr) return State::needs_more;

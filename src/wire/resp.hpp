@@ -74,7 +74,7 @@ class ReplyReader {
   bool empty() const noexcept { return bytes_ == 0; }
 
   /// Why the reader is broken.
-  const std::string& trouble() const noexcept { return trouble_; }
+  const std::string& last_error() const noexcept { return last_error_; }
 
  private:
   friend struct ReplyBuilder;
@@ -87,7 +87,7 @@ class ReplyReader {
   std::size_t elements_{0}, bytes_{0};
   std::size_t element_limit_{max_elements}, byte_limit_{max_bytes};
   bool short_of_memory_{false};
-  std::string trouble_;
+  std::string last_error_;
 };
 
 }  // namespace redlease::inline v0::detail

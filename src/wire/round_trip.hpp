@@ -7,7 +7,7 @@ namespace redlease::inline v0::detail {
 // shortest recent sample. A shorter sample replaces the estimate; a longer one moves it by an eighth of the difference.
 class RoundTrip {
  public:
-  void saw(LeaseClock::duration took) noexcept {
+  void record(LeaseClock::duration took) noexcept {
     known_ = known_ == LeaseClock::duration::zero() || took < known_ ? took : known_ + (took - known_) / 8;
   }
   // Zero: not known yet.

@@ -38,7 +38,7 @@ inline bool is_refusal(const std::error_code& code) noexcept {
 }
 
 // Whether an attempt may succeed a moment later, perhaps at another server.
-inline bool is_passing(const std::error_code& code) noexcept {
+inline bool is_transient(const std::error_code& code) noexcept {
   return code == Errc::connect_failed || code == Errc::connection_closed || code == Errc::timed_out ||
          code == Errc::not_ready || code == Errc::cancelled;
 }

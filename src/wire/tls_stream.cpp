@@ -165,7 +165,7 @@ Transfer TlsStream::receive(std::span<char> buffer) noexcept {
   ::ERR_clear_error();
   const Transfer decrypted = outcome(::SSL_read(ssl_.get(), buffer.data(), static_cast<int>(buffer.size())));
   buffered_ = ::SSL_pending(ssl_.get()) > 0 || ::BIO_ctrl_pending(in_) > 0;
-  // The server may wait for the answer to a KeyUpdate. A pending record is left to send(), which must count it.
+  // The server may wait for the reply to a KeyUpdate. A pending record is left to send(), which must count it.
   if (pending_ == 0) (void)flush();
   const bool starved = decrypted.status == Transfer::Status::would_block && received.status != Transfer::Status::ok;
   return starved ? received : decrypted;

@@ -17,10 +17,10 @@ struct Listener : Observer {
   void connected(const Event& e) noexcept override { note(e.error == nullptr ? "connected" : e.error->detail, e); }
   void missed(const Event& e) noexcept override { missing += e.count; }
   void note(const std::string& what, const Event& e) {
-    told.push_back(what + " " + std::string(e.key) + "@" + std::string(e.server));
+    events.push_back(what + " " + std::string(e.key) + "@" + std::string(e.server));
     if (stop != nullptr) *stop = Deadline::min();
   }
-  std::vector<std::string> told;
+  std::vector<std::string> events;
   std::uint64_t missing{0};
   std::atomic<Deadline>* stop{nullptr};
 };
@@ -39,33 +39,33 @@ TEST(EventsInAQueue, AreToldOnceInOrderWithAllThatTheySay) {
   first.add(&Observer::lost, "b", {});
   third.take(first);
   Listener listener;
-  third.tell(listener, "s", Deadline::max());
-  EXPECT_EQ(listener.told,
+  third.deliver(listener, "s", Deadline::max());
+  EXPECT_EQ(listener.events,
             (std::vector<std::string>{"lost a@s", "failed @s", "renewed " + long_name + "@s", "lost @s", "lost b@s"}));
   EXPECT_EQ(listener.missing, 0U);
   EXPECT_TRUE(third.empty());
-  third.tell(listener, "s", Deadline::max());
-  EXPECT_EQ(listener.told.size(), 5U);
+  third.deliver(listener, "s", Deadline::max());
+  EXPECT_EQ(listener.events.size(), 5U);
 }
 
 TEST(EventsInAQueue, AreBoundedRenewalsFirstAndWhatFindsNoRoomIsCounted) {
   EventQueue queue;
-  for (std::size_t i = 0; i < EventQueue::most_renewals + 10; ++i) queue.add(&Observer::renewed, "r", {}, {}, true);
+  for (std::size_t i = 0; i < EventQueue::max_renewals + 10; ++i) queue.add(&Observer::renewed, "r", {}, {}, true);
   EventQueue more;
   for (int i = 0; i < 5; ++i) more.add(&Observer::renewed, "late", {}, {}, true);
   more.add(&Observer::lost, "l", {});
   queue.take(more);
   Listener listener;
-  queue.tell(listener, "s", Deadline::max());
+  queue.deliver(listener, "s", Deadline::max());
   EXPECT_EQ(listener.missing, 15U);
-  ASSERT_EQ(listener.told.size(), EventQueue::most_renewals + 1);
-  EXPECT_EQ(listener.told.back(), "lost l@s");
+  ASSERT_EQ(listener.events.size(), EventQueue::max_renewals + 1);
+  EXPECT_EQ(listener.events.back(), "lost l@s");
 
-  for (std::size_t i = 0; i < EventQueue::most + 3; ++i) queue.add(&Observer::connected, {}, {});
+  for (std::size_t i = 0; i < EventQueue::max_events + 3; ++i) queue.add(&Observer::connected, {}, {});
   Listener other;
-  queue.tell(other, "s", Deadline::max());
+  queue.deliver(other, "s", Deadline::max());
   EXPECT_EQ(other.missing, 3U);
-  EXPECT_EQ(other.told.size(), EventQueue::most);
+  EXPECT_EQ(other.events.size(), EventQueue::max_events);
 }
 
 TEST(EventsInAQueue, ThatThereIsNoTimeForAreCounted) {
@@ -81,8 +81,8 @@ TEST(EventsInAQueue, ThatThereIsNoTimeForAreCounted) {
   for (const std::string_view key : {"a", "b", "c"}) queue.add(&Observer::lost, key, {});
   Slow listener;
   listener.until = &until;
-  queue.tell(listener, "s", until);
-  EXPECT_EQ(listener.told, std::vector<std::string>{"lost a@s"});
+  queue.deliver(listener, "s", until);
+  EXPECT_EQ(listener.events, std::vector<std::string>{"lost a@s"});
   EXPECT_EQ(listener.missing, 2U);
 }
 
@@ -93,8 +93,8 @@ TEST(EventsInAQueue, AreNotToldWhenTheTimeIsOverNotEvenInTheMiddle) {
   queue.add(&Observer::lost, "b", {});
   Listener listener;
   listener.stop = &until;
-  queue.tell(listener, "s", until);
-  EXPECT_EQ(listener.told, std::vector<std::string>{"lost a@s"});
+  queue.deliver(listener, "s", until);
+  EXPECT_EQ(listener.events, std::vector<std::string>{"lost a@s"});
   EXPECT_TRUE(queue.empty());
 }
 

@@ -153,13 +153,13 @@ TEST(Promtool, AlertsFireForTheSeriesOfAnOutage) {
 
 TEST(Promtool, AcceptsTheQueriesOfAlertsAndDashboard) {
   EXPECT_EQ(promtool("rules", document("alerts.yml")), 0);
-  // The dashboard's questions as rules, with what Grafana would put in.
+  // The dashboard's queries as rules, with what Grafana would put in.
   std::string rules = "groups:\n- name: dashboard\n  rules:\n";
-  const auto questions = all_of(document("grafana-dashboard.json"), R"re("expr": "((\\.|[^"\\])+)")re");
-  EXPECT_GE(questions.size(), 15U);
-  for (const auto& question : questions) {
+  const auto queries = all_of(document("grafana-dashboard.json"), R"re("expr": "((\\.|[^"\\])+)")re");
+  EXPECT_GE(queries.size(), 15U);
+  for (const auto& query : queries) {
     rules += "  - record: a\n    labels: {n: \"" + std::to_string(rules.size()) + "\"}\n    expr: '" +
-             replaced(replaced(question, R"(\\")", "\""), "\\$__(rate_interval|range)", "5m") + "'\n";
+             replaced(replaced(query, R"(\\")", "\""), "\\$__(rate_interval|range)", "5m") + "'\n";
   }
   EXPECT_EQ(promtool("rules", rules), 0) << rules;
   EXPECT_NE(promtool("rules", "groups: [{name: a, rules: [{record: a, expr: 'rat(b[5m])'}]}]"), 0)

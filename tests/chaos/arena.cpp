@@ -46,11 +46,11 @@ class Player {
  public:
   Player(Process& process, Arena& arena, int seat, unsigned seed)
       : arena_(arena),
-        terms_(arena.terms),
+        config_(arena.config),
         role_(arena.roles.at(static_cast<std::size_t>(seat))),
         seat_(seat),
         dice_(seed),
-        diary_(diary_of(terms_, arena.board, seat)),
+        diary_(diary_of(config_, arena.board, seat)),
         client_(process.client),
         witness_(process.witness),
         delay_(process.delay) {}
@@ -83,10 +83,10 @@ class Player {
 
   // One of very many names, for which nobody contends.
   void visit() {
-    const std::string key = terms_.key + "-" + std::to_string(dice_.one_of(100'000));
-    const LeaseOptions options{.ttl = terms_.ttl, .op_timeout = terms_.op_timeout};
+    const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
+    const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     diary_.ask(key);
-    auto result = timed("try_acquire", terms_.op_timeout, [&] { return client_.try_acquire(key, options); });
+    auto result = timed("try_acquire", config_.op_timeout, [&] { return client_.try_acquire(key, options); });
     const bool unclear = result.outcome() == AcquireOutcome::unknown;
     if (auto lease = std::move(result).lease()) {
       diary_.note(Diary::granted, lease->deadline(), key, fence_of(*lease));
@@ -98,16 +98,16 @@ class Player {
 
   void take_a_turn() {
     if (dice_.one_in(8)) write_late();
-    LeaseOptions options{.ttl = terms_.ttl, .op_timeout = terms_.op_timeout};
-    if (role_ != Role::tries) options.wait = dice_.up_to(3 * terms_.ttl);
-    acquire("acquire", std::max(terms_.op_timeout, options.wait), arena_[Arena::highest_fence],
-            [&] { return client_.acquire(terms_.key, options); });
+    LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
+    if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
+    acquire("acquire", std::max(config_.op_timeout, options.wait), arena_[Arena::highest_fence],
+            [&] { return client_.acquire(config_.key, options); });
   }
 
   // `known`: the highest fence before the lease was first asked for.
   template <class Call>
   void acquire(const char* what, Millis limit, std::int64_t known, Call call) {
-    diary_.ask(terms_.key);
+    diary_.ask(config_.key);
     timed(what, limit, call)
         .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
                [&](Claim claim) {
@@ -118,7 +118,7 @@ class Player {
                [&](const Unavailable& why) {
                  if (why.error.code == Errc::unsupported) {
                    ++arena_[Arena::no_reason];
-                   fmt::print(stderr, "{}: {}\n", terms_.key, why.error.detail);
+                   fmt::print(stderr, "{}: {}\n", config_.key, why.error.detail);
                  }
                  refused(Board::unavailable);
                });
@@ -132,7 +132,7 @@ class Player {
 
   // Each of the cures in turn; to drop it is one as well.
   void settle(Claim claim, std::int64_t known) {
-    const Millis limit = terms_.op_timeout;
+    const Millis limit = config_.op_timeout;
     switch (dice_.one_of(3)) {
       case 0: (void)timed("withdraw", limit, [&] { return std::move(claim).withdraw(limit); }); break;
       case 1: acquire("retry", limit, known, [&] { return std::move(claim).retry(limit); });
@@ -155,10 +155,10 @@ class Player {
     const Stopwatch watch;
     auto result = call();
     const Millis late = own(watch.elapsed() - limit, before);
-    arena_.board.saw_excess(late);
+    arena_.board.record_excess(late);
     if (late > tolerated_delay) {
       ++arena_[Arena::late];
-      fmt::print(stderr, "{}: {} was to end after {} ms and took {} ms more\n", terms_.key, what, limit.count(),
+      fmt::print(stderr, "{}: {} was to end after {} ms and took {} ms more\n", config_.key, what, limit.count(),
                  late.count());
     }
     return result;
@@ -169,14 +169,14 @@ class Player {
   void hold(Lease lease, std::int64_t known) {
     const auto number = static_cast<std::int64_t>(fence_of(lease));
     arena_.board.still_inside(seat_, lease.deadline());
-    diary_.note(Diary::granted, lease.deadline(), terms_.key, fence_of(lease));
-    if (number <= known - std::chrono::microseconds(terms_.fence_error).count()) ++arena_[Arena::stale_fences];
+    diary_.note(Diary::granted, lease.deadline(), config_.key, fence_of(lease));
+    if (number <= known - std::chrono::microseconds(config_.fence_error).count()) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, number);
     const Write mine{lease.token().str(), *lease.fencing_token()};
     if (role_ != Role::guard) {
       stay(lease, mine);
     } else {
-      LeaseGuard guard(client_, std::move(lease), {.ttl = terms_.ttl, .op_timeout = terms_.op_timeout});
+      LeaseGuard guard(client_, std::move(lease), {.ttl = config_.ttl, .op_timeout = config_.op_timeout});
       stay(guard, mine);
     }
     late_ = mine;
@@ -187,7 +187,7 @@ class Player {
   void stay(Holding& holding, const Write& mine) {
     Board& board = arena_.board;
     // Most are short; the long ones are renewed, or lost.
-    const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? terms_.ttl : Millis(3)));
+    const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? config_.ttl : Millis(3)));
     bool met = false;
     const auto look = [&] {
       board.still_inside(seat_, holding.deadline());
@@ -202,7 +202,7 @@ class Player {
     if (was_held) write(holding, mine);
     while (look() && LeaseClock::now() < end) {
       if constexpr (std::is_same_v<Holding, Lease>) {
-        if (holding.remaining() < terms_.ttl / 2) renew(holding, mine.fence);
+        if (holding.remaining() < config_.ttl / 2) renew(holding, mine.fence);
       }
       std::this_thread::sleep_for(look_around);
     }
@@ -223,40 +223,41 @@ class Player {
     const bool held = holding.held();
     diary_.note(held ? Diary::releases : Diary::lost, held ? now : std::min(now, holding.deadline()));
     arena_.board.leave(seat_);
-    const ReleaseOutcome outcome = timed("release", terms_.op_timeout, [&] { return holding.release(); });
+    const ReleaseOutcome outcome = timed("release", config_.op_timeout, [&] { return holding.release(); });
     if (held) diary_.note(outcome == ReleaseOutcome::released ? Diary::released : Diary::unclear);
   }
 
   void renew(Lease& lease, FencingToken fence) {
     const std::int64_t newest = arena_[Arena::highest_fence];
-    const RenewOutcome outcome = timed("renew", terms_.op_timeout, [&] { return lease.renew(); });
+    const RenewOutcome outcome = timed("renew", config_.op_timeout, [&] { return lease.renew(); });
     const bool newer = newest > static_cast<std::int64_t>(to_integer(fence));
     if (newer && outcome == RenewOutcome::renewed) {
       ++arena_[Arena::revived];
-      fmt::print(stderr, "{}: fence {} was renewed after {} had been granted\n", terms_.key, to_integer(fence), newest);
+      fmt::print(stderr, "{}: fence {} was renewed after {} had been granted\n", config_.key, to_integer(fence),
+                 newest);
     }
   }
 
   void await_signal(const LeaseGuard& guard) {
     const auto before = delay_.total();
     const Stopwatch watch;
-    const std::stop_token told = guard.stop_token();
-    eventually([&] { return told.stop_requested(); });
+    const std::stop_token stop_token = guard.stop_token();
+    eventually([&] { return stop_token.stop_requested(); });
     const Millis late = own(watch.elapsed(), before);
     arena_.raise(Arena::latest_signal, late.count());
     if (late > tolerated_delay) ++arena_[Arena::late];
   }
 
   bool accepted(const Write& write) {
-    const auto answer = fenced_set(witness_, terms_.resource, write.token, write.fence);
-    return answer.has_value() && answer.value().accepted;
+    const auto reply = fenced_set(witness_, config_.resource, write.token, write.fence);
+    return reply.has_value() && reply.value().accepted;
   }
 
   template <class Holding>
   void write(const Holding& holding, const Write& mine) {
-    const auto answer = fenced_set(witness_, terms_.resource, mine.token, mine.fence);
-    if (!answer.has_value()) return;
-    if (answer.value().accepted) {
+    const auto reply = fenced_set(witness_, config_.resource, mine.token, mine.fence);
+    if (!reply.has_value()) return;
+    if (reply.value().accepted) {
       arena_.raise(Arena::highest_written, static_cast<std::int64_t>(to_integer(mine.fence)));
     } else {
       arena_.board.add(holding.held() ? Board::refused_in_time : Board::refused_late);
@@ -274,7 +275,7 @@ class Player {
   }
 
   Arena& arena_;
-  const Terms& terms_;
+  const ContestConfig& config_;
   const Role role_;
   const int seat_;
   Dice dice_;
@@ -286,8 +287,8 @@ class Player {
 };
 
 void run_players(const std::string& url, Arena& arena, int seat, unsigned seed) {
-  const Terms& terms = arena.terms;
-  Process process{Client(url, {.quarantine = terms.quarantine, .acks = terms.acks}), Client(terms.witness)};
+  const ContestConfig& config = arena.config;
+  Process process{Client(url, {.quarantine = config.quarantine, .acks = config.acks}), Client(config.witness)};
   std::vector<std::jthread> threads;
   if (seat == Arena::threaded_seat) {
     for (auto other = static_cast<unsigned>(arena.processes); other < arena.roles.size(); ++other) {
@@ -312,7 +313,7 @@ void play(const std::string& url, const std::string& server, Arena& arena, int s
   std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
   while (arena.board.count(Board::over) == 0) {
     try {
-      contend_in_plain_redis(server, arena.terms, arena.board, seat);
+      contend_in_plain_redis(server, arena.config, arena.board, seat);
     } catch (const std::runtime_error&) {
       std::this_thread::sleep_for(Millis(10));  // the server is away, or refuses
     }

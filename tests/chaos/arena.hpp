@@ -52,8 +52,8 @@ struct Arena {
   static constexpr int threaded_seat = 1;
 
   /// `of_threads`: the further threads of the process in `threaded_seat`. They get the last seats.
-  Arena(Terms its_terms, std::vector<Role> of_processes, const std::vector<Role>& of_threads)
-      : terms(std::move(its_terms)), processes(of_processes.size()), roles(std::move(of_processes)) {
+  Arena(ContestConfig initial_config, std::vector<Role> of_processes, const std::vector<Role>& of_threads)
+      : config(std::move(initial_config)), processes(of_processes.size()), roles(std::move(of_processes)) {
     roles.insert(roles.end(), of_threads.begin(), of_threads.end());
   }
   std::atomic<std::int64_t>& operator[](Count which) { return facts.counter(which); }
@@ -62,9 +62,9 @@ struct Arena {
   /// How often the lease was held, whoever held it.
   std::int64_t sections();
   /// The rules that were broken in all this time.
-  std::vector<std::string> flaws(const Promises&, Millis age);
+  std::vector<std::string> violations(const Promises&, Millis age);
 
-  const Terms terms;
+  const ContestConfig config;
   const std::size_t processes;
   std::vector<Role> roles;  ///< of each seat
   Board board;

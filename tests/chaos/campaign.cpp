@@ -70,12 +70,12 @@ class Round {
         std::vector{Role::guard, Role::guard, Role::guard, Role::waiter, Role::waiter, Role::waiter, Role::tries},
         std::vector(7, Role::tries)};
     for (std::size_t i = 0; i < keys.size(); ++i) {
-      Terms terms = deployment.terms(lossy);
-      terms.key = keys[i];
-      terms.resource = keys[i] + (lossy ? ":written-lossy" : ":written");
-      terms.witness = witness.unix_url();
-      if (!diary.empty()) terms.diary = diary + (lossy ? "-lossy" : "");
-      arenas_.push_back(std::make_unique<Arena>(terms, roles[i], thread_roles[i]));
+      ContestConfig config = deployment.config(lossy);
+      config.key = keys[i];
+      config.resource = keys[i] + (lossy ? ":written-lossy" : ":written");
+      config.witness = witness.unix_url();
+      if (!diary.empty()) config.diary = diary + (lossy ? "-lossy" : "");
+      arenas_.push_back(std::make_unique<Arena>(config, roles[i], thread_roles[i]));
       const auto client = [this, i](int seat) {
         const RedisServer* const server = deployment_.plain_server();
         play(deployment_.url(seat), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], seat,
@@ -101,7 +101,7 @@ class Round {
 
   // Faults of the clients themselves.
   std::vector<Fault> client_faults() {
-    const Millis longest = 5 * arenas_[0]->terms.ttl;
+    const Millis longest = 5 * arenas_[0]->config.ttl;
     return {{"SIGSTOP of a client that holds the lease",
              [this, longest](Dice& dice) {
                const auto i = dice.one_of(2);
@@ -134,13 +134,13 @@ class Round {
       // A primary that was replaced may renew leases until it learns that. A quorum may renew a lease if it has lost
       // the newer one.
       const Promises promises{.exclusion = !lossy_, .no_revival = !lossy_ || servers.size() == 1};
-      for (const std::string& flaw : arena.flaws(promises, length)) broken(flaw, arena);
+      for (const std::string& violation : arena.violations(promises, length)) broken(violation, arena);
     }
     for (RedisServer* server : servers) {
       RawClient client(server->unix_url());
       const auto is_helper = [](const std::string& key) { return key.find("lease:") != key.npos; };
       const auto free = [&] { return std::ranges::all_of(client.keys(), is_helper); };
-      if (!eventually(free, arenas_[0]->terms.ttl + Millis(1'000))) broken("a lease was left behind");
+      if (!eventually(free, arenas_[0]->config.ttl + Millis(1'000))) broken("a lease was left behind");
     }
     if (lossy_ && total().overlaps == 0) {
       broken("no overlap was seen though leases were lost: the campaign is blind");
@@ -149,17 +149,17 @@ class Round {
 
   void judge_writes(const std::vector<AofCommand>& commands) {
     for (const auto& arena : arenas_) {
-      for (const std::string& flaw : redlease::judge(commands, "", arena->terms.resource).flaws) {
-        broken("the witness: " + flaw, *arena);
+      for (const std::string& violation : redlease::judge(commands, "", arena->config.resource).violations) {
+        broken("the witness: " + violation, *arena);
       }
     }
   }
 
-  void broken(const std::string& what) { flaws_.push_back(what); }
+  void broken(const std::string& what) { violations_.push_back(what); }
   void broken(const std::string& what, const Arena& arena) {
-    flaws_.push_back(arena.terms.key + (lossy_ ? ", exclusion not promised: " : ", exclusion promised: ") + what);
+    violations_.push_back(arena.config.key + (lossy_ ? ", exclusion not promised: " : ", exclusion promised: ") + what);
   }
-  const std::vector<std::string>& flaws() const { return flaws_; }
+  const std::vector<std::string>& violations() const { return violations_; }
 
   void print() {
     fmt::print("{:<64} {:>5} {:>9} {:>6} {:>8} {:>12} {:>9} {:>10}\n",
@@ -179,10 +179,10 @@ class Round {
       excess = std::max(excess, arena->board.count(Board::longest_excess));
     }
     fmt::print("late writes refused: {}; calls ended at most {} ms late, losses were signalled at most {} ms late\n\n",
-               refused, excess, most(Arena::latest_signal));
+               refused, excess, maximum(Arena::latest_signal));
   }
 
-  std::int64_t most(Arena::Count which) const {
+  std::int64_t maximum(Arena::Count which) const {
     return std::max((*arenas_[0])[which].load(), (*arenas_[1])[which].load());
   }
 
@@ -225,8 +225,8 @@ class Round {
       const auto served = [&] { return arena->sections() > before; };
       const Deadline latest = deadline_in(back_within);
       while (!eventually(served)) {
-        describe(arena->terms.key);
-        if (LeaseClock::now() > latest) throw std::runtime_error(arena->terms.key + ": nobody is served any more");
+        describe(arena->config.key);
+        if (LeaseClock::now() > latest) throw std::runtime_error(arena->config.key + ": nobody is served any more");
         deployment_.mend();  // a primary may have been replaced after all was well
       }
     }
@@ -269,14 +269,14 @@ class Round {
   std::vector<std::unique_ptr<Arena>> arenas_;
   std::vector<std::unique_ptr<Contest>> contests_;
   std::map<std::string, Seen> seen_;
-  std::vector<std::string> flaws_;
+  std::vector<std::string> violations_;
 };
 
 }  // namespace
 
 std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& diary,
                                       bool overlap) {
-  std::vector<std::string> flaws;
+  std::vector<std::string> violations;
   RedisServer witness(keep_a_history());
   std::vector<std::unique_ptr<Round>> rounds;
   for (const bool lossy : {false, true}) {
@@ -302,17 +302,20 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
   for (const auto& round : rounds) {
     round->judge_writes(writes);
     round->print();
-    flaws.insert(flaws.end(), round->flaws().begin(), round->flaws().end());
+    violations.insert(violations.end(), round->violations().begin(), round->violations().end());
   }
-  const auto most = [&](Arena::Count which) { return std::max(rounds[0]->most(which), rounds[1]->most(which)); };
-  if (most(Arena::measured) > 0) {
-    fmt::print("a client grew by at most {} KiB, {} files and {} threads\n", most(Arena::growth),
-               most(Arena::more_files), most(Arena::more_threads));
+  const auto maximum = [&](Arena::Count which) {
+    return std::max(rounds[0]->maximum(which), rounds[1]->maximum(which));
+  };
+  if (maximum(Arena::measured) > 0) {
+    fmt::print("a client grew by at most {} KiB, {} files and {} threads\n", maximum(Arena::growth),
+               maximum(Arena::more_files), maximum(Arena::more_threads));
   }
   for (const std::string& key : deployment.keys()) {
-    for (const std::string& flaw : deployment.flaws_in_history(key)) flaws.push_back(key + ": " + flaw);
+    for (const std::string& violation : deployment.violations_in_history(key))
+      violations.push_back(key + ": " + violation);
   }
-  return flaws;
+  return violations;
 }
 
 }  // namespace redlease::inline v0

@@ -71,16 +71,16 @@ int main(int argc, char** argv) {
     fmt::print("== --topology {} --persistence {} --minutes {} --seed {}{}\n", name, persistence, minutes, seed,
                overlap ? " --overlap" : "");
     std::fflush(stdout);
-    std::vector<std::string> flaws;
+    std::vector<std::string> violations;
     try {
       const std::unique_ptr<Deployment> deployment = make(persistences.at(persistence));
-      flaws = run_campaign(*deployment, seed, Millis(static_cast<Millis::rep>(minutes * 60'000)),
-                           history.empty() ? "" : diaries + name, overlap);
+      violations = run_campaign(*deployment, seed, Millis(static_cast<Millis::rep>(minutes * 60'000)),
+                                history.empty() ? "" : diaries + name, overlap);
     } catch (const std::exception& e) {
-      flaws.emplace_back(e.what());
+      violations.emplace_back(e.what());
     }
-    for (const std::string& flaw : flaws) fmt::print("BROKEN: {}\n", flaw);
-    broken += flaws.empty() ? 0 : 1;
+    for (const std::string& violation : violations) fmt::print("BROKEN: {}\n", violation);
+    broken += violations.empty() ? 0 : 1;
   }
   if (!history.empty()) write_history(diaries, history);
   std::puts(broken == 0 ? "chaos: every promise was kept" : "chaos: PROMISES WERE BROKEN");

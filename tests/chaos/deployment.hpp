@@ -25,11 +25,11 @@ class Deployment {
   /// Returns when all servers are in their places again, after a fault.
   virtual void mend() {}
   /// For the contenders; `lossy`: while lossy faults are tried.
-  virtual Terms terms(bool lossy) const = 0;
+  virtual ContestConfig config(bool lossy) const = 0;
 
   /// What contradicts the promises in the server's own history of this key, if there is one that is whole. Stops the
   /// server.
-  virtual std::vector<std::string> flaws_in_history(const std::string&) { return {}; }
+  virtual std::vector<std::string> violations_in_history(const std::string&) { return {}; }
 };
 
 enum class Persistence : std::uint8_t { off, everysec, always };

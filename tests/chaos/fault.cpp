@@ -14,7 +14,7 @@ namespace redlease::inline v0 {
 namespace {
 
 // The same commands to each of the servers.
-void tell(const std::vector<RedisServer*>& servers, const std::vector<std::vector<std::string>>& commands) {
+void send_to_all(const std::vector<RedisServer*>& servers, const std::vector<std::vector<std::string>>& commands) {
   for (RedisServer* server : servers) {
     RawClient client(server->unix_url());
     for (const std::vector<std::string>& command : commands) {
@@ -25,7 +25,7 @@ void tell(const std::vector<RedisServer*>& servers, const std::vector<std::vecto
 }
 
 void keep_busy(const std::vector<RedisServer*>& servers, Millis length) {
-  tell(servers, {{"CONFIG", "SET", "lua-time-limit", "20"}});  // from then on it answers BUSY
+  send_to_all(servers, {{"CONFIG", "SET", "lua-time-limit", "20"}});  // from then on it answers BUSY
   std::deque<RawClient> scripts;
   for (RedisServer* server : servers) {
     scripts.emplace_back(server->unix_url()).send({"EVAL", "while true do end", "0"});
@@ -78,8 +78,9 @@ void check_clock(const RedisServer& server) {
   const RawReply time = RawClient(server.unix_url()).command({"TIME"});
   const auto after = machine();
   const microseconds ahead = WallClock(server.dir()).ahead();
-  const auto told = seconds(std::stoll(time.elements.at(0).text)) + microseconds(std::stoll(time.elements.at(1).text));
-  if (told < before + ahead - Millis(10) || told > after + ahead + Millis(10)) {
+  const auto reported =
+      seconds(std::stoll(time.elements.at(0).text)) + microseconds(std::stoll(time.elements.at(1).text));
+  if (reported < before + ahead - Millis(10) || reported > after + ahead + Millis(10)) {
     throw std::runtime_error("the server's clock does not follow " + server.dir() + "/wall-clock");
   }
 }
@@ -144,7 +145,7 @@ std::vector<Fault> faults_that_keep_data(const Victims& victims, Millis longest)
        }},
       {"SCRIPT FLUSH",
        [=](Dice& dice) {
-         tell(victims(dice), {{"SCRIPT", "FLUSH"}});
+         send_to_all(victims(dice), {{"SCRIPT", "FLUSH"}});
        }},
       {"CLIENT KILL",
        [=](Dice& dice) {
@@ -161,37 +162,38 @@ std::vector<Fault> faults_that_keep_data(const Victims& victims, Millis longest)
       {"ACL: the user loses a right for a while",
        [=](Dice& dice) {
          const auto servers = victims(dice);
-         tell(servers, {{"ACL", "SETUSER", "default", rights[dice.one_of(rights.size())]}});
+         send_to_all(servers, {{"ACL", "SETUSER", "default", rights[dice.one_of(rights.size())]}});
          std::this_thread::sleep_for(dice.up_to(longest));
-         tell(servers, {{"ACL", "SETUSER", "default", "+@all", "allkeys"}});
+         send_to_all(servers, {{"ACL", "SETUSER", "default", "+@all", "allkeys"}});
        }},
       {"CLIENT PAUSE",
        [=](Dice& dice) {
          const auto servers = victims(dice);
          const Millis length = dice.up_to(longest);
-         tell(servers, {{"CLIENT", "PAUSE", std::to_string(length.count())}});
+         send_to_all(servers, {{"CLIENT", "PAUSE", std::to_string(length.count())}});
          std::this_thread::sleep_for(length);
        }},
       {"maxmemory reached, noeviction",
        [=](Dice& dice) {
          const auto servers = victims(dice);
-         tell(servers, {{"CONFIG", "SET", "maxmemory", "1"}});
+         send_to_all(servers, {{"CONFIG", "SET", "maxmemory", "1"}});
          std::this_thread::sleep_for(dice.up_to(longest));
-         tell(servers, {{"CONFIG", "SET", "maxmemory", "0"}});
+         send_to_all(servers, {{"CONFIG", "SET", "maxmemory", "0"}});
        }},
   };
 }
 
 std::vector<Fault> faults_that_lose_data(const Victims& victims) {
   return {
-      {"FLUSHALL", [=](Dice& dice) { tell(victims(dice), {{"FLUSHALL"}}); }},
+      {"FLUSHALL", [=](Dice& dice) { send_to_all(victims(dice), {{"FLUSHALL"}}); }},
       {"maxmemory reached, eviction",
        [=](Dice& dice) {
          const auto servers = victims(dice);
          const char* const policy = policies[dice.one_of(policies.size())];
-         tell(servers, {{"CONFIG", "SET", "maxmemory-policy", policy}, {"CONFIG", "SET", "maxmemory", "1"}});
+         send_to_all(servers, {{"CONFIG", "SET", "maxmemory-policy", policy}, {"CONFIG", "SET", "maxmemory", "1"}});
          std::this_thread::sleep_for(Millis(20));
-         tell(servers, {{"CONFIG", "SET", "maxmemory", "0"}, {"CONFIG", "SET", "maxmemory-policy", "noeviction"}});
+         send_to_all(servers,
+                     {{"CONFIG", "SET", "maxmemory", "0"}, {"CONFIG", "SET", "maxmemory-policy", "noeviction"}});
        }},
   };
 }

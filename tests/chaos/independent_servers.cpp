@@ -43,7 +43,7 @@ class OneServer final : public Deployment {
   std::string url(int seat) override { return seat % 2 == 0 ? server_.unix_url() : proxy_.url(); }
   const RedisServer* plain_server() override { return &server_; }
   std::vector<RedisServer*> servers() override { return {&server_}; }
-  Terms terms(bool) const override { return {.ttl = Millis(300), .op_timeout = Millis(90)}; }
+  ContestConfig config(bool) const override { return {.ttl = Millis(300), .op_timeout = Millis(90)}; }
 
   std::vector<Fault> safe_faults() override {
     std::vector<Fault> all = joined(faults_that_keep_data(it_, longest_),
@@ -56,7 +56,7 @@ class OneServer final : public Deployment {
 
   std::vector<Fault> lossy_faults() override {
     std::vector<Fault> all = faults_that_lose_data(it_);
-    all.push_back(clocks_set_forward(it_, terms(true).ttl));
+    all.push_back(clocks_set_forward(it_, config(true).ttl));
     if (persistence_ == Persistence::off) all.push_back(restart_empty(it_));
     if (persistence_ == Persistence::everysec) all.push_back(crash(it_, longest_));
     return all;
@@ -64,10 +64,10 @@ class OneServer final : public Deployment {
 
   std::vector<BackgroundFault> background_faults() override { return {slow_network({&proxy_}, Millis(40))}; }
 
-  std::vector<std::string> flaws_in_history(const std::string& key) override {
+  std::vector<std::string> violations_in_history(const std::string& key) override {
     if (persistence_ == Persistence::off) return {};
     server_.shut_down();
-    return judge(read_history(server_.dir()), key).flaws;
+    return judge(read_history(server_.dir()), key).violations;
   }
 
  private:
@@ -91,7 +91,7 @@ class Quorum final : public Deployment {
     return quorum_of(urls);
   }
   std::vector<RedisServer*> servers() override { return {&servers_[0], &servers_[1], &servers_[2]}; }
-  Terms terms(bool lossy) const override {
+  ContestConfig config(bool lossy) const override {
     const Millis op_timeout(300);
     return {.quarantine = quarantine_,
             .fence_error = lossy ? op_timeout : Millis(0),

@@ -14,8 +14,8 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis patience{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
-constexpr Millis unnoticed{300};    // so short that no server is taken for dead
+constexpr Millis failover_timeout{60'000};  // a sentinel that got no processor time for 2 s replaces nobody for 30 s
+constexpr Millis unnoticed{300};            // so short that no server is taken for dead
 
 // Asks again if a connection is closed: a server that changes its role closes all.
 void await(const char* what, const std::function<bool()>& it) {
@@ -26,7 +26,7 @@ void await(const char* what, const std::function<bool()>& it) {
       return false;
     }
   };
-  if (!eventually(is_so, patience)) throw std::runtime_error(std::string(what) + ": not within 60 s");
+  if (!eventually(is_so, failover_timeout)) throw std::runtime_error(std::string(what) + ": not within 60 s");
 }
 
 bool follows_its_primary(RedisServer& server) {
@@ -35,7 +35,7 @@ bool follows_its_primary(RedisServer& server) {
 }
 
 // Only with all replicas' acknowledgements does a failover keep all leases.
-Terms terms_with(unsigned acks) { return {.acks = acks, .ttl = Millis(1'500), .op_timeout = Millis(400)}; }
+ContestConfig config_with(unsigned acks) { return {.acks = acks, .ttl = Millis(1'500), .op_timeout = Millis(400)}; }
 
 // Ways to replace a primary, which then comes back. The deployment's mend() makes it a replica.
 struct Failovers {
@@ -74,7 +74,7 @@ class Sentinels final : public Deployment {
 
   std::string url(int) override { return group_.url(); }
   std::vector<RedisServer*> servers() override { return {&group_.server(0), &group_.server(1)}; }
-  Terms terms(bool lossy) const override { return terms_with(lossy ? 0 : 1); }
+  ContestConfig config(bool lossy) const override { return config_with(lossy ? 0 : 1); }
   std::vector<Fault> safe_faults() override {
     const auto way = [this](Dice&) -> FaultProxy& { return group_.proxy(group_.primary()); };
     std::vector<Fault> all = joined(faults_that_keep_data(primary_, unnoticed), network_faults(way, unnoticed));
@@ -83,7 +83,7 @@ class Sentinels final : public Deployment {
     return all;
   }
   std::vector<Fault> lossy_faults() override {
-    return joined(joined(faults_that_lose_data(primary_), {clocks_set_forward(all_, terms(true).ttl)}),
+    return joined(joined(faults_that_lose_data(primary_), {clocks_set_forward(all_, config(true).ttl)}),
                   failovers_.faults());
   }
   std::vector<BackgroundFault> background_faults() override {
@@ -140,7 +140,7 @@ class Cluster final : public Deployment {
     for (std::size_t i = 0; i < cluster_.size(); ++i) all.push_back(&cluster_.node(i));
     return all;
   }
-  Terms terms(bool lossy) const override { return terms_with(lossy ? 0 : 1); }
+  ContestConfig config(bool lossy) const override { return config_with(lossy ? 0 : 1); }
   std::vector<Fault> safe_faults() override {
     const auto way = [this](Dice& dice) -> FaultProxy& { return cluster_.proxy(cluster_.owner(key(dice))); };
     std::vector<Fault> all = joined(faults_that_keep_data(owner_, unnoticed), network_faults(way, unnoticed));
@@ -149,7 +149,7 @@ class Cluster final : public Deployment {
     return all;
   }
   std::vector<Fault> lossy_faults() override {
-    return joined(joined(faults_that_lose_data(owner_), {clocks_set_forward(all_, terms(true).ttl)}),
+    return joined(joined(faults_that_lose_data(owner_), {clocks_set_forward(all_, config(true).ttl)}),
                   failovers_.faults());
   }
   std::vector<BackgroundFault> background_faults() override {

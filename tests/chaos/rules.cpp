@@ -12,10 +12,10 @@ std::int64_t Arena::sections() {
   return sum;
 }
 
-std::vector<std::string> Arena::flaws(const Promises& promised, Millis age) {
+std::vector<std::string> Arena::violations(const Promises& promised, Millis age) {
   std::vector<std::string> found;
-  const auto at_most = [&](std::int64_t most, std::int64_t count, const char* what) {
-    if (count > most) found.push_back(std::string(what) + ": " + std::to_string(count));
+  const auto at_most = [&](std::int64_t maximum, std::int64_t count, const char* what) {
+    if (count > maximum) found.push_back(std::string(what) + ": " + std::to_string(count));
   };
   at_most(0, (*this)[stale_fences], "grants whose fence was not higher than one before");
   at_most(0, (*this)[fooled], "late writes that the witness took");

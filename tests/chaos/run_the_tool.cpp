@@ -18,30 +18,30 @@ class ToolUser {
  public:
   ToolUser(const std::string& url, Arena& arena, int seat, unsigned seed)
       : setup_{.url = url,
-               .env = {{"REDLEASE_ACKS", std::to_string(arena.terms.acks)},
-                       {"REDLEASE_QUARANTINE", text_of(arena.terms.quarantine)}}},
+               .env = {{"REDLEASE_ACKS", std::to_string(arena.config.acks)},
+                       {"REDLEASE_QUARANTINE", text_of(arena.config.quarantine)}}},
         arena_(arena),
         seat_(seat),
         dice_(seed),
-        diary_(diary_of(arena.terms, arena.board, seat)) {}
+        diary_(diary_of(arena.config, arena.board, seat)) {}
 
   void take_a_turn() {
-    const Terms& terms = arena_.terms;
+    const ContestConfig& config = arena_.config;
     const std::int64_t known = arena_[Arena::highest_fence];
     const auto delay = delay_.total();
-    diary_.ask(terms.key);
-    const double seconds = std::chrono::duration<double>(dice_.up_to(terms.ttl / 3)).count();
-    Tool tool({"run", terms.key, "--ttl", text_of(terms.ttl), "--op-timeout", text_of(terms.op_timeout), "--wait",
-               text_of(dice_.up_to(3 * terms.ttl)), "--", "sh", "-c",
+    diary_.ask(config.key);
+    const double seconds = std::chrono::duration<double>(dice_.up_to(config.ttl / 3)).count();
+    Tool tool({"run", config.key, "--ttl", text_of(config.ttl), "--op-timeout", text_of(config.op_timeout), "--wait",
+               text_of(dice_.up_to(3 * config.ttl)), "--", "sh", "-c",
                fmt::format("echo $$ $REDLEASE_FENCE; exec sleep {:.3f}", 0.02 + seconds)},
               setup_);
     bool granted = false;
     Deadline held{};  // until then
     while (is_alive(tool.pid())) {
-      const std::string told = granted ? "" : tool.out();
-      if (told.ends_with('\n')) {
+      const std::string output = granted ? "" : tool.out();
+      if (output.ends_with('\n')) {
         granted = true;
-        held = stay(told, known, delay);
+        held = stay(output, known, delay);
       }
       std::this_thread::sleep_for(Millis(1));
     }
@@ -51,10 +51,10 @@ class ToolUser {
  private:
   // The command is the holder while it lives, whatever happens to the tool and to this process. Returns when it was
   // last seen alive. `delay`: the machine's delay until the tool was started.
-  Deadline stay(const std::string& told, std::int64_t known, LeaseClock::duration delay) {
+  Deadline stay(const std::string& output, std::int64_t known, LeaseClock::duration delay) {
     std::size_t end = 0;
-    const pid_t command = std::stoi(told, &end);
-    const std::int64_t fence = std::stoll(told.substr(end));
+    const pid_t command = std::stoi(output, &end);
+    const std::int64_t fence = std::stoll(output.substr(end));
     if (fence <= known) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, fence);
     Board& board = arena_.board;
@@ -64,7 +64,7 @@ class ToolUser {
     Deadline seen{}, seen_alone{};
     for (Deadline now = LeaseClock::now(); is_alive(command); now = LeaseClock::now()) {
       if (seen == Deadline{}) {
-        diary_.note(Diary::granted, now, arena_.terms.key, static_cast<std::uint64_t>(fence));
+        diary_.note(Diary::granted, now, arena_.config.key, static_cast<std::uint64_t>(fence));
         seen_alone = now;
       }
       seen = now;
@@ -75,7 +75,7 @@ class ToolUser {
     board.leave(seat_);
     board.add_done(seat_);
     // Without the processor, the tool cannot end the command in time.
-    if (delay_.total() - delay > arena_.terms.ttl / 10) return seen_alone;
+    if (delay_.total() - delay > arena_.config.ttl / 10) return seen_alone;
     if (met) board.add(Board::overlaps);
     return seen;
   }

@@ -21,8 +21,8 @@ TestCluster& served() {
   return cluster;
 }
 
-struct OnACluster : RealTimeWorld<ClusterStore> {
-  OnACluster() : RealTimeWorld(parse_endpoint(served().url())) {}
+struct OnACluster : RealTimeEnv<ClusterStore> {
+  OnACluster() : RealTimeEnv(parse_endpoint(served().url())) {}
   static bool takes(std::string_view key) { return detail::fits_one_slot(key); }
 };
 
@@ -64,9 +64,9 @@ void make_documented_user() {
 }
 
 // As a user with exactly the rules of docs/acl.md and docs/cluster.md.
-struct AsDocumentedUser : RealTimeWorld<ClusterStore> {
-  AsDocumentedUser() : RealTimeWorld(endpoint()) {}
-  std::string key() { return "billing:" + RealTimeWorld::key(); }
+struct AsDocumentedUser : RealTimeEnv<ClusterStore> {
+  AsDocumentedUser() : RealTimeEnv(endpoint()) {}
+  std::string key() { return "billing:" + RealTimeEnv::key(); }
   static bool takes(std::string_view key) { return key.starts_with("billing:") && detail::fits_one_slot(key); }
   static Endpoint endpoint() {
     static const bool made = (make_documented_user(), true);

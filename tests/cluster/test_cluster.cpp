@@ -13,7 +13,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-constexpr Millis patience{30'000};
+constexpr Millis cluster_timeout{30'000};
 
 RawReply well(RawReply reply) {
   if (reply.kind == RawReply::Kind::error) throw std::runtime_error("the cluster's node refuses: " + reply.text);
@@ -89,7 +89,8 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
       return replica.info("master_link_status") == "up" && lists(primary, plain_port(i), 3) &&
              RawClient(primary.unix_url()).info("slave0").find("state=online") != std::string::npos;
     };
-    if (!eventually(attached, patience)) throw std::runtime_error("a replica and its primary do not find each other");
+    if (!eventually(attached, cluster_timeout))
+      throw std::runtime_error("a replica and its primary do not find each other");
   }
 }
 
@@ -102,7 +103,7 @@ void TestCluster::await_service() {
       const std::string info = node.command({"CLUSTER", "INFO"}).text;
       return info.find("cluster_state:ok") != info.npos && info.find(all) != info.npos;
     };
-    if (!eventually(ready, patience)) throw std::runtime_error("the cluster does not come up");
+    if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the cluster does not come up");
   }
 }
 
@@ -131,10 +132,10 @@ void TestCluster::fail_over(std::size_t replica) {
   RawClient node(nodes_[replica].unix_url());
   // The primary ignores a replica that it does not know as such yet.
   const auto ready = [&] { return node.info("master_link_status") == "up" && lists(primary, plain_port(replica), 3); };
-  if (!eventually(ready, patience)) throw std::runtime_error("the replica is not ready");
+  if (!eventually(ready, cluster_timeout)) throw std::runtime_error("the replica is not ready");
   well(node.command({"CLUSTER", "FAILOVER"}));
   RedisServer& other = nodes_[(replica + 1) % nodes_.size()];
-  if (!eventually([&] { return lists(other, plain_port(replica), 2); }, patience))
+  if (!eventually([&] { return lists(other, plain_port(replica), 2); }, cluster_timeout))
     throw std::runtime_error("the failover does not end");
 }
 

@@ -9,7 +9,7 @@
 namespace redlease::testing_support::cluster_address {
 namespace {
 
-const LeaseOptions patient = limited(20s, 300s);
+const LeaseOptions long_timeout = limited(20s, 300s);
 
 // The rules of docs/acl.md, without and with those for a cluster.
 const std::string rules =
@@ -35,7 +35,7 @@ void expect_no_scripts(const RedisServer& server) {
 }
 
 void expect_busy(Client& client, const std::string& key) {
-  const AcquireResult result = client.try_acquire(key, patient);
+  const AcquireResult result = client.try_acquire(key, long_timeout);
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
 }
 
@@ -53,12 +53,12 @@ TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
   for (const auto& [server, user] : cases) {
     // A user who can read the map needs no seed but the reused address.
     idle.emplace_back(user == "minimal" ? url_of({cluster.port(0), cluster.port(1)}, user) : url_of({cluster.port(0)}));
-    ASSERT_EQ(taken(idle.back(), key, patient).release(), ReleaseOutcome::released);
+    ASSERT_EQ(taken(idle.back(), key, long_timeout).release(), ReleaseOutcome::released);
   }
   cluster.fail_over(3);
   cluster.node(0).kill();
   Client holder(cluster.url(1));
-  const Lease lease = taken(holder, key, patient);
+  const Lease lease = taken(holder, key, long_timeout);
   for (std::size_t i = 0; i < cases.size(); ++i) {
     SCOPED_TRACE(i);
     reuse_address(cluster.proxy(0), *cases[i].first);
@@ -91,7 +91,7 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   TestCluster cluster(1, false, nullptr, users), other(1, false, nullptr, users);
   FaultProxy first(other.node(0).url()), second(cluster.node(0).url()), third(cluster.node(0).url());
   Client holder(cluster.url()), client(url_of({first.port(), second.port(), third.port()}));
-  Lease lease = taken(holder, "job", patient);
+  Lease lease = taken(holder, "job", long_timeout);
   expect_busy(client, "job");
   EXPECT_TRUE(eventually([&] {
     const auto tie = Client(url_of({first.port(), second.port()})).ping();
@@ -104,7 +104,7 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   expect_no_scripts(other.node(0));
 
   reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
-  EXPECT_EQ(client.try_acquire("job", patient).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(client.try_acquire("job", long_timeout).outcome(), AcquireOutcome::acquired);
 }
 
 TEST(ClusterAddress, FragmentedSlotMapIsRead) {
@@ -112,7 +112,7 @@ TEST(ClusterAddress, FragmentedSlotMapIsRead) {
   std::vector<std::string> gaps{"CLUSTER", "DELSLOTS"};
   for (int slot = 0; slot < 4'000; slot += 2) gaps.push_back(std::to_string(slot));
   ASSERT_EQ(RawClient(cluster.node(0).unix_url()).command(gaps).text, "OK");
-  const AcquireResult result = Client(cluster.url()).try_acquire("foo", patient);  // in slot 12182
+  const AcquireResult result = Client(cluster.url()).try_acquire("foo", long_timeout);  // in slot 12182
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
@@ -128,7 +128,7 @@ TEST(ClusterAddress, PrimaryWithoutAddressCostsOnlyItsOwnSlots) {
     ASSERT_TRUE(eventually([&] { return contains(node.command({"CLUSTER", "NODES"}).text, "noaddr"); }, 30s));
   }
   Client client(cluster.url());
-  const AcquireResult result = client.try_acquire(kept, patient);
+  const AcquireResult result = client.try_acquire(kept, long_timeout);
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   Error error;
   const auto names_the_setting = [&] {

@@ -15,7 +15,7 @@
 
 namespace redlease::login_tests::provider {
 
-constexpr Millis patience{30'000};
+constexpr Millis login_timeout{30'000};
 
 AcquireResult try_once(Client& client, const std::string& key = "job") {
   return client.try_acquire(key, {.ttl = Millis(60'000), .op_timeout = Millis(20'000)});
@@ -56,9 +56,9 @@ TEST_F(Provider, IsCalledAgainInTheBackgroundUntilTheClientEnds) {
     Client client(server_.url(), secrets_.options(Millis(150)));
     ASSERT_TRUE(works(client));
     const int before = secrets_->calls;
-    EXPECT_TRUE(eventually([&] { return secrets_->calls >= before + 3; }, patience));
+    EXPECT_TRUE(eventually([&] { return secrets_->calls >= before + 3; }, login_timeout));
   }
-  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, patience));
+  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, login_timeout));
 }
 
 TEST_F(Provider, IsNotHammeredWhileItFailsOrLags) {
@@ -86,20 +86,20 @@ TEST_F(Provider, RefusalEndsAWaitOnlyIfNoLoginHasEverWorked) {
 TEST_F(Provider, HangingDelaysNoRenewalNoLossSignalAndNoDestructor) {
   {
     Client client(server_.url(), secrets_.options(Millis(100)));
-    const LeaseGuard guard(client, "job", {.ttl = Millis(3'000), .wait = patience});
+    const LeaseGuard guard(client, "job", {.ttl = Millis(3'000), .wait = login_timeout});
     secrets_->hangs = true;
-    ASSERT_TRUE(eventually([&] { return secrets_->running == 1; }, patience));
+    ASSERT_TRUE(eventually([&] { return secrets_->running == 1; }, login_timeout));
     // The first renewal may need a new connection. It tries the expired login, which this server still accepts.
     for (int renewal = 0; renewal < 2; ++renewal) {
       const Deadline before = guard.deadline();
-      ASSERT_TRUE(eventually([&] { return guard.deadline() > before; }, patience));
+      ASSERT_TRUE(eventually([&] { return guard.deadline() > before; }, login_timeout));
     }
     rotate(server_, 1);
-    EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }, patience));
+    EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }, login_timeout));
   }
   EXPECT_GE(secrets_->running, 1);
   secrets_->hangs = false;
-  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, patience));
+  EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, login_timeout));
 }
 
 TEST_F(Provider, LateResultServesTheNextAttempt) {
@@ -120,7 +120,7 @@ TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
     secrets_->hangs = false;
     if (!works(client)) throw std::runtime_error("the child could not log in");
   };
-  EXPECT_EQ(run_children(1, child, patience), std::vector<int>{0});
+  EXPECT_EQ(run_children(1, child, login_timeout), std::vector<int>{0});
 }
 
 TEST_F(Provider, BelongsToTheEndpointOfAStoreThatIsHandedIn) {
@@ -153,7 +153,7 @@ void expect_new_login_after_noauth(std::size_t count, const std::function<bool(C
   Client client(url, {.quarantine = Millis(0), .credentials = provider});
   auto first = std::async(std::launch::async, [&] { return works(client, "first"); });
   for (ExpiringServer& each : servers) {
-    EXPECT_TRUE(eventually([&] { return each.admin.info("connected_clients") != "1"; }, patience));
+    EXPECT_TRUE(eventually([&] { return each.admin.info("connected_clients") != "1"; }, login_timeout));
     each.admin.command({"ACL", "SETUSER", "default", "nopass"});
     each.proxy.heal();
   }

@@ -13,24 +13,24 @@
 
 namespace redlease::testing_support::fence_retention {
 
-const LeaseOptions patient{.op_timeout = 10s};
+const LeaseOptions long_timeout{.op_timeout = 10s};
 
 ClientOptions retaining(Millis retention) { return {.quarantine = 0ms, .fence_retention = retention}; }
 
 // Ends a lease in each way. All have ended, or their min_hold has, within a minute.
 void end_leases_in_every_way(Client& client) {
-  taken(client, "released", patient).release();
+  taken(client, "released", long_timeout).release();
   taken(client, "min_hold", {.op_timeout = 10s, .min_hold = 1min}).release();
-  taken(client, "broken", patient).abandon();
+  taken(client, "broken", long_timeout).abandon();
   EXPECT_TRUE(client.break_lease("broken").value());
 
-  Lease giver = taken(client, "adopted", patient);
+  Lease giver = taken(client, "adopted", long_timeout);
   giver.abandon();
-  Lease adopted = client.adopt("adopted", giver.token(), patient);
+  Lease adopted = client.adopt("adopted", giver.token(), long_timeout);
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   adopted.release();
 
-  Lease first = taken(client, "handed_over", patient);
+  Lease first = taken(client, "handed_over", long_timeout);
   auto waiter = std::async(std::launch::async, [&] { const LeaseGuard guard(client, "handed_over", {.wait = 20s}); });
   (void)eventually([&] { return client.inspect("handed_over").value().waiters == 1; }, 300ms);  // a quorum has no queue
   first.release();
@@ -67,7 +67,7 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
     return std::ranges::all_of(all, [](RedisServer* each) { return RawClient(each->unix_url()).keys().empty(); });
   }
   Lease acquire_everywhere() {
-    Lease lease = taken(client, "order", patient);
+    Lease lease = taken(client, "order", long_timeout);
     EXPECT_TRUE(servers.renew_until_all_hold(lease));
     return lease;
   }
@@ -111,7 +111,7 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
   advance(2min);
   EXPECT_TRUE(nothing_left());
   advance(-10min);
-  EXPECT_GT(fence_of(taken(client, "order", patient)), fence);
+  EXPECT_GT(fence_of(taken(client, "order", long_timeout)), fence);
 }
 
 // Without its margin, meta would have just under 12 hours left at the second release, like that of a brief lease.
@@ -122,7 +122,7 @@ TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
   ASSERT_EQ(second.release(), ReleaseOutcome::released);
   first.release();
   advance(11h);
-  EXPECT_GT(fence_of(taken(client, "order", patient)), fence_of(first));
+  EXPECT_GT(fence_of(taken(client, "order", long_timeout)), fence_of(first));
 }
 
 TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
@@ -143,7 +143,7 @@ TEST(FenceRetentionAtOneServer, AlsoLimitsTheQueue) {
   RedisServer server;
   Client client(server.unix_url(), retaining(1min));
   RawClient raw(server.unix_url());
-  const Lease lease = taken(client, "order", patient);
+  const Lease lease = taken(client, "order", long_timeout);
   const std::jthread waiter(
       [&](std::stop_token stop) { (void)client.acquire("order", {.ttl = 6s, .wait = 1min}, stop); });
   ASSERT_TRUE(eventually([&] { return raw.exists("order:{order}lease:seen"); }, 20s));
@@ -156,7 +156,7 @@ TEST(FenceRetentionAtAQuorum, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   Client client(servers.url(), retaining(1s));
   Lease first = taken(client, "order", {.ttl = 1min, .op_timeout = 10s});
   ASSERT_TRUE(client.break_lease("order").value());
-  taken(client, "order", patient).release();
+  taken(client, "order", long_timeout).release();
   ASSERT_TRUE(eventually([&] { return servers.holding(meta_of("order"), "") >= 2; }, 20s));
   EXPECT_EQ(first.renew(), RenewOutcome::lost);
 }

@@ -19,14 +19,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-const LeaseOptions patient{.ttl = 60s, .op_timeout = 10s};
+const LeaseOptions long_timeout{.ttl = 60s, .op_timeout = 10s};
 
 void send_to_all(QuorumServers& servers, const std::vector<std::string>& command) {
   for (std::size_t i = 0; i < servers.size(); ++i) RawClient(servers[i].unix_url()).command(command);
 }
 
 FencingToken next_fence(Client& client, const std::string& key = "job") {
-  return client.try_acquire(key, patient).lease().value().fencing_token().value();
+  return client.try_acquire(key, long_timeout).lease().value().fencing_token().value();
 }
 
 QuorumServers servers_with_own_clocks() {
@@ -75,7 +75,7 @@ TEST(QuorumRelease, ReachesEveryServerAfterIdleConnectionsWereClosed) {
   for (int run = 0; run < 30 && clean_in_a_row < 3; ++run) {
     Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + farther.url(), without_quarantine());
     const std::string key = "job" + std::to_string(run);
-    Lease lease = client.try_acquire(key, patient).lease().value();
+    Lease lease = client.try_acquire(key, long_timeout).lease().value();
     const auto held_by = [&](std::size_t count) {
       return eventually([&] { return servers.holding(key, lease.token().str()) == count; }, 500ms);
     };
@@ -138,7 +138,7 @@ TEST_F(QuorumRepair, RunningMinHoldSurvivesRollingRestartAndLateRenewal) {
   Client other(servers.url(), without_quarantine());
   EXPECT_EQ(other.adopt("job", lease.token(), {.min_hold = 10min}).release(), ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::lost; }));
-  EXPECT_EQ(failure_of(client.try_acquire("job", patient)), "busy");
+  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "busy");
 }
 
 TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
@@ -151,7 +151,7 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
   }
   Client client(quorum_of(urls), without_quarantine());
   EXPECT_NE(failure_of(client.try_acquire("job", {.op_timeout = 20ms})), "") << "its attempts to connect go on";
-  EXPECT_EQ(failure_of(client.try_acquire("job", patient)), "");
+  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "");
 }
 
 TEST(QuorumDescriptors, RunningOutIsAnErrorThatPasses) {
@@ -166,7 +166,7 @@ TEST(QuorumDescriptors, RunningOutIsAnErrorThatPasses) {
   EXPECT_NO_THROW(failure = failure_of(client.try_acquire("job")));
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
   EXPECT_TRUE(failure.starts_with("unavailable") && mentions(failure, "open files")) << failure;
-  EXPECT_EQ(failure_of(client.try_acquire("job", patient)), "");
+  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "");
 }
 
 }  // namespace

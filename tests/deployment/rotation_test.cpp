@@ -29,8 +29,8 @@ class Rotation : public testing_support::TopologyTest {
 };
 
 TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
-  constexpr Millis patience{120'000};
-  const LeaseOptions options{.ttl = Millis(9'000), .wait = patience, .op_timeout = Millis(3'000)};
+  constexpr Millis rotation_timeout{120'000};
+  const LeaseOptions options{.ttl = Millis(9'000), .wait = rotation_timeout, .op_timeout = Millis(3'000)};
   Client client(url_, secrets_.options());
   std::deque<LeaseGuard> guards;
   for (int i = 0; i < 1'000; ++i) guards.emplace_back(client, fmt::format("job:{}", i), options);
@@ -50,12 +50,12 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
     rotate_all(version);
     std::this_thread::sleep_for(Millis(350));  // every other time, the provider lags behind the servers
     secrets_->version = version;
-    ASSERT_TRUE(eventually([&] { return client.inspect("job:0").has_value(); }, patience));
+    ASSERT_TRUE(eventually([&] { return client.inspect("job:0").has_value(); }, rotation_timeout));
   }
 
   const Deadline renewed = deadline_in(options.ttl);  // only a later renewal gets past this
   const auto settled = [&](const LeaseGuard& guard) { return !guard.held() || guard.deadline() > renewed; };
-  for (const LeaseGuard& guard : guards) ASSERT_TRUE(eventually([&] { return settled(guard); }, patience));
+  for (const LeaseGuard& guard : guards) ASSERT_TRUE(eventually([&] { return settled(guard); }, rotation_timeout));
   EXPECT_EQ(std::ranges::count_if(guards, &LeaseGuard::held), 1'000);
   EXPECT_EQ(finished, 0);
   guards.clear();

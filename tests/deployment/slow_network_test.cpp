@@ -53,7 +53,7 @@ TEST(SlowNetwork, CallsWithoutLeaseOptionsGetTheCallTimeout) {
   network.delay(300ms);
   EXPECT_FALSE(Client(network.url(), {.call_timeout = 100ms}).ping().has_value());
   EXPECT_TRUE(Client(network.url(), {.call_timeout = 20s}).inspect("job").has_value());
-  EXPECT_TRUE(flaw(ClientOptions{.call_timeout = 0ms}));
+  EXPECT_TRUE(validate(ClientOptions{.call_timeout = 0ms}));
 }
 
 }  // namespace redlease::testing_support::slow_network

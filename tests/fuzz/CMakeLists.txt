@@ -21,7 +21,7 @@ function(fuzz_target name)
   endif()
 endfunction()
 
-foreach(name reader answers servers messages urls)
+foreach(name reader replies servers messages urls)
   fuzz_target(${name})
 endforeach()
 if(TARGET redlease_tool)

@@ -1,5 +1,5 @@
 // The texts that clients and scripts leave for each other: grants and entries of the queue.
-// The lines of the input are a token, a key, a holder, a label, an inbox, a number, and then such a text from a
+// The lines of the input are a token, a key, a holder, a label, a channel ID, a number, and then such a text from a
 // stranger.
 #include <algorithm>
 #include <string>
@@ -37,7 +37,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const std::string key(fuzz::take_line(lines));
   const std::string holder = word(fuzz::take_line(lines));
   const std::string label(fuzz::take_line(lines));
-  const std::string inbox = word(fuzz::take_line(lines));
+  const std::string channel_id = word(fuzz::take_line(lines));
   const std::int64_t number = std::clamp<std::int64_t>(to_number(fuzz::take_line(lines)), 1, (1LL << 53) - 2);
   read_a_strangers(std::string(lines), token, key);
 
@@ -54,7 +54,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
       .key = key, .token = token, .ttl = Millis(number), .floor = FencingToken{7}, .holder = holder, .label = label};
   const std::string who = label.empty() ? holder : holder + " " + label;
   std::string entry = "what was there before";
-  QueueEntry::write(entry, token, request, Millis(number), inbox);
+  QueueEntry::write(entry, token, request, Millis(number), channel_id);
   check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
   check(HolderText(" " + who_asks(request)).who == who, "a holder can be read", who);
   return 0;

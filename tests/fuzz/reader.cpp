@@ -59,7 +59,7 @@ Read read(std::string_view bytes, Sizes size_of_next, bool fresh = false) {
       if (fresh && reader->empty()) reader.emplace();
     }
     all.broken = state == State::broken;
-    check(all.broken != reader->trouble().empty(), "a reader that is broken says why, and no other does");
+    check(all.broken != reader->last_error().empty(), "a reader that is broken says why, and no other does");
   }
   return all;
 }

@@ -43,11 +43,11 @@ void ask_a_sentinel(std::string_view lines) {
   const Limits limits = system.limits();
   Loop& loop = system.loop();
   const auto connection = loop.run([&] { return connect(loop, endpoint, limits); }).value();
-  const auto answer = loop.run([&] { return query_sentinel(*connection, "primary", limits); });
-  if (!answer.has_value()) return check(!answer.error().detail.empty(), "a failure says why");
-  check(!answer.value().host.empty() && answer.value().port != 0, "a primary has a host and a port");
+  const auto reply = loop.run([&] { return query_sentinel(*connection, "primary", limits); });
+  if (!reply.has_value()) return check(!reply.error().detail.empty(), "a failure says why");
+  check(!reply.value().host.empty() && reply.value().port != 0, "a primary has a host and a port");
   const std::string bytes = fuzz::replies_in(lines);
-  check(bytes.find(std::to_string(answer.value().port) + "\r\n") != bytes.npos, "its port is read as it stands there");
+  check(bytes.find(std::to_string(reply.value().port) + "\r\n") != bytes.npos, "its port is read as it stands there");
 }
 
 std::string address(const NodeAddress& node) { return node.host + ":" + std::to_string(node.port); }

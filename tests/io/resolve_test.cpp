@@ -42,10 +42,10 @@ class SlowResolver : public testing::Test {
     answering = false;
     asked = answered = 0;
   }
-  ~SlowResolver() override { answer(); }
+  ~SlowResolver() override { finish(); }
 
  protected:
-  static void answer() {
+  static void finish() {
     answering = true;
     answering.notify_all();
     EXPECT_TRUE(eventually([] { return asked == answered; }));
@@ -116,7 +116,7 @@ TEST_F(SlowResolver, IsAskedOnceByAllWhoWantTheSameNameAtOnce) {
       });
     }
     ASSERT_TRUE(eventually([] { return asked >= 1; }));
-    answer();
+    finish();
   }
   EXPECT_EQ(got, 40);
   EXPECT_LT(asked, 40);
@@ -133,7 +133,7 @@ TEST_F(SlowResolver, LateAnswerOutdatesOnlyAddressesThatChanged) {
     return !resolve_blocking("moving.test", 80, within(30s), lookup).value().outdated.stop_possible();
   };
   moved = false;
-  answer();
+  finish();
   ASSERT_TRUE(is_fresh());
   for (const bool moves : {false, true}) {
     answering = false;
@@ -141,7 +141,7 @@ TEST_F(SlowResolver, LateAnswerOutdatesOnlyAddressesThatChanged) {
     EXPECT_EQ(numeric_host(old.addresses.at(0)), "192.0.2.1");
     EXPECT_FALSE(old.outdated.stop_requested());
     moved = moves;
-    answer();
+    finish();
     ASSERT_TRUE(is_fresh());
     EXPECT_EQ(old.outdated.stop_requested(), moves);
   }
@@ -160,7 +160,7 @@ TEST_F(SlowResolver, HangsInSixteenThreadsAtMost) {
       << "it may still wait";
 
   EXPECT_TRUE(eventually([] { return asked == 16; }));
-  answer();
+  finish();
   EXPECT_TRUE(eventually([] { return resolve_blocking("one.more.test", 80, within(5s), slow_lookup).has_value(); }));
 }
 

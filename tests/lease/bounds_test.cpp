@@ -189,8 +189,8 @@ TEST(BoundsWithin, EveryLimitItselfIsAccepted) {
       {.op_timeout = 10s, .fence_floor = FencingToken{(std::uint64_t{1} << 52) - 1}, .label = std::string(256, 'l')},
       {.wait = 60s, .max_hold = 1ms}};
   for (const LeaseOptions& options : accepted) {
-    EXPECT_EQ(flaw(options), std::nullopt);
-    // The shortest may be over before its answer is here; nothing may be refused.
+    EXPECT_EQ(validate(options), std::nullopt);
+    // The shortest may be over before its reply is here; nothing may be refused.
     std::string name = fresh_key();
     name.resize(12, 'x');
     AcquireResult result = client.try_acquire(name, options);

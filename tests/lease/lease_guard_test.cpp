@@ -86,19 +86,19 @@ TEST_F(LeaseGuards, ReleasedByHandLeavesTheNextHolderAlone) {
 }
 
 TEST_F(LeaseGuards, ALossStopsTheWorkAndIsToldOnce) {
-  std::atomic<int> told{0};
+  std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
   options.on_lost = [&](LossCause cause) {
     EXPECT_EQ(cause, LossCause::deadline);
-    ++told;
+    ++notified;
   };
   LeaseGuard guard(client, key, options);
   const std::stop_token stop = guard.stop_token();
   EXPECT_TRUE(guard.held());
-  EXPECT_EQ(told, 0);
+  EXPECT_EQ(notified, 0);
   pass_deadline(guard);
   EXPECT_FALSE(guard.held()) << "at once, whenever the signal comes";
-  EXPECT_TRUE(eventually([&] { return stop.stop_requested() && told == 1; }));
+  EXPECT_TRUE(eventually([&] { return stop.stop_requested() && notified == 1; }));
   EXPECT_TRUE(guard.stop_token().stop_requested());
   try {
     guard.ensure_held();
@@ -112,7 +112,7 @@ TEST_F(LeaseGuards, ALossStopsTheWorkAndIsToldOnce) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_TRUE(contains(guard.last_error().detail, "deadline passed")) << guard.last_error().detail;
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(notified, 1);
 }
 
 TEST_F(LeaseGuards, ATokenAskedForAfterTheLossIsStopped) {
@@ -136,9 +136,9 @@ TEST_F(LeaseGuards, AnOnLostThatThrowsHarmsNobody) {
 }
 
 TEST_F(LeaseGuards, IsAskedFromSeveralThreadsAtOnce) {
-  std::atomic<int> told{0};
+  std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
-  options.on_lost = [&](LossCause) { ++told; };
+  options.on_lost = [&](LossCause) { ++notified; };
   const LeaseGuard guard(client, key, options);
   {
     std::vector<std::jthread> crew;
@@ -150,13 +150,13 @@ TEST_F(LeaseGuards, IsAskedFromSeveralThreadsAtOnce) {
     std::this_thread::sleep_for(20ms);
     pass_deadline(guard);
   }
-  EXPECT_TRUE(eventually([&] { return told == 1; }));
+  EXPECT_TRUE(eventually([&] { return notified == 1; }));
 }
 
 TEST_F(LeaseGuards, StopsTheWorkBeforeTheDeadlineWhereAsked) {
-  std::atomic<bool> told{false};
+  std::atomic<bool> notified{false};
   LeaseOptions options{.ttl = 10s, .renew = false, .stop_before = 2s};
-  options.on_lost = [&](LossCause) { told = true; };
+  options.on_lost = [&](LossCause) { notified = true; };
   const LeaseGuard guard(client, key, options);
   const std::stop_token stop = guard.stop_token();
   clock.advance(guard.deadline() - clock.now() - 2s - 1ns);
@@ -165,10 +165,10 @@ TEST_F(LeaseGuards, StopsTheWorkBeforeTheDeadlineWhereAsked) {
   clock.advance(1ns);
   EXPECT_TRUE(eventually([&] { return stop.stop_requested(); }));
   EXPECT_TRUE(guard.held()) << "still ours";
-  EXPECT_FALSE(told) << "not lost yet";
+  EXPECT_FALSE(notified) << "not lost yet";
   clock.advance(2s);
   EXPECT_FALSE(guard.held());
-  EXPECT_TRUE(eventually([&] { return told.load(); }));
+  EXPECT_TRUE(eventually([&] { return notified.load(); }));
 }
 
 TEST_F(LeaseGuards, NoDeadlineLiesBehindMaxHold) {

@@ -181,13 +181,13 @@ TEST_P(Promise10APlainStringKey, EachCallIsOneRequest) {
 TEST_P(Promise10APlainStringKey, PlainLocksAndOursTakeTurns) {
   int inside = 0;
   int entries = 0;
-  std::atomic<int> most{0};
+  std::atomic<int> maximum{0};
   std::mutex guard_of_counters;
   const auto critical = [&] {
     {
       const std::lock_guard lock(guard_of_counters);
       ++entries;
-      most = std::max(most.load(), ++inside);
+      maximum = std::max(maximum.load(), ++inside);
     }
     std::this_thread::yield();
     const std::lock_guard lock(guard_of_counters);
@@ -208,7 +208,7 @@ TEST_P(Promise10APlainStringKey, PlainLocksAndOursTakeTurns) {
   }
   plain.join();
   EXPECT_EQ(entries, 200);
-  EXPECT_EQ(most, 1);
+  EXPECT_EQ(maximum, 1);
 }
 
 }  // namespace

@@ -16,10 +16,10 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
 
   // Each verb in turn, on a connection that stands and that this does harm to.
   template <class Harm>
-  void expect_each_call_within(Millis most, Harm harm) {
+  void expect_each_call_within(Millis maximum, Harm harm) {
     const LeaseOptions options = limited(100ms);
     const auto time = [&](const char* what, auto call) {
-      const Millis best = best_of_three(most, [&] {
+      const Millis best = best_of_three(maximum, [&] {
         proxy.heal();
         Lease lease = taken(proxied, fresh_key(), options);
         harm();
@@ -29,7 +29,7 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
         proxy.heal();
         return elapsed;
       });
-      EXPECT_IN_TIME(best, most) << what;
+      EXPECT_IN_TIME(best, maximum) << what;
     };
     const std::string free = key + "free";
     time("try_acquire",
@@ -166,9 +166,9 @@ TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   };
   const Millis trying = time([&] { return client.try_acquire(key, limited(10s)); });
   const Millis enough = trying + 400ms;
-  LeaseOptions patient = limited(10s);
-  patient.wait = 10s;
-  const Millis waiting = best_of_three(enough, [&] { return time([&] { return client.acquire(key, patient); }); });
+  LeaseOptions long_timeout = limited(10s);
+  long_timeout.wait = 10s;
+  const Millis waiting = best_of_three(enough, [&] { return time([&] { return client.acquire(key, long_timeout); }); });
   EXPECT_IN_TIME(waiting, enough) << "to sleep for the plan's first interval alone would take 500 ms more";
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// What the tests of the promises, of broken connections and of servers in trouble stand on.
+// What the tests of the promises, of broken connections and of failing servers stand on.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -90,7 +90,7 @@ inline bool reachable(Client& client) {
   return eventually([&] { return client.ping().has_value(); }, 20s);
 }
 
-// The claim of a request that the server carried out and whose answer the proxy withholds, until it is healed. Comes
+// The claim of a request that the server carried out and whose reply the proxy withholds, until it is healed. Comes
 // over the connection that `client` has already.
 inline Claim unanswered(Client& client, FaultProxy& proxy, const std::string& key) {
   EXPECT_TRUE(reachable(client));
@@ -188,9 +188,9 @@ class SpyStore : public LeaseStore {
   template <class Call>
   std::invoke_result_t<Call> spied(std::string_view verb, Call call) {
     before(verb);
-    auto answer = call();
+    auto reply = call();
     behind(verb);
-    return answer;
+    return reply;
   }
   std::shared_ptr<LeaseStore> store_;
 };

@@ -16,7 +16,7 @@ class AcquireWithAWait : public OverBothWays {
  protected:
   void hold(Millis ttl) { truth.command({"SET", key, "another", "PX", std::to_string(ttl.count())}); }
 
-  static LeaseOptions patient(Millis wait, std::optional<Millis> op_timeout = {}) {
+  static LeaseOptions long_wait(Millis wait, std::optional<Millis> op_timeout = {}) {
     return {.ttl = 30s, .wait = wait, .op_timeout = op_timeout};
   }
 
@@ -46,7 +46,7 @@ TEST_P(AcquireWithAWait, GetsWhatIsReleasedMeanwhile) {
     std::this_thread::sleep_for(200ms);
     lease.release();
   });
-  const Lease next = lease_of(other.acquire(key, patient(10s)));
+  const Lease next = lease_of(other.acquire(key, long_wait(10s)));
   EXPECT_GE(watch.elapsed_ms(), 199ms);
   EXPECT_IN_TIME(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
   EXPECT_GT(fence_of(next), fence_of(lease));
@@ -58,7 +58,7 @@ TEST_P(AcquireWithAWait, GetsWhatExpiresMeanwhileAndNotMuchLater) {
   for (int run = 0; run < 3 && best > 60ms; ++run) {
     const Deadline held_from = LeaseClock::now();
     hold(300ms);
-    Lease lease = lease_of(client.acquire(key, patient(10s)));
+    Lease lease = lease_of(client.acquire(key, long_wait(10s)));
     best = std::min(best, std::chrono::duration_cast<Millis>(LeaseClock::now() - held_from) - 300ms);
     lease.release();
   }
@@ -71,7 +71,7 @@ TEST_P(AcquireWithAWait, TellsBusyAtItsDeadlineNeitherLateNorEarly) {
   Millis best = 1h;
   for (int run = 0; run < 3 && best > 360ms; ++run) {
     const Stopwatch watch;
-    const AcquireResult result = client.acquire(key, patient(300ms));
+    const AcquireResult result = client.acquire(key, long_wait(300ms));
     EXPECT_GE(watch.elapsed_ms(), 270ms);
     if (result.outcome() == AcquireOutcome::unknown) continue;  // the last try was too slow for this machine
     best = std::min(best, watch.elapsed_ms());
@@ -85,8 +85,8 @@ TEST_P(AcquireWithAWait, OfNothingTriesOnceAndAtOnce) {
   hold(60s);
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
-  busy_of(client.acquire(key, patient(0ms)));
-  busy_of(client.try_acquire(key, patient(forever)));
+  busy_of(client.acquire(key, long_wait(0ms)));
+  busy_of(client.try_acquire(key, long_wait(forever)));
   std::size_t requests = 0;
   for (const auto& line : monitor.lines()) requests += !line.by_script();
   EXPECT_LE(requests, 3U) << "one try each (and once the script's text)";
@@ -101,7 +101,7 @@ TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
   hold(60s);
   for (const Millis wait : {100ms, 300ms, 600ms}) {
     const Stopwatch watch;
-    EXPECT_NE(client.acquire(key, patient(wait)).outcome(), AcquireOutcome::acquired);
+    EXPECT_NE(client.acquire(key, long_wait(wait)).outcome(), AcquireOutcome::acquired);
     EXPECT_GE(watch.elapsed_ms(), wait - 30ms);
     EXPECT_IN_TIME(watch.elapsed_ms(), wait + 400ms);
   }
@@ -113,7 +113,7 @@ TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
   for (int run = 0; run < 6 && best > 500ms; ++run) {
     std::optional<AcquireResult> result;
     const Millis took =
-        after_stop([&](const std::stop_token& stop) { result = client.acquire(key, patient(forever), stop); });
+        after_stop([&](const std::stop_token& stop) { result = client.acquire(key, long_wait(forever), stop); });
     if (result->outcome() == AcquireOutcome::unknown) continue;  // the stop met a request, or leaving took too long
     best = std::min(best, took);
     const Error error = error_of(*result);
@@ -131,7 +131,7 @@ TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
     Stopped stopped(server);
     std::optional<Claim> claim;
     best = std::min(best, after_stop([&](const std::stop_token& stop) {
-                      claim = claim_of(client.acquire(key, patient(forever, 9s), stop));
+                      claim = claim_of(client.acquire(key, long_wait(forever, 9s), stop));
                     }));
     claim.reset();
     stopped.go_on();
@@ -146,7 +146,7 @@ TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
   Millis best = 1h;
   for (int run = 0; run < 3 && best > 500ms; ++run) {
     best = std::min(best, after_stop([&](const std::stop_token& stop) {
-                      EXPECT_EQ(error_of(lost.acquire(key, patient(forever, 9s), stop)).code, Errc::cancelled);
+                      EXPECT_EQ(error_of(lost.acquire(key, long_wait(forever, 9s), stop)).code, Errc::cancelled);
                     }));
   }
   EXPECT_IN_TIME(best, 500ms);
@@ -157,8 +157,8 @@ TEST_P(AcquireWithAWait, AStopBeforeTheCallSendsNothing) {
   Monitor monitor(server.url());
   std::stop_source source;
   source.request_stop();
-  EXPECT_EQ(error_of(client.acquire(key, patient(forever), source.get_token())).code, Errc::cancelled);
-  EXPECT_THROW((void)LeaseGuard(client, key, patient(forever), source.get_token()).owns(), AcquireError);
+  EXPECT_EQ(error_of(client.acquire(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
+  EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()).owns(), AcquireError);
   EXPECT_TRUE(monitor.lines().empty());
   EXPECT_FALSE(truth.exists(key));
 }
@@ -171,7 +171,8 @@ TEST_P(AcquireWithAWait, NobodyWhoStoppedAcquiresLater) {
     std::vector<std::jthread> crew;
     for (int i = 0; i < 20; ++i) {
       crew.emplace_back([&] {
-        if (client.acquire(key, patient(forever), source.get_token()).outcome() == AcquireOutcome::acquired) ++acquired;
+        if (client.acquire(key, long_wait(forever), source.get_token()).outcome() == AcquireOutcome::acquired)
+          ++acquired;
       });
     }
     std::this_thread::sleep_for(100ms);
@@ -186,7 +187,7 @@ TEST_P(AcquireWithAWait, NobodyWhoStoppedAcquiresLater) {
 TEST_P(AcquireWithAWait, WhatCannotPassIsToldAtOnce) {
   truth.command({"RPUSH", key, "v"});
   const Stopwatch watch;
-  EXPECT_EQ(error_of(client.acquire(key, patient(forever))).code, Errc::not_a_lease);
+  EXPECT_EQ(error_of(client.acquire(key, long_wait(forever))).code, Errc::not_a_lease);
   EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
 }
 
@@ -198,7 +199,7 @@ TEST_P(AcquireWithAWait, ARefusedConnectionIsWaitedThrough) {
     std::this_thread::sleep_for(200ms);
     proxy.refuse(false);
   });
-  const AcquireResult result = early.acquire(key, patient(20s));
+  const AcquireResult result = early.acquire(key, long_wait(20s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
@@ -207,7 +208,7 @@ TEST_P(AcquireWithAWait, ARefusedConnectionIsTheLastTruthOfAWaitThatEnds) {
   proxy.refuse();
   Client early(proxy.url());
   const Stopwatch watch;
-  EXPECT_EQ(error_of(early.acquire(key, patient(200ms))).code, Errc::connect_failed);
+  EXPECT_EQ(error_of(early.acquire(key, long_wait(200ms))).code, Errc::connect_failed);
   EXPECT_GE(watch.elapsed_ms(), 170ms);
 }
 
@@ -223,7 +224,7 @@ TEST_P(AcquireWithAWait, ADoubtIsHealedByARetryWithTheSameToken) {
     std::this_thread::sleep_for(1'500ms);  // after one timeout; a second one would replace the connection
     proxy.heal();
   });
-  const Lease lease = lease_of(doubtful.acquire(key, patient(20s, 1s)));
+  const Lease lease = lease_of(doubtful.acquire(key, long_wait(20s, 1s)));
   healer.join();
   EXPECT_EQ(lease.token().str(), first_token) << "another token while the first one's fate was open";
   EXPECT_EQ(proxy.connections(), 1U);
@@ -239,7 +240,7 @@ TEST_P(AcquireWithAWait, ADoubtThatIsLeftAtTheEndIsToldAsSuch) {
   proxy.on_new(silent);
   const Stopwatch watch;
   {
-    const Claim claim = claim_of(doubtful.acquire(key, patient(1'500ms, 500ms)));
+    const Claim claim = claim_of(doubtful.acquire(key, long_wait(1'500ms, 500ms)));
     EXPECT_IN_TIME(watch.elapsed_ms(), 2s);
     EXPECT_EQ(truth.get(key), claim.token().str());
   }
@@ -253,7 +254,7 @@ TEST_P(AcquireWithAWait, TheFirstTryAlwaysGetsItsOpTimeout) {
   slow.down.delay = 50ms;
   proxy.on_new(slow);
   Client far(proxy.url());
-  const AcquireResult result = far.acquire(key, patient(10ms, 5s));
+  const AcquireResult result = far.acquire(key, long_wait(10ms, 5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
@@ -263,7 +264,7 @@ TEST_P(AcquireWithAWait, AWaitThatAllWaitersShareGivesEachItsTurn) {
     std::vector<std::jthread> crew;
     for (int i = 0; i < 6; ++i) {
       crew.emplace_back([&] {
-        Lease lease = lease_of(client.acquire(key, patient(60s)));
+        Lease lease = lease_of(client.acquire(key, long_wait(60s)));
         ++turns;
         lease.release();
       });

@@ -1,8 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
 # docs/guarantees.md names a test by its number in the page's last table: each is there once, each is used, and each test is
 # in the source that the table names.
-function(flaws_of page out)
-  set(flaws "")
+function(errors_of page out)
+  set(errors "")
   file(READ ${page} text)
   string(REGEX MATCHALL "\\[[0-9]+\\]\\(#tests\\)" used "${text}")
   list(REMOVE_DUPLICATES used)
@@ -24,31 +24,31 @@ function(flaws_of page out)
       set(name "${CMAKE_MATCH_2}, ${CMAKE_MATCH_3}")
       string(REGEX MATCH "\nTEST(_F|_P)?\\(${name}\\)" found "${code}")
       if(NOT found)
-        list(APPEND flaws "${source} has no test ${name}")
+        list(APPEND errors "${source} has no test ${name}")
       endif()
       if(number IN_LIST listed)
-        list(APPEND flaws "${number} is two tests")
+        list(APPEND errors "${number} is two tests")
       elseif(NOT number IN_LIST used)
-        list(APPEND flaws "${number} is not used")
+        list(APPEND errors "${number} is not used")
       endif()
       list(APPEND listed "${number}")
     endforeach()
   endforeach()
   foreach(number IN LISTS used)
     if(NOT number IN_LIST listed)
-      list(APPEND flaws "${number} is no test")
+      list(APPEND errors "${number} is no test")
     endif()
   endforeach()
-  set(${out} "${flaws}" PARENT_SCOPE)
+  set(${out} "${errors}" PARENT_SCOPE)
 endfunction()
 
-# First a page with a flaw of each kind, so that a check which sees nothing is noticed.
+# First a page with an error of each kind, so that a check which sees nothing is noticed.
 file(WRITE ${WORK}/page.md "| yes [1](#tests), [2](#tests) | no [4](#tests), [5](#tests) |\n"
   "| 1 `HistoryJudge.SeesALeaseWithoutAnExpiry`<br>2 `HistoryJudge.SeesALease` | [a](../tests/safety/safety_history_test.cpp) |\n"
   "| 3 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/safety_history_test.cpp) |\n"
   "| 1 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/safety_history_test.cpp) |\n"
   "| 5 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/none.cpp) |\n")
-flaws_of(${WORK}/page.md found)
+errors_of(${WORK}/page.md found)
 set(expected
   "tests/safety/safety_history_test.cpp has no test HistoryJudge, SeesALease"
   "[3](#tests) is not used"
@@ -57,10 +57,10 @@ set(expected
   "[4](#tests) is no test")
 if(NOT found STREQUAL expected)
   list(JOIN found "\n" found)
-  message(FATAL_ERROR "Of the flaws planted, these were found:\n${found}")
+  message(FATAL_ERROR "Of the errors planted, these were found:\n${found}")
 endif()
 
-flaws_of(${SOURCE}/docs/guarantees.md found)
+errors_of(${SOURCE}/docs/guarantees.md found)
 if(found)
   list(JOIN found "\n" found)
   message(FATAL_ERROR "docs/guarantees.md:\n${found}")

@@ -76,8 +76,8 @@ file(WRITE ${WORK}/src/os/poll.hpp "#include \"redlease/clock.hpp\"\n#include \"
 file(WRITE ${WORK}/src/plan/wait_plan.cpp "#include \"wait_plan.hpp\"\n#include \"../wire/tcp.hpp\"\n")
 file(WRITE ${WORK}/src/wire/pool.cpp "#include \"../base/fork.hpp\"\n#include \"../store/redis/names.hpp\"\n#include \"tcp.hpp\"\n")
 file(WRITE ${WORK}/src/wire/tcp.hpp "#include <sys/socket.h>\n#include \"redlease/clock.hpp\"\n")
-file(WRITE ${WORK}/src/store/redis/names.hpp "#include \"../../service/keeper.hpp\"\n#include \"redlease/clock.hpp\"\n")
-file(WRITE ${WORK}/src/service/keeper.hpp "#include \"redlease/lease.hpp\"\n")
+file(WRITE ${WORK}/src/store/redis/names.hpp "#include \"../../service/renewer.hpp\"\n#include \"redlease/clock.hpp\"\n")
+file(WRITE ${WORK}/src/service/renewer.hpp "#include \"redlease/lease.hpp\"\n")
 wrong_arrows(${WORK} found)
 list(TRANSFORM found REPLACE ":.*\\((.*)\\)$" " \\1")
 set(expected
@@ -87,7 +87,7 @@ set(expected
   "include/redlease/types.hpp public to private"
   "src/os/poll.hpp os to base"
   "src/plan/wait_plan.cpp plan to wire"
-  "src/service/keeper.hpp service to lease"
+  "src/service/renewer.hpp service to lease"
   "src/store/redis/names.hpp store to service"
   "src/wire/pool.cpp wire to store")
 if(NOT found STREQUAL expected)

@@ -15,16 +15,16 @@ random.seed(int(seed))
 log = os.open(file, os.O_WRONLY | os.O_APPEND)
 
 
-def tell(*words):
+def log_event(*words):
     os.write(log, " ".join(map(str, words)).encode() + b"\n")
 
 
 while True:
     asked = time.monotonic_ns()
     if client.set(key, "mine", nx=True, px=ttl_ms):
-        tell("in", os.getpid(), time.monotonic_ns(), asked + int(ttl_ms * 0.99e6) - 2_000_000)
+        log_event("in", os.getpid(), time.monotonic_ns(), asked + int(ttl_ms * 0.99e6) - 2_000_000)
         time.sleep(random.uniform(0, 0.0005))
-        tell("out", os.getpid(), time.monotonic_ns())
+        log_event("out", os.getpid(), time.monotonic_ns())
         client.delete(key)
     else:
         time.sleep(random.uniform(0, 0.003))

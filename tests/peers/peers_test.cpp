@@ -44,21 +44,22 @@ std::vector<Contender> others() {
   return all;
 }
 
-std::string first(const std::vector<std::string>& flaws) {
+std::string first(const std::vector<std::string>& violations) {
   std::string text;
-  for (std::size_t i = 0; i < flaws.size() && i < 10; ++i) text += flaws[i] + '\n';
+  for (std::size_t i = 0; i < violations.size() && i < 10; ++i) text += violations[i] + '\n';
   return text;
 }
 
 // Does harm until each library was inside so often, and for at least so long.
 Roll contest(Contenders& contenders, Millis length) {
-  const Deadline least = deadline_in(length), most = deadline_in(length + Millis(30'000));
+  const Deadline minimum = deadline_in(length), maximum = deadline_in(length + Millis(30'000));
   for (;;) {
     const Roll roll = judge_roll(contenders.lines());
     const auto sections = contenders.sections(roll.sections);
     const bool enough =
         std::all_of(sections.begin(), sections.end(), [&](const auto& each) { return each.second >= wanted; });
-    if ((enough && LeaseClock::now() >= least) || LeaseClock::now() >= most || !contenders.ended().empty()) return roll;
+    if ((enough && LeaseClock::now() >= minimum) || LeaseClock::now() >= maximum || !contenders.ended().empty())
+      return roll;
     for (int i = 0; i < 10; ++i) {
       contenders.do_harm();
       std::this_thread::sleep_for(Millis(20));
@@ -73,7 +74,8 @@ TEST(SafetyAmongLanguages, PausedAndKilledInsideTheyAndOursExcludeEachOther) {
   Contenders contenders(std::move(all), seed, ttl);
   const Roll roll = contest(contenders, std::chrono::seconds(number("REDLEASE_PEERS_SECONDS", 4)));
   EXPECT_TRUE(contenders.ended().empty()) << contenders.ended();
-  EXPECT_TRUE(roll.flaws.empty()) << "seed " << seed << ", " << roll.flaws.size() << " flaws:\n" << first(roll.flaws);
+  EXPECT_TRUE(roll.violations.empty()) << "seed " << seed << ", " << roll.violations.size() << " violations:\n"
+                                       << first(roll.violations);
   for (const auto& [name, sections] : contenders.sections(roll.sections)) {
     EXPECT_GE(sections, wanted) << name;
     RecordProperty(name, sections);
@@ -94,22 +96,22 @@ TEST(SafetyAmongLanguages, ALockThatDeletesWithoutComparingIsFound) {
       [&] {
         contenders.do_harm();
         roll = judge_roll(contenders.lines());
-        return !roll.flaws.empty();
+        return !roll.violations.empty();
       },
       std::chrono::seconds(30));
   EXPECT_TRUE(contenders.ended().empty()) << contenders.ended();
-  EXPECT_FALSE(roll.flaws.empty());
+  EXPECT_FALSE(roll.violations.empty());
 }
 
 TEST(SafetyAmongLanguages, TheJudgeKnowsWhoWasInsideAndUntilWhen) {
-  const auto flaws = [](const std::string& lines) { return judge_roll(lines).flaws.size(); };
-  EXPECT_EQ(flaws("in 1 10 50\nout 1 20\nin 2 21 60\n"), 0U);
-  EXPECT_EQ(flaws("in 1 10 50\nin 2 21 60\n"), 1U) << "he did not leave";
-  EXPECT_EQ(flaws("in 1 10 50\nin 2 50 90\nout 1 70\n"), 0U) << "he was paused, and his time passed";
-  EXPECT_EQ(flaws("in 1 10 50\nin 1 40 80\nin 2 60 90\n"), 1U) << "he had extended it";
-  EXPECT_EQ(flaws("in 1 10 50\nin 1 20 80\nout 1 30\nin 2 31 90\n"), 0U) << "he left after he had extended it";
-  EXPECT_EQ(flaws("in 2 60 50\nin 1 10 100\n"), 0U) << "he came too late, and saw it";
-  EXPECT_EQ(flaws("in 1 10 50\nrobbed 1 20\n"), 1U);
+  const auto violations = [](const std::string& lines) { return judge_roll(lines).violations.size(); };
+  EXPECT_EQ(violations("in 1 10 50\nout 1 20\nin 2 21 60\n"), 0U);
+  EXPECT_EQ(violations("in 1 10 50\nin 2 21 60\n"), 1U) << "he did not leave";
+  EXPECT_EQ(violations("in 1 10 50\nin 2 50 90\nout 1 70\n"), 0U) << "he was paused, and his time passed";
+  EXPECT_EQ(violations("in 1 10 50\nin 1 40 80\nin 2 60 90\n"), 1U) << "he had extended it";
+  EXPECT_EQ(violations("in 1 10 50\nin 1 20 80\nout 1 30\nin 2 31 90\n"), 0U) << "he left after he had extended it";
+  EXPECT_EQ(violations("in 2 60 50\nin 1 10 100\n"), 0U) << "he came too late, and saw it";
+  EXPECT_EQ(violations("in 1 10 50\nrobbed 1 20\n"), 1U);
   EXPECT_EQ(last_inside("in 1 10 50\n"), 1);
   EXPECT_EQ(last_inside("in 1 10 50\nout 1 20\n"), 0);
   EXPECT_EQ(last_inside(""), 0);

@@ -34,17 +34,17 @@ void leave(Claim& claim, std::int64_t now) { claim.until = std::min(claim.until,
 std::vector<std::string> overlaps(std::vector<Claim> claims) {
   std::erase_if(claims, [](const Claim& claim) { return claim.from >= claim.until; });
   std::sort(claims.begin(), claims.end(), [](const Claim& a, const Claim& b) { return a.from < b.from; });
-  std::vector<std::string> flaws;
+  std::vector<std::string> violations;
   const Claim* last = nullptr;
   for (const Claim& claim : claims) {
     if (last != nullptr && claim.from < last->until && claim.who != last->who) {
-      flaws.push_back(std::to_string(claim.who) + " came in at " + std::to_string(claim.from) + " while " +
-                      std::to_string(last->who) + " was inside from " + std::to_string(last->from) + " to " +
-                      std::to_string(last->until));
+      violations.push_back(std::to_string(claim.who) + " came in at " + std::to_string(claim.from) + " while " +
+                           std::to_string(last->who) + " was inside from " + std::to_string(last->from) + " to " +
+                           std::to_string(last->until));
     }
     if (last == nullptr || claim.until > last->until) last = &claim;
   }
-  return flaws;
+  return violations;
 }
 
 }  // namespace
@@ -74,8 +74,8 @@ Roll judge_roll(const std::string& lines) {
                        std::to_string(claim.from));
     }
   }
-  roll.flaws = overlaps(std::move(claims));
-  roll.flaws.insert(roll.flaws.end(), robbed.begin(), robbed.end());
+  roll.violations = overlaps(std::move(claims));
+  roll.violations.insert(roll.violations.end(), robbed.begin(), robbed.end());
   return roll;
 }
 

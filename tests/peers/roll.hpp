@@ -10,8 +10,8 @@
 namespace redlease::inline v0 {
 
 struct Roll {
-  std::map<pid_t, int> sections;   ///< how often each was inside
-  std::vector<std::string> flaws;  ///< two at once, or a lock that was deleted before its time
+  std::map<pid_t, int> sections;        ///< how often each was inside
+  std::vector<std::string> violations;  ///< two at once, or a lock that was deleted before its time
 };
 
 /// A holder's time ends when he says so, or when his lock is no longer valid by his own account: who was paused or

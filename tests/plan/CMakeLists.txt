@@ -1,6 +1,6 @@
 redlease_test(plan_test
-  orphans_test.cpp quorum_round_test.cpp renewal_plan_answers_test.cpp renewal_plan_test.cpp wait_plan_grant_test.cpp
-  wait_plan_inbox_test.cpp wait_plan_test.cpp)
+  orphans_test.cpp quorum_round_test.cpp renewal_plan_replies_test.cpp renewal_plan_test.cpp wait_plan_grant_test.cpp
+  wait_plan_subscription_test.cpp wait_plan_test.cpp)
 set_target_properties(plan_test PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
 if(NOT REDLEASE_TEST_ALL)
   return()
@@ -8,10 +8,10 @@ endif()
 
 set(test_properties LABELS long)
 redlease_test(simulation_test
-  queue_server.cpp queue_world.cpp queue_world_checks.cpp queue_world_client.cpp queue_world_holder.cpp
-  queue_world_network.cpp queue_worlds_test.cpp quorum_server.cpp quorum_world.cpp quorum_world_checks.cpp
-  quorum_world_client.cpp quorum_worlds_test.cpp world.cpp world_checks.cpp world_client.cpp worlds_test.cpp)
-# A hundred thousand worlds are much to do without the optimiser, so it gets the plans as well.
+  queue_server.cpp queue_simulation.cpp queue_simulation_checks.cpp queue_simulation_client.cpp queue_simulation_holder.cpp
+  queue_simulation_network.cpp queue_simulation_test.cpp quorum_server.cpp quorum_simulation.cpp quorum_simulation_checks.cpp
+  quorum_simulation_client.cpp quorum_simulation_test.cpp simulation.cpp simulation_checks.cpp simulation_client.cpp simulation_test.cpp)
+# A hundred thousand simulations are much to do without the optimiser, so it gets the plans as well.
 target_sources(simulation_test PRIVATE
   ${PROJECT_SOURCE_DIR}/src/plan/orphans.cpp ${PROJECT_SOURCE_DIR}/src/plan/quorum_round.cpp
   ${PROJECT_SOURCE_DIR}/src/plan/renewal_plan.cpp ${PROJECT_SOURCE_DIR}/src/plan/wait_plan.cpp)

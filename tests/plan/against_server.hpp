@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
+#include "simulation.hpp"
 #include "support/still_server.hpp"
-#include "world.hpp"
 
 namespace redlease::testing_support {
 
@@ -45,8 +45,8 @@ struct Compared {
 template <class Model>
 class AgainstServer {
  public:
-  // Environment: REDLEASE_AGAINST_SEED=n: sequence n alone, with all answers. REDLEASE_AGAINST_SERVER=n: n sequences.
-  // `must_happen`: beginnings of answers, each of which must come more than 50 times.
+  // Environment: REDLEASE_AGAINST_SEED=n: sequence n alone, with all replies. REDLEASE_AGAINST_SERVER=n: n sequences.
+  // `must_happen`: beginnings of replies, each of which must come more than 50 times.
   void run(std::uint64_t ordinary, const std::vector<std::string>& must_happen) {
     if (const char* const one = std::getenv("REDLEASE_AGAINST_SEED")) {
       const Sequence sequence = sequence_of(std::strtoull(one, nullptr, 10));
@@ -67,9 +67,9 @@ class AgainstServer {
              << shortest(found, difference->step);
     }
     if (many != nullptr) return;
-    for (const std::string& answer : must_happen) {
-      const auto from = seen_.lower_bound(answer);
-      EXPECT_TRUE(from != seen_.end() && from->first.starts_with(answer) && from->second > 50) << answer;
+    for (const std::string& reply : must_happen) {
+      const auto from = seen_.lower_bound(reply);
+      EXPECT_TRUE(from != seen_.end() && from->first.starts_with(reply) && from->second > 50) << reply;
     }
   }
 

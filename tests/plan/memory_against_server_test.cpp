@@ -68,10 +68,10 @@ class MemoryModel {
       asker = &*std::ranges::find(askers_, first, &Asker::label);
       what = 30;
     }
-    Compared compared = what < 25                       ? acquire(server, *asker)
-                        : what < 55                     ? ask(server, *asker, what < 50 ? Ask::queue : Ask::last)
-                        : what < 75                     ? release(server, *asker)
-                        : what < 90                     ? renew(server, *asker, dice.chance(50))
+    Compared compared = what < 25   ? acquire(server, *asker)
+                        : what < 55 ? ask(server, *asker, what < 50 ? QueueMode::queue : QueueMode::last)
+                        : what < 75 ? release(server, *asker)
+                        : what < 90 ? renew(server, *asker, dice.chance(50))
                         : what < 95 || asker->name == 0 ? take(server, names[asker->name])
                                                         : write(server, dice);
     compared.asked = std::to_string((now_ - beginning) / 1'000) + " ms: " + compared.asked;
@@ -92,7 +92,7 @@ class MemoryModel {
 
   // Everything happens at multiples of 10 ms, and no time ends there, because a server keeps what expires for up to a
   // millisecond longer.
-  static Millis odd(Dice& dice, std::uint64_t most) { return Millis(5 + 10 * dice.one_of(most)); }
+  static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
   void pass(Millis time) {
     clock_->advance(time);
     now_ += time.count() * 1'000;
@@ -114,15 +114,15 @@ class MemoryModel {
     asker.entry.clear();
   }
 
-  static std::string text_of(const Acquisition& answer) {
-    if (std::holds_alternative<Granted>(answer)) return "granted";
-    return std::holds_alternative<Busy>(answer) ? "busy" : "refused";
+  static std::string text_of(const Acquisition& reply) {
+    if (std::holds_alternative<Granted>(reply)) return "granted";
+    return std::holds_alternative<Busy>(reply) ? "busy" : "refused";
   }
   static std::string text_of(const WaitReply& reply) {
-    return reply.place ? text_of(*reply.place) : text_of(reply.outcome);
+    return reply.position ? text_of(*reply.position) : text_of(reply.outcome);
   }
-  static std::string text_of(const QueuePlace& place) {
-    return "queued, behind " + std::to_string(place.ahead) + ", busy for " + ms(place.remaining);
+  static std::string text_of(const QueuePosition& position) {
+    return "queued, behind " + std::to_string(position.ahead) + ", busy for " + ms(position.remaining);
   }
 
   void add_acquire(StillServer& server, const Asker& asker, const WaiterWords* waiter) {
@@ -132,27 +132,27 @@ class MemoryModel {
   Compared acquire(StillServer& server, Asker& asker) {
     add_acquire(server, asker, nullptr);
     return {asker.label + " tries", text_of(store_->acquire(request_of(asker), ample())),
-            [](StillServer& at) { return text_of(decode_acquire(at.answer()).outcome); }};
+            [](StillServer& at) { return text_of(decode_acquire(at.response()).outcome); }};
   }
 
-  Compared ask(StillServer& server, Asker& asker, Ask how) {
+  Compared ask(StillServer& server, Asker& asker, QueueMode how) {
     if (asker.served) begin(asker);
-    const WaitReply answer = asker.waits->request(how, lifetime, ample());
+    const WaitReply reply = asker.waits->request(how, lifetime, ample());
     QueueEntry::write(asker.entry, asker.token, request_of(asker), lifetime, "all");
-    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, asker.arrival, lifetime, "all"};
+    const WaiterWords waiter{how == QueueMode::last ? "l" : "q", asker.entry, asker.arrival, lifetime, "all"};
     add_acquire(server, asker, &waiter);
-    asker.served = !answer.place;
+    asker.served = !reply.position;
     if (!asker.served && asker.arrival == 0) asker.arrival = now_;
-    return {asker.label + (how == Ask::last ? " asks for the last time" : " asks for a place"), text_of(answer),
+    return {asker.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"), text_of(reply),
             [](StillServer& at) {
-              const AcquireReply real = decode_acquire(at.answer());
-              return real.place ? text_of(*real.place) : text_of(real.outcome);
+              const AcquireReply real = decode_acquire(at.response());
+              return real.position ? text_of(*real.position) : text_of(real.outcome);
             }};
   }
 
-  static std::string text_of(const Released& answer) {
-    if (answer.outcome == ReleaseOutcome::released) return "released";
-    return answer.cause == LossCause::gone ? "not held, gone" : "not held, taken";
+  static std::string text_of(const Released& reply) {
+    if (reply.outcome == ReleaseOutcome::released) return "released";
+    return reply.cause == LossCause::gone ? "not held, gone" : "not held, taken";
   }
   Compared release(StillServer& server, Asker& asker) {
     std::optional<Millis> min_hold;
@@ -160,17 +160,17 @@ class MemoryModel {
     encode_release(server.script(), default_retention,
                    {names[asker.name], asker.token, ReleaseKind::release, min_hold, asker.entry});
     const std::string_view name = names[asker.name];
-    const Released answer = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
-                            : min_hold ? store_->release_after(name, asker.token, *min_hold, ample())
-                                       : store_->release(name, asker.token, ample());
+    const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
+                           : min_hold ? store_->release_after(name, asker.token, *min_hold, ample())
+                                      : store_->release(name, asker.token, ample());
     begin(asker);
-    return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(answer),
-            [](StillServer& at) { return text_of(decode_release(at.answer(), ReleaseKind::release)); }};
+    return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
+            [](StillServer& at) { return text_of(decode_release(at.response(), ReleaseKind::release)); }};
   }
 
-  static std::string text_of(const Renewal& answer) {
-    if (answer.outcome == RenewOutcome::renewed) return "renewed";
-    return answer.cause == LossCause::gone ? "lost, gone" : "lost, taken";
+  static std::string text_of(const Renewal& reply) {
+    if (reply.outcome == RenewOutcome::renewed) return "renewed";
+    return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
   // A lease with a min_hold is renewed by adopt, which knows what was given back.
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
@@ -178,38 +178,38 @@ class MemoryModel {
     const std::string_view name = names[asker.name];
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl}, true);
-    const Renewal answer = adopts ? store_->adopt(name, asker.token, asker.ttl, ample())
-                                  : store_->renew(name, asker.token, asker.ttl, ample());
-    return {asker.label + (adopts ? " adopts" : " renews"), text_of(answer), [adopts](StillServer& at) {
-              return text_of(adopts ? decode_adopt(at.answer()) : decode_renew(at.answer()));
+    const Renewal reply = adopts ? store_->adopt(name, asker.token, asker.ttl, ample())
+                                 : store_->renew(name, asker.token, asker.ttl, ample());
+    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply), [adopts](StillServer& at) {
+              return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()));
             }};
   }
 
-  static std::string text_of(const Result<bool>& answer) {
-    return !answer.has_value() ? "refused" : answer.value() ? "broken" : "nothing to break";
+  static std::string text_of(const Result<bool>& reply) {
+    return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
   }
   Compared take(StillServer& server, std::string_view name) {
     encode_break(server.script(), default_retention, name);
     return {"somebody breaks " + std::string(name), text_of(store_->break_lease(name, ample())),
-            [](StillServer& at) { return text_of(decode_break(at.answer())); }};
+            [](StillServer& at) { return text_of(decode_break(at.response())); }};
   }
 
-  static std::string text_of(const Result<Fenced>& answer) {
-    if (!answer.has_value()) return "refused";
-    return (answer.value().accepted ? "written, " : "not written, ") +
-           std::to_string(static_cast<std::uint64_t>(answer.value().highest_seen));
+  static std::string text_of(const Result<Fenced>& reply) {
+    if (!reply.has_value()) return "refused";
+    return (reply.value().accepted ? "written, " : "not written, ") +
+           std::to_string(static_cast<std::uint64_t>(reply.value().highest_seen));
   }
   Compared write(StillServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
     encode_fenced_set(server.script(), names[1], "value", fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
             text_of(store_->fenced_set(names[1], "value", fence, ample())),
-            [](StillServer& at) { return text_of(decode_fenced_set(at.answer())); }};
+            [](StillServer& at) { return text_of(decode_fenced_set(at.response())); }};
   }
 
-  static std::string text_of(const Result<LeaseInfo>& answer, Fences& fences) {
-    if (!answer.has_value()) return "\n    no lease";
-    const LeaseInfo& info = answer.value();
+  static std::string text_of(const Result<LeaseInfo>& reply, Fences& fences) {
+    if (!reply.has_value()) return "\n    no lease";
+    const LeaseInfo& info = reply.value();
     std::string text = info.held ? "\n    held by " + info.label + " for " + ms(info.remaining) + ", since " +
                                        ms(info.held_for) + (info.given_back ? ", given back" : "")
                                  : "\n    free";
@@ -222,7 +222,7 @@ class MemoryModel {
     compared.expected += text_of(store_->inspect(names[which], ample()), fences_[which]);
     compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](StillServer& at) {
       std::string real = answered(at);
-      return real + text_of(decode_inspect(at.answer()), (*fences)[which]);
+      return real + text_of(decode_inspect(at.response()), (*fences)[which]);
     };
     return compared;
   }

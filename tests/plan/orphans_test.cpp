@@ -57,13 +57,13 @@ TEST(Orphans, AfterAFailurePausesGrowFrom50MsTo5S) {
   Deadline now = start;
   for (const Millis pause : {50ms, 100ms, 200ms, 400ms, 800ms, 1'600ms, 3'200ms, 5'000ms, 5'000ms}) {
     ASSERT_EQ(bench.send(now), 1);
-    bench.all.saw_failed(ticket, now + 1ms);
+    bench.all.on_failed(ticket, now + 1ms);
     ASSERT_EQ(bench.all.next(), now + 1ms + pause);
     now = bench.all.next();
   }
   for (int i = 0; i < 100; ++i) {
     ASSERT_EQ(bench.send(now), 1);
-    bench.all.saw_failed(ticket, now);
+    bench.all.on_failed(ticket, now);
     ASSERT_EQ(bench.all.next(), now + 5s);
     now = bench.all.next();
   }
@@ -84,12 +84,12 @@ TEST(Orphans, ReleasedIsFinalIfRefusedAfterIsUnknown) {
   Bench bench;
   const auto ticket = bench.add(Deadline::max());
   bench.send(start);
-  const auto gone = bench.all.saw_gone(ticket, bench.number, true, start + 1ms);
+  const auto gone = bench.all.on_gone(ticket, bench.number, true, start + 1ms);
   ASSERT_TRUE(gone);
   EXPECT_EQ(gone->token, "t");
   EXPECT_TRUE(bench.all.empty());
   EXPECT_EQ(bench.all.next(), Deadline::max());
-  EXPECT_FALSE(bench.all.saw_gone(ticket, bench.number, true, start + 1ms)) << "told once";
+  EXPECT_FALSE(bench.all.on_gone(ticket, bench.number, true, start + 1ms)) << "told once";
 }
 
 TEST(Orphans, ReleasedIsNotFinalBeforeRefusedAfter) {
@@ -97,10 +97,10 @@ TEST(Orphans, ReleasedIsNotFinalBeforeRefusedAfter) {
   const Deadline refused_after = start + 200ms;
   const auto ticket = bench.add(refused_after);
   bench.send(start);
-  EXPECT_FALSE(bench.all.saw_gone(ticket, bench.number, true, start + 1ms));
+  EXPECT_FALSE(bench.all.on_gone(ticket, bench.number, true, start + 1ms));
   EXPECT_EQ(bench.all.next(), refused_after);
   bench.send(refused_after);
-  EXPECT_TRUE(bench.all.saw_gone(ticket, bench.number, true, refused_after + 1ms));
+  EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, true, refused_after + 1ms));
 }
 
 TEST(Orphans, NotHeldIsNotFinalBeforeRefusedAfter) {
@@ -108,10 +108,10 @@ TEST(Orphans, NotHeldIsNotFinalBeforeRefusedAfter) {
   const Deadline refused_after = start + 200ms;
   const auto ticket = bench.add(refused_after);
   bench.send(start);
-  EXPECT_FALSE(bench.all.saw_gone(ticket, bench.number, false, start + 1ms));
+  EXPECT_FALSE(bench.all.on_gone(ticket, bench.number, false, start + 1ms));
   EXPECT_EQ(bench.all.next(), refused_after) << "what it is to undo may still arrive";
   bench.send(refused_after);
-  EXPECT_TRUE(bench.all.saw_gone(ticket, bench.number, false, refused_after + 1ms));
+  EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, refused_after + 1ms));
 }
 
 TEST(Orphans, ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal) {
@@ -121,20 +121,20 @@ TEST(Orphans, ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal) {
   bench.send(start);
   const auto early = bench.number;
   ASSERT_EQ(bench.send(start + 150ms), 1);  // unanswered, so again
-  EXPECT_FALSE(bench.all.saw_gone(ticket, early, false, start + 160ms));
+  EXPECT_FALSE(bench.all.on_gone(ticket, early, false, start + 160ms));
   EXPECT_FALSE(bench.all.empty());
-  EXPECT_TRUE(bench.all.saw_gone(ticket, bench.number, false, start + 170ms));
+  EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, start + 170ms));
 }
 
 TEST(Orphans, AnAnswerToAnyWithdrawalSentAfterRefusedAfterIsFinal) {
   Bench bench;
   const auto ticket = bench.add(start + 10ms);
   bench.send(start);
-  bench.all.saw_failed(ticket, start);
+  bench.all.on_failed(ticket, start);
   ASSERT_EQ(bench.send(start + 50ms), 1);
   const auto spent = bench.number;
-  ASSERT_EQ(bench.send(start + 250ms), 1);  // a slow network: again before the answer comes
-  EXPECT_TRUE(bench.all.saw_gone(ticket, spent, false, start + 260ms));
+  ASSERT_EQ(bench.send(start + 250ms), 1);  // a slow network: again before the reply comes
+  EXPECT_TRUE(bench.all.on_gone(ticket, spent, false, start + 260ms));
 }
 
 TEST(Orphans, NotHeldIsNotFinalIfRefusedAfterIsUnknown) {
@@ -143,7 +143,7 @@ TEST(Orphans, NotHeldIsNotFinalIfRefusedAfterIsUnknown) {
   Deadline now = start;
   for (const Millis pause : {50ms, 100ms, 200ms}) {
     ASSERT_EQ(bench.send(now), 1);
-    ASSERT_FALSE(bench.all.saw_gone(ticket, bench.number, false, now));
+    ASSERT_FALSE(bench.all.on_gone(ticket, bench.number, false, now));
     ASSERT_EQ(bench.all.next(), now + pause);
     now = bench.all.next();
   }
@@ -165,13 +165,13 @@ TEST(Orphans, AnOrphanIsRemovedWhenItsTtlHasPassed) {
 
 TEST(Orphans, TheOldestOrphanIsRemovedIfThereAreTooMany) {
   Bench bench;
-  for (std::size_t i = 0; i < Orphans::most; ++i) bench.add(Deadline::min(), start + 1h, std::to_string(i));
+  for (std::size_t i = 0; i < Orphans::max_entries; ++i) bench.add(Deadline::min(), start + 1h, std::to_string(i));
   for (std::size_t i = 0; i < 3; ++i) {
     const auto dropped = bench.all.add({"k", "new", op_timeout, {}, start + 1h}, start);
     ASSERT_TRUE(dropped);
     EXPECT_EQ(dropped->token, std::to_string(i));
   }
-  EXPECT_EQ(bench.all.over(start + 1h).size(), Orphans::most);
+  EXPECT_EQ(bench.all.over(start + 1h).size(), Orphans::max_entries);
 }
 
 TEST(Orphans, AForgottenOrphanIsNotWithdrawnButTheOthersAre) {
@@ -182,7 +182,7 @@ TEST(Orphans, AForgottenOrphanIsNotWithdrawnButTheOthersAre) {
   bench.all.forget("first");
   bench.all.forget("nobody");
   EXPECT_EQ(bench.send(start), 1);
-  EXPECT_TRUE(bench.all.saw_gone(second, bench.number, true, start));
+  EXPECT_TRUE(bench.all.on_gone(second, bench.number, true, start));
   EXPECT_TRUE(bench.all.empty());
 }
 
@@ -191,19 +191,19 @@ TEST(Orphans, HurryMakesAllWithdrawalsDueAndTheFirstAnswerFinal) {
   const auto ticket = bench.add(start + 1min);
   bench.add();
   bench.send(start);
-  bench.all.saw_gone(ticket, bench.number, false, start);
+  bench.all.on_gone(ticket, bench.number, false, start);
   ASSERT_EQ(bench.send(start + 10ms), 0);
   bench.all.hurry(start + 10ms);
   EXPECT_EQ(bench.all.next(), start + 10ms);
   EXPECT_EQ(bench.send(start + 10ms), 2);
-  EXPECT_TRUE(bench.all.saw_gone(ticket, bench.number, false, start + 11ms)) << "there is no time to wait for more";
+  EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, start + 11ms)) << "there is no time to wait for more";
 }
 
 TEST(Orphans, AnswersForUnknownTicketsAreIgnored) {
   Bench bench;
   bench.add();
-  EXPECT_FALSE(bench.all.saw_gone(99, 1, true, start));
-  bench.all.saw_failed(99, start);
+  EXPECT_FALSE(bench.all.on_gone(99, 1, true, start));
+  bench.all.on_failed(99, start);
   EXPECT_EQ(bench.all.next(), start);
   EXPECT_FALSE(bench.all.empty());
 }

@@ -1,4 +1,4 @@
-// QueueServer, on which the worlds rest, does what the scripts do.
+// QueueServer, on which the simulations rest, does what the scripts do.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -22,9 +22,9 @@ constexpr std::array<std::string_view, 2> keys{"first", "second"};
 // A client that asks for a lease. Its token never changes, so some requests come late: after the wait or the
 // lease that they belong to.
 struct Asker {
-  std::string token, inbox;
+  std::string token, subscription;
   std::size_t lease{};
-  bool heard{false};
+  bool subscribed{false};
   Millis ttl{}, lifetime{}, min_hold{};  // min_hold: 0: none
   std::int64_t arrival{0};
   std::string entry{};
@@ -38,13 +38,13 @@ class QueueModel {
     no_count_ = dice.chance(10);
     for (std::size_t i = 0; i < 5; ++i) {
       const std::string number = std::to_string(i);
-      Asker& asker = askers_.emplace_back(Asker{.token = "asker" + number, .inbox = number, .lease = i / 4});
-      asker.heard = dice.chance(60);
-      if (!asker.heard) asker.inbox += "deaf";
+      Asker& asker = askers_.emplace_back(Asker{.token = "asker" + number, .subscription = number, .lease = i / 4});
+      asker.subscribed = dice.chance(60);
+      if (!asker.subscribed) asker.subscription += "deaf";
       asker.ttl = Millis(1 + dice.one_of(200));
       asker.lifetime = Millis(3 + dice.one_of(600));
       if (dice.chance(30)) asker.min_hold = Millis(1 + dice.one_of(300));
-      if (asker.heard) leases_[asker.lease].subscribe(static_cast<QueueServer::Inbox>(i + 1));
+      if (asker.subscribed) leases_[asker.lease].subscribe(static_cast<QueueServer::SubscriptionId>(i + 1));
     }
     for (QueueServer& lease : leases_) {
       lease.no_publish = no_publish_;
@@ -98,57 +98,59 @@ class QueueModel {
   }
 
   Compared ask(StillServer& server, Asker& asker, Token token, Dice& dice) {
-    static constexpr std::array hows{Ask::once, Ask::queue, Ask::queue, Ask::reserve, Ask::last};
+    static constexpr std::array hows{QueueMode::once, QueueMode::queue, QueueMode::queue, QueueMode::reserve,
+                                     QueueMode::last};
     static constexpr std::array names{"tries", "asks for a place", "asks for a place to be reserved",
                                       "asks for the last time"};
-    const Ask how = hows[dice.one_of(hows.size())];
+    const QueueMode how = hows[dice.one_of(hows.size())];
     const std::int64_t not_after = now_ + (dice.chance(8) ? static_cast<std::int64_t>(dice.one_of(3)) - 2 : 1'000'000);
     QueueServer& lease = leases_[asker.lease];
-    const QueueServer::Answer answer = lease.acquire({.token = token,
-                                                      .how = how,
-                                                      .ttl = std::max(asker.ttl, asker.min_hold),
-                                                      .lifetime = asker.lifetime,
-                                                      .inbox = static_cast<QueueServer::Inbox>(token),
-                                                      .arrival = asker.arrival,
-                                                      .not_after = not_after},
-                                                     now_);
+    const QueueServer::Reply reply = lease.acquire({.token = token,
+                                                    .how = how,
+                                                    .ttl = std::max(asker.ttl, asker.min_hold),
+                                                    .lifetime = asker.lifetime,
+                                                    .subscription = static_cast<QueueServer::SubscriptionId>(token),
+                                                    .arrival = asker.arrival,
+                                                    .not_after = not_after},
+                                                   now_);
     AcquireRequest request{.key = keys[asker.lease], .token = asker.token, .ttl = std::max(asker.ttl, asker.min_hold)};
     request.holder = "host:1";
     request.label = asker.token;
-    if (how != Ask::once) QueueEntry::write(asker.entry, asker.token, request, asker.lifetime, asker.inbox);
-    const WaiterWords waiter{how == Ask::last ? "l" : "q", asker.entry, asker.arrival, asker.lifetime,
-                             how == Ask::queue ? std::string_view(asker.inbox) : "-"};
+    if (how != QueueMode::once)
+      QueueEntry::write(asker.entry, asker.token, request, asker.lifetime, asker.subscription);
+    const WaiterWords waiter{how == QueueMode::last ? "l" : "q", asker.entry, asker.arrival, asker.lifetime,
+                             how == QueueMode::queue ? std::string_view(asker.subscription) : "-"};
     encode_acquire(server.script(not_after), retention, request, StillServer::deadline,
-                   how == Ask::once ? nullptr : &waiter);
+                   how == QueueMode::once ? nullptr : &waiter);
     const bool lost = dice.chance(10);  // on the way back
-    if (answer.said == QueueServer::Said::queued && !lost) asker.arrival = answer.arrival;
+    if (reply.status == QueueServer::Status::queued && !lost) asker.arrival = reply.arrival;
     return {asker.token + " " + names[static_cast<std::size_t>(how)] + (not_after < now_ ? ", too late" : "") +
                 (lost ? ", and the answer is lost" : ""),
-            text_of(answer), [](StillServer& at) { return text_of(decode_acquire(at.answer())); }};
+            text_of(reply), [](StillServer& at) { return text_of(decode_acquire(at.response())); }};
   }
 
-  static std::string text_of(const QueueServer::Answer& answer) {
-    switch (answer.said) {
-      case QueueServer::Said::too_late: return "too late";
-      case QueueServer::Said::acquired: return "granted, with fence " + std::to_string(answer.fence);
-      case QueueServer::Said::busy: return "busy, for " + ms(answer.place.remaining);
-      case QueueServer::Said::queued: return text_of(answer.place, answer.arrival);
+  static std::string text_of(const QueueServer::Reply& reply) {
+    switch (reply.status) {
+      case QueueServer::Status::too_late: return "too late";
+      case QueueServer::Status::acquired: return "granted, with fence " + std::to_string(reply.fence);
+      case QueueServer::Status::busy: return "busy, for " + ms(reply.position.remaining);
+      case QueueServer::Status::queued: return text_of(reply.position, reply.arrival);
     }
     return "";
   }
-  static std::string text_of(const AcquireReply& answer) {
-    if (answer.too_late) return "too late";
-    if (const auto* granted = std::get_if<Granted>(&answer.outcome)) {
+  static std::string text_of(const AcquireReply& reply) {
+    if (reply.too_late) return "too late";
+    if (const auto* granted = std::get_if<Granted>(&reply.outcome)) {
       return "granted, with fence " + std::to_string(static_cast<std::uint64_t>(granted->fence));
     }
-    if (answer.place) return text_of(*answer.place, answer.arrival);
-    if (const auto* busy = std::get_if<Busy>(&answer.outcome)) return "busy, for " + ms(busy->remaining);
-    return std::get<Error>(answer.outcome).detail;
+    if (reply.position) return text_of(*reply.position, reply.arrival);
+    if (const auto* busy = std::get_if<Busy>(&reply.outcome)) return "busy, for " + ms(busy->remaining);
+    return std::get<Error>(reply.outcome).detail;
   }
-  static std::string text_of(const QueuePlace& place, std::int64_t arrival) {
-    return "queued, behind " + std::to_string(place.ahead) + ", busy for " + ms(place.remaining) +
-           (place.foreign ? " with a stranger" : "") + (place.heard ? ", " : ", not heard, ") + "came at " +
-           std::to_string(arrival - beginning) + " us";
+  static std::string text_of(const QueuePosition& position, std::int64_t arrival) {
+    return "queued, behind " + std::to_string(position.ahead) + ", busy for " + ms(position.remaining) +
+           (position.foreign ? " with a stranger" : "") + (position.subscribed ? ", " : ", not subscribed, ") +
+           "came at " + std::to_string(arrival - beginning) + " us";
   }
 
   Compared release(StillServer& server, Asker& asker, Token token, Dice& dice) {
@@ -159,9 +161,9 @@ class QueueModel {
                    {keys[asker.lease], asker.token, ReleaseKind::release, min_hold, asker.entry});
     return {asker.token + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""),
             released ? "released" : "not held", [](StillServer& at) {
-              const Released answer = decode_release(at.answer(), ReleaseKind::withdraw);
-              if (answer.outcome == ReleaseOutcome::released) return std::string("released");
-              return answer.outcome == ReleaseOutcome::not_held ? "not held" : answer.error.detail;
+              const Released reply = decode_release(at.response(), ReleaseKind::withdraw);
+              if (reply.outcome == ReleaseOutcome::released) return std::string("released");
+              return reply.outcome == ReleaseOutcome::not_held ? "not held" : reply.error.detail;
             }};
   }
 
@@ -173,9 +175,9 @@ class QueueModel {
     if (adopts) encode_adopt(server.script(), retention, {key, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), retention, {key, asker.token, asker.ttl}, true);
     return {asker.token + " renews", renewed ? "renewed" : "lost", [adopts](StillServer& at) {
-              const Renewal answer = adopts ? decode_adopt(at.answer()) : decode_renew(at.answer());
-              if (answer.outcome == RenewOutcome::renewed) return std::string("renewed");
-              return answer.outcome == RenewOutcome::lost ? "lost" : answer.error.detail;
+              const Renewal reply = adopts ? decode_adopt(at.response()) : decode_renew(at.response());
+              if (reply.outcome == RenewOutcome::renewed) return std::string("renewed");
+              return reply.outcome == RenewOutcome::lost ? "lost" : reply.error.detail;
             }};
   }
 
@@ -187,7 +189,7 @@ class QueueModel {
     return {"a stranger sets the key", "", [](StillServer&) { return std::string(); }};
   }
 
-  // The answer, what the server has then, and what it has told the waiters.
+  // The reply, what the server has then, and what it has told the waiters.
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {
     encode_inspect(server.script(), keys[which]);
     server.mark();
@@ -202,7 +204,7 @@ class QueueModel {
     for (const Token waiter : lease.waiting()) text += " " + askers_[waiter - 1].token;
     for (const QueueServer::Wake& wake : lease.wakes) {
       const Asker& asker = askers_[wake.token - 1];
-      if (!asker.heard) continue;
+      if (!asker.subscribed) continue;
       text += "\n    told: " + asker.token;
       if (wake.fence == 0) continue;
       text += " " + std::to_string(wake.fence) + " " + std::to_string(wake.time) + " " + std::string(keys[which]);
@@ -211,14 +213,14 @@ class QueueModel {
     lease.turns.clear();
     compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
       std::string real = answered(at);
-      const Result<LeaseInfo> info = decode_inspect(at.answer());
+      const Result<LeaseInfo> info = decode_inspect(at.response());
       if (!info.has_value()) return real + info.error().detail;
       const LeaseInfo& now = info.value();
       real += now.held ? "\n    held by " + now.label + " for " + ms(now.remaining) : "\n    free";
       if (now.given_back) real += ", given back";
       real += ", fence " + std::to_string(static_cast<std::uint64_t>(now.fence)) + ", waiting:";
       for (const QueuedWaiter& waiter : now.waiting) real += " " + waiter.label;
-      for (const std::string& message : at.heard()) real += "\n    told: " + message;
+      for (const std::string& message : at.published()) real += "\n    told: " + message;
       return real;
     };
     return compared;

@@ -9,8 +9,8 @@ using namespace detail;
 
 namespace {
 
-constexpr int most_steps = 512;
-constexpr int most_hinted = 3;
+constexpr int max_steps = 512;
+constexpr int max_hinted = 3;
 
 constexpr std::int64_t micros(Millis d) noexcept { return d.count() * 1'000; }
 
@@ -18,62 +18,65 @@ std::int64_t last_of(Millis ttl, std::int64_t now) noexcept { return now / 1'000
 
 }  // namespace
 
-bool QueueServer::hears(Inbox inbox) const noexcept { return std::ranges::find(heard_, inbox) != heard_.end(); }
+bool QueueServer::has_subscriber(SubscriptionId subscription) const noexcept {
+  return std::ranges::find(subscribers_, subscription) != subscribers_.end();
+}
 
-QueueServer::Answer QueueServer::acquire(const Question& question, std::int64_t now) {
-  Answer answer{.said = Said::busy, .time = now};
-  answer.place.server_time = now;
+QueueServer::Reply QueueServer::acquire(const Request& request, std::int64_t now) {
+  Reply reply{.status = Status::busy, .time = now};
+  reply.position.server_time = now;
   forget_expired(now);
-  const Token token = question.token;
+  const Token token = request.token;
   bool mine = value_ == token;
   // A mere try is told who holds it, however late it comes.
-  if (now > question.not_after && (value_ == 0 || mine || question.how != Ask::once)) {
-    answer.said = Said::too_late;
-    return answer;
+  if (now > request.not_after && (value_ == 0 || mine || request.how != QueueMode::once)) {
+    reply.status = Status::too_late;
+    return reply;
   }
-  answer.place.remaining = Millis{0};
-  if (mine && given_back_) return answer;
+  reply.position.remaining = Millis{0};
+  if (mine && given_back_) return reply;
   if (mine) {
-    last_ = std::max(last_, last_of(question.ttl, now));
+    last_ = std::max(last_, last_of(request.ttl, now));
   } else if (value_ == 0) {
     const auto earlier = std::ranges::find(queue_, token, &Entry::token);
-    const std::int64_t arrival = earlier != queue_.end() ? earlier->arrival : question.arrival;
+    const std::int64_t arrival = earlier != queue_.end() ? earlier->arrival : request.arrival;
     const auto turn = hand_over(token, 0, now);
     mine = turn == token || turn == Token{0};
-    if (mine) grant(token, question.ttl, now, arrival != 0 ? arrival : now);
+    if (mine) grant(token, request.ttl, now, arrival != 0 ? arrival : now);
   }
   if (mine) {
     drop(token);
-    answer.said = Said::acquired;
-    answer.fence = fence_;
-    return answer;
+    reply.status = Status::acquired;
+    reply.fence = fence_;
+    return reply;
   }
-  if (value_ != 0) answer.place.remaining = remaining(now);  // else too many dead ones are ahead
-  answer.place.foreign = value_ >= foreign;
-  if (question.how == Ask::last) drop(token);
-  if (question.how == Ask::once || question.how == Ask::last) return answer;
-  answer.said = Said::queued;
-  answer.place.ahead = place(question, now);
-  answer.arrival = queue_[answer.place.ahead].arrival;
-  if (question.how == Ask::queue) answer.place.heard = no_count ? uncounted_is_heard : hears(question.inbox);
-  return answer;
+  if (value_ != 0) reply.position.remaining = remaining(now);  // else too many dead ones are ahead
+  reply.position.foreign = value_ >= foreign;
+  if (request.how == QueueMode::last) drop(token);
+  if (request.how == QueueMode::once || request.how == QueueMode::last) return reply;
+  reply.status = Status::queued;
+  reply.position.ahead = position(request, now);
+  reply.arrival = queue_[reply.position.ahead].arrival;
+  if (request.how == QueueMode::queue)
+    reply.position.subscribed = no_count ? uncounted_is_subscribed : has_subscriber(request.subscription);
+  return reply;
 }
 
-std::size_t QueueServer::place(const Question& question, std::int64_t now) {
-  const Token token = question.token;
-  const Inbox inbox = question.how == Ask::queue ? question.inbox : 0;
+std::size_t QueueServer::position(const Request& request, std::int64_t now) {
+  const Token token = request.token;
+  const SubscriptionId subscription = request.how == QueueMode::queue ? request.subscription : 0;
   auto entry = std::ranges::find(queue_, token, &Entry::token);
   if (entry == queue_.end()) {
-    const std::int64_t arrival = question.arrival != 0 ? question.arrival : now;
+    const std::int64_t arrival = request.arrival != 0 ? request.arrival : now;
     const auto order = [](const Entry& each) { return std::pair(each.arrival, each.token); };
     entry = std::ranges::upper_bound(queue_, std::pair(arrival, token), {}, order);
-    entry = queue_.insert(entry, {token, question.ttl, question.lifetime, inbox, arrival});
+    entry = queue_.insert(entry, {token, request.ttl, request.lifetime, subscription, arrival});
   }
-  entry->inbox = inbox;
+  entry->subscription = subscription;
   const std::int64_t waited = now - entry->arrival;
-  if (question.arrival != 0 && (waited >= question.lifetime.count() * 250 || waited < 0)) {
+  if (request.arrival != 0 && (waited >= request.lifetime.count() * 250 || waited < 0)) {
     std::erase_if(seen_, [&](const Stamp& stamp) { return stamp.token == token; });
-    seen_.push_back({token, std::llrint(static_cast<double>(now) / 1e3) + question.lifetime.count()});
+    seen_.push_back({token, std::llrint(static_cast<double>(now) / 1e3) + request.lifetime.count()});
   }
   turns.push_back({Fate::placed, token, entry->arrival});
   return static_cast<std::size_t>(entry - queue_.begin());
@@ -96,9 +99,9 @@ bool QueueServer::release(Token token, std::int64_t now, std::optional<Millis> m
     meta_expiry_ = meta_expiry(fence_, remaining(now), retention, now);
     int hinted = 0;
     for (const Entry& entry : queue_) {
-      if (no_publish || hinted == most_hinted) break;
-      if (entry.inbox == 0 || !hears(entry.inbox)) continue;
-      wakes.push_back({entry.inbox, entry.token, 0, now});
+      if (no_publish || hinted == max_hinted) break;
+      if (entry.subscription == 0 || !has_subscriber(entry.subscription)) continue;
+      wakes.push_back({entry.subscription, entry.token, 0, now});
       ++hinted;
     }
     return true;
@@ -126,23 +129,24 @@ bool QueueServer::set(Token token, Millis ttl, std::int64_t now) {
 }
 
 std::optional<QueueServer::Token> QueueServer::hand_over(Token stop_at, Token leaving, std::int64_t now) {
-  for (int step = 0; step < most_steps; ++step) {
+  for (int step = 0; step < max_steps; ++step) {
     if (queue_.empty()) return Token{0};
     const Entry entry = queue_.front();
     const bool dead = stale(entry, now);
     drop(entry.token);
     if (entry.token == leaving) continue;
     if (entry.token == stop_at) return stop_at;
-    if (dead || (entry.inbox != 0 && !no_count && !hears(entry.inbox))) {
+    if (dead || (entry.subscription != 0 && !no_count && !has_subscriber(entry.subscription))) {
       turns.push_back({dead ? Fate::passed_by_as_stale : Fate::passed_by_as_deaf, entry.token, entry.arrival});
       continue;
     }
-    const bool announced = entry.inbox != 0 && !no_count && !no_publish;
+    const bool announced = entry.subscription != 0 && !no_count && !no_publish;
     grant(entry.token, announced ? entry.ttl : Millis(std::lrint(static_cast<double>(entry.lifetime.count()) / 2)), now,
           entry.arrival);
     turns.back().announced = announced;
-    turns.back().kept = !announced;
-    if (entry.inbox != 0 && !no_publish) wakes.push_back({entry.inbox, entry.token, announced ? fence_ : 0, now});
+    turns.back().reserved = !announced;
+    if (entry.subscription != 0 && !no_publish)
+      wakes.push_back({entry.subscription, entry.token, announced ? fence_ : 0, now});
     return entry.token;
   }
   return std::nullopt;
@@ -191,7 +195,7 @@ void QueueServer::lose_queue() noexcept {
 }
 
 void QueueServer::restart(bool empty) noexcept {
-  heard_.clear();
+  subscribers_.clear();
   if (!empty) return;
   lose_queue();
   value_ = 0;
@@ -200,7 +204,8 @@ void QueueServer::restart(bool empty) noexcept {
 
 bool QueueServer::may_serve(Token token, std::int64_t now) const noexcept {
   const auto entry = std::ranges::find(queue_, token, &Entry::token);
-  return entry != queue_.end() && !stale(*entry, now) && (entry->inbox == 0 || no_count || hears(entry->inbox));
+  return entry != queue_.end() && !stale(*entry, now) &&
+         (entry->subscription == 0 || no_count || has_subscriber(entry->subscription));
 }
 
 }  // namespace redlease::testing_support

@@ -10,31 +10,31 @@ namespace redlease::testing_support {
 using namespace detail;
 
 // One lease and its queue on a server: what the scripts do, without the strings. Times are the server's, in
-// microseconds. queue_against_server_test.cpp compares it with a real one. It leaves out what no world
+// microseconds. queue_against_server_test.cpp compares it with a real one. It leaves out what no simulation
 // needs: the expiry of the queue, floors for fences, and keys of other types.
 class QueueServer {
  public:
   using Token = std::uint64_t;                             // 0: none
-  using Inbox = std::uint32_t;                             // 0: none
+  using SubscriptionId = std::uint32_t;                    // 0: none
   static constexpr Token foreign{std::uint64_t{1} << 40};  // tokens from there on are none of ours
 
-  struct Question {
+  struct Request {
     Token token{};
-    Ask how{};
+    QueueMode how{};
     Millis ttl{}, lifetime{};
-    Inbox inbox{};
+    SubscriptionId subscription{};
     std::int64_t arrival{}, not_after{};  // arrival: 0 the first time
   };
-  enum class Said : std::uint8_t { too_late, acquired, busy, queued };
-  struct Answer {
-    Said said{};
+  enum class Status : std::uint8_t { too_late, acquired, busy, queued };
+  struct Reply {
+    Status status{};
     std::uint64_t fence{};
     std::int64_t arrival{}, time{};
-    QueuePlace place{};
+    QueuePosition position{};
   };
   // To a waiter. Fence 0: a hint.
   struct Wake {
-    Inbox inbox{};
+    SubscriptionId subscription{};
     Token token{};
     std::uint64_t fence{};
     std::int64_t time{};
@@ -45,19 +45,19 @@ class QueueServer {
     Fate fate{};
     Token token{};
     std::int64_t arrival{};
-    bool kept{false}, announced{false};  // how it was granted; neither: by its own question
+    bool reserved{false}, announced{false};  // how it was granted; neither: by its own request
   };
 
-  Answer acquire(const Question&, std::int64_t now);
+  Reply acquire(const Request&, std::int64_t now);
   // Also leaves the queue. Whether it was held. With a min_hold it stays until then, but cannot be had back.
   bool release(Token, std::int64_t now, std::optional<Millis> min_hold = {});
   bool renew(Token, Millis ttl, std::int64_t now);
   // SET NX PX.
   bool set(Token, Millis ttl, std::int64_t now);
 
-  void subscribe(Inbox inbox) { heard_.push_back(inbox); }
-  void unsubscribe(Inbox inbox) noexcept { std::erase(heard_, inbox); }
-  bool hears(Inbox inbox) const noexcept;
+  void subscribe(SubscriptionId subscription) { subscribers_.push_back(subscription); }
+  void unsubscribe(SubscriptionId subscription) noexcept { std::erase(subscribers_, subscription); }
+  bool has_subscriber(SubscriptionId subscription) const noexcept;
   void lose_queue() noexcept;
   void restart(bool empty) noexcept;
 
@@ -73,15 +73,15 @@ class QueueServer {
 
   Millis retention{600'000};
   bool no_publish{false}, no_subscribe{false}, no_count{false};
-  bool uncounted_is_heard{true};  // what a waiter is told where nobody can count
-  std::vector<Wake> wakes;        // for the world to take and deliver
-  std::vector<Turn> turns;        // and to check
+  bool uncounted_is_subscribed{true};  // what a waiter is told where nobody can count
+  std::vector<Wake> wakes;             // for the simulation to take and deliver
+  std::vector<Turn> turns;             // and to check
 
  private:
   struct Entry {
     Token token{};
     Millis ttl{}, lifetime{};
-    Inbox inbox{};
+    SubscriptionId subscription{};
     std::int64_t arrival{};
   };
   struct Stamp {
@@ -94,7 +94,7 @@ class QueueServer {
   bool stale(const Entry&, std::int64_t now) const noexcept;
   void grant(Token, Millis ttl, std::int64_t now, std::int64_t arrival);
   void drop(Token) noexcept;
-  std::size_t place(const Question&, std::int64_t now);
+  std::size_t position(const Request&, std::int64_t now);
 
   Token value_{0};
   std::int64_t last_{0};  // the millisecond in which the lease expires: it exists until the end of it
@@ -105,7 +105,7 @@ class QueueServer {
   std::int64_t meta_expiry_{meta_stays};
   std::vector<Entry> queue_;  // by arrival, then by token
   std::vector<Stamp> seen_;
-  std::vector<Inbox> heard_;
+  std::vector<SubscriptionId> subscribers_;
 };
 
 }  // namespace redlease::testing_support

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "plan/quorum_round.hpp"
-#include "world.hpp"
+#include "simulation.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -31,7 +31,7 @@ struct Known {
   std::uint64_t granted{}, stored{}, holder{};
 };
 
-// A round and the answers that it gets, delivered one by one as QuorumRun does.
+// A round and the replies that it gets, delivered one by one as QuorumRun does.
 struct Play {
   explicit Play(std::size_t count) : nodes(count), round(count, begun) {}
 
@@ -40,9 +40,9 @@ struct Play {
         all.begin(), all.end(), [&](const Known& one) { return &one < all.data() + nodes && one.is == is; }));
   }
   std::uint64_t highest() const {
-    std::uint64_t most = 0;
-    for (const Known& one : all) most = one.is == Known::Is::ours ? std::max(most, one.stored) : most;
-    return most;
+    std::uint64_t largest = 0;
+    for (const Known& one : all) largest = one.is == Known::Is::ours ? std::max(largest, one.stored) : largest;
+    return largest;
   }
 
   // The reference. The lease is acquired with a fence that a majority stores and none of it had exceeded.
@@ -76,16 +76,16 @@ struct Play {
       case First::grants_high:
         one.is = Known::Is::ours;
         one.granted = one.stored = what == First::grants_low ? low : high;
-        return round.saw_granted(node, FencingToken{one.granted}, begun);
+        return round.on_granted(node, FencingToken{one.granted}, begun);
       case First::busy_alice:
       case First::busy_bob:
         one.is = Known::Is::anothers;
         one.holder = what == First::busy_alice ? alice : bob;
-        return round.saw_busy(node, one.holder, begun);
+        return round.on_busy(node, one.holder, begun);
       case First::unknown:
       case First::unavailable:
         one.is = what == First::unknown ? Known::Is::in_doubt : Known::Is::untouched;
-        return round.saw_failure(node, what == First::unknown, begun);
+        return round.on_failure(node, what == First::unknown, begun);
       case First::silent: return;
     }
   }
@@ -94,12 +94,12 @@ struct Play {
     const std::uint64_t to = std::exchange(raising[node], 0);
     if (what == Second::raised) {
       one.stored = to;
-      return round.saw_raised(node, FencingToken{to});
+      return round.on_raised(node, FencingToken{to});
     }
     silent[node] = what == Second::silent;
     if (silent[node]) return;
     one.is = what == Second::unknown ? Known::Is::in_doubt : Known::Is::untouched;
-    round.saw_failure(node, what == Second::unknown, begun);
+    round.on_failure(node, what == Second::unknown, begun);
   }
 
   // Sends what is to be sent now. Whether the round is over.
@@ -135,7 +135,7 @@ struct Play {
 
 using Plan = std::array<First, 5>;
 
-// Continues with every answer that may come next.
+// Continues with every reply that may come next.
 void play_on(Play play, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
   const bool over = play.proceed();
   play.check();
@@ -208,10 +208,10 @@ TEST(QuorumRound, DecidesAsDefinedForManyAnswersOfFiveServers) {
 
 TEST(QuorumRound, AServerWithALowerFenceIsAskedOnlyOnceToRaiseIt) {
   AcquireRound round(3, begun);
-  round.saw_granted(0, FencingToken{high}, begun);
-  round.saw_granted(1, FencingToken{high}, begun);
+  round.on_granted(0, FencingToken{high}, begun);
+  round.on_granted(1, FencingToken{high}, begun);
   EXPECT_EQ(round.outcome(), Outcome::acquired);
-  round.saw_granted(2, FencingToken{low}, begun);
+  round.on_granted(2, FencingToken{low}, begun);
   EXPECT_EQ(round.raise(0), std::nullopt);
   EXPECT_EQ(round.raise(2), FencingToken{high});
   EXPECT_EQ(round.raise(2), std::nullopt) << "each is returned once";
@@ -219,18 +219,18 @@ TEST(QuorumRound, AServerWithALowerFenceIsAskedOnlyOnceToRaiseIt) {
 
 TEST(QuorumRound, TheMainHolderIsTheOneWithTheMostServers) {
   AcquireRound round(5, begun);
-  round.saw_busy(0, alice, begun);
-  for (const std::size_t node : {1U, 2U}) round.saw_busy(node, bob, begun);
-  round.saw_busy(3, bob + 1, begun);
+  round.on_busy(0, alice, begun);
+  for (const std::size_t node : {1U, 2U}) round.on_busy(node, bob, begun);
+  round.on_busy(3, bob + 1, begun);
   EXPECT_EQ(round.main_holder(), bob);
 }
 
 TEST(QuorumRound, AContendedRoundDoesNotWaitForAServerThatIsMuchSlower) {
   AcquireRound quick(3, begun), slow(3, begun);
   for (const auto& [round, took] : {std::pair(&quick, 1ms), std::pair(&slow, 100ms)}) {
-    round->saw_granted(0, FencingToken{low}, begun + took / 2);
+    round->on_granted(0, FencingToken{low}, begun + took / 2);
     EXPECT_EQ(round->until(), Deadline::max());
-    round->saw_busy(1, alice, begun + took);
+    round->on_busy(1, alice, begun + took);
   }
   // Four times as long as a majority took, and at least 10 ms.
   EXPECT_EQ(quick.until(), begun + 1ms + 10ms);
@@ -239,19 +239,19 @@ TEST(QuorumRound, AContendedRoundDoesNotWaitForAServerThatIsMuchSlower) {
   EXPECT_TRUE(slow.decided(slow.until()));
   // A later answer moves nothing.
   AcquireRound five(5, begun);
-  for (const std::size_t node : {0U, 1U}) five.saw_granted(node, FencingToken{low}, begun + 100ms);
-  five.saw_busy(2, alice, begun + 100ms);
-  five.saw_busy(3, alice, begun + 300ms);
+  for (const std::size_t node : {0U, 1U}) five.on_granted(node, FencingToken{low}, begun + 100ms);
+  five.on_busy(2, alice, begun + 100ms);
+  five.on_busy(3, alice, begun + 300ms);
   EXPECT_EQ(five.until(), begun + 500ms);
 }
 
 TEST(QuorumRound, AnUncontendedRoundWaitsForASlowServer) {
   AcquireRound round(3, begun);
-  round.saw_granted(0, FencingToken{low}, begun + 1ms);
-  round.saw_failure(1, false, begun + 1ms);
+  round.on_granted(0, FencingToken{low}, begun + 1ms);
+  round.on_failure(1, false, begun + 1ms);
   EXPECT_EQ(round.until(), Deadline::max());
   EXPECT_FALSE(round.decided(begun + 1h));
-  round.saw_granted(2, FencingToken{low}, begun + 1h);
+  round.on_granted(2, FencingToken{low}, begun + 1h);
   EXPECT_EQ(round.outcome(), Outcome::acquired);
 }
 
@@ -264,7 +264,7 @@ TEST(QuorumBallot, CountsAsDefined) {
       Ballot ballot(nodes);
       std::array<Vote, 5> votes{};
       for (std::size_t i = 0, rest = number; i < nodes; ++i, rest /= 5) {
-        ballot.saw(i, votes[i] = static_cast<Vote>(rest % 5));
+        ballot.record(i, votes[i] = static_cast<Vote>(rest % 5));
       }
       // Whether a majority did it, if of the servers in doubt those in `did` did it.
       const auto done = [&](std::size_t did, bool unseen) {
@@ -277,7 +277,7 @@ TEST(QuorumBallot, CountsAsDefined) {
       };
       const std::size_t all = (std::size_t{1} << nodes) - 1;
       const auto refused = static_cast<std::size_t>(std::count(votes.begin(), votes.begin() + nodes, Vote::no));
-      ASSERT_EQ(ballot.carried(), done(0, false)) << number;
+      ASSERT_EQ(ballot.has_majority(), done(0, false)) << number;
       ASSERT_EQ(ballot.decided(), done(0, false) == done(all, false)) << number;
       ASSERT_EQ(ballot.may_be_done(), done(all, true)) << number;
       ASSERT_EQ(ballot.refused(), 2 * (nodes - refused) < nodes) << number;
@@ -287,13 +287,13 @@ TEST(QuorumBallot, CountsAsDefined) {
 
 TEST(QuorumRound, FenceIsRaisedToTheSlowestClockOfTheMajority) {
   AcquireRound round(3, begun);
-  round.saw_granted(0, FencingToken{low}, begun, 900);
-  round.saw_granted(1, FencingToken{low}, begun, 50);
-  round.saw_granted(1, FencingToken{low}, begun, 0);  // the request was repeated
+  round.on_granted(0, FencingToken{low}, begun, 900);
+  round.on_granted(1, FencingToken{low}, begun, 50);
+  round.on_granted(1, FencingToken{low}, begun, 0);  // the request was repeated
   for (const std::size_t node : {0U, 1U}) {
     EXPECT_FALSE(round.decided(begun));
     EXPECT_EQ(round.raise(node), FencingToken{50});
-    round.saw_raised(node, FencingToken{50});
+    round.on_raised(node, FencingToken{50});
   }
   ASSERT_EQ(round.outcome(), Outcome::acquired);
   EXPECT_EQ(round.fence(), FencingToken{50});

@@ -13,21 +13,21 @@ namespace redlease::testing_support {
 class QuorumServer {
  public:
   using Token = std::uint64_t;  // 0: none
-  enum class Said : std::uint8_t { yes, busy, not_ours, put_back, too_late };
-  struct Answer {
-    Said said{};
+  enum class Status : std::uint8_t { yes, busy, not_ours, repaired, too_late };
+  struct Reply {
+    Status status{};
     std::uint64_t fence{};      // of acquire and raise; of renew: granted to another since; 0: not
     Token holder{};             // if it is busy; 0: the token was given back before
     std::int64_t fence_time{};  // of acquire
   };
 
   // `not_after`, `proposed`: 0: none.
-  Answer acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now, std::int64_t proposed);
+  Reply acquire(Token, Millis ttl, std::int64_t not_after, std::int64_t now, std::int64_t proposed);
   // `fence`: 0: the lease is not put back.
-  Answer renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false);
-  Answer raise(Token, std::uint64_t fence, std::int64_t now);
+  Reply renew(Token, Millis ttl, std::uint64_t fence, std::int64_t not_after, std::int64_t now, bool min_hold = false);
+  Reply raise(Token, std::uint64_t fence, std::int64_t now);
   // `unsettled`: an earlier request may still be on its way.
-  Answer release(Token, bool unsettled, std::int64_t now, std::optional<Millis> min_hold = {});
+  Reply release(Token, bool unsettled, std::int64_t now, std::optional<Millis> min_hold = {});
 
   Token holder(std::int64_t now) const noexcept { return now / 1'000 <= last_ ? holder_ : 0; }
   Millis remaining(std::int64_t now) const noexcept { return Millis(last_ - now / 1'000); }  // while it is held

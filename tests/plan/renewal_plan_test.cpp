@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "renewal_terms.hpp"
+#include "renewal_config.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -49,7 +49,7 @@ TEST(RenewalPlan, TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter)
     double sum = 0;
     Span low = Span::max(), high{};
     for (std::uint64_t seed = 0; seed < 10'000; ++seed) {
-      const auto next = fresh(terms(ttl), seed * 0x9E37'79B9'7F4A'7C15).next();
+      const auto next = fresh(config(ttl), seed * 0x9E37'79B9'7F4A'7C15).next();
       ASSERT_EQ(next.step, Step::renew);
       const Span after = next.at - start;
       low = std::min(low, after);
@@ -65,7 +65,7 @@ TEST(RenewalPlan, TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter)
 }
 
 TEST(RenewalPlan, EachRenewalHasItsOwnJitter) {
-  RenewalPlan plan = fresh(terms(1s));
+  RenewalPlan plan = fresh(config(1s));
   Deadline from = start;
   std::set<Span> seen;
   for (int i = 0; i < 1'000; ++i) {
@@ -75,22 +75,22 @@ TEST(RenewalPlan, EachRenewalHasItsOwnJitter) {
     ASSERT_LE(next.at - from, 367ms);
     seen.insert(next.at - from);
     from = next.at;
-    ASSERT_TRUE(plan.saw_renewed(plan.sent(from), from, from + 1ms));
-    ASSERT_EQ(plan.deadline(), full(terms(1s), from));
+    ASSERT_TRUE(plan.on_renewed(plan.sent(from), from, from + 1ms));
+    ASSERT_EQ(plan.deadline(), full(config(1s), from));
   }
   EXPECT_GT(seen.size(), 500U);
 }
 
 TEST(RenewalPlan, TheSameSeedGivesTheSameTimes) {
-  EXPECT_EQ(fail_on(fresh(terms(), 7)).renewals, fail_on(fresh(terms(), 7)).renewals);
-  EXPECT_NE(fail_on(fresh(terms(), 7)).renewals, fail_on(fresh(terms(), 8)).renewals);
+  EXPECT_EQ(fail_on(fresh(config(), 7)).renewals, fail_on(fresh(config(), 7)).renewals);
+  EXPECT_NE(fail_on(fresh(config(), 7)).renewals, fail_on(fresh(config(), 8)).renewals);
 }
 
 TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
   for (const Millis ttl : {10ms, 16ms, 40ms, 10'000ms}) {
     for (const int percent : {0, 1, 20, 30}) {
       for (std::uint64_t seed = 0; seed < 200; ++seed) {
-        KeepTerms t = terms(ttl);
+        RenewalConfig t = config(ttl);
         t.margin = Span(ttl) * percent / 100 + 2ms;
         const Span left = ttl - t.margin - Span(ttl) / 9;
         if (left < Span(1ms)) continue;
@@ -105,7 +105,7 @@ TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
 
 TEST(RenewalPlan, IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause) {
   for (const Span margin : {6'900us, 4'900us}) {  // of a drift of 0.49 and of 0.29
-    KeepTerms t = terms(10ms);
+    RenewalConfig t = config(10ms);
     t.margin = margin;
     t.stop_before = 5ms;
     RenewalPlan plan = fresh(t);
@@ -116,7 +116,7 @@ TEST(RenewalPlan, IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause)
     for (int i = 0; i < 100; ++i) {
       ASSERT_EQ(plan.next().step, Step::renew);
       const Deadline now = std::max(plan.next().at, from);
-      ASSERT_TRUE(plan.saw_renewed(plan.sent(now), now, now));
+      ASSERT_TRUE(plan.on_renewed(plan.sent(now), now, now));
       from = now;
     }
     EXPECT_GT(from - start, 150ms);
@@ -125,14 +125,14 @@ TEST(RenewalPlan, IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause)
 
 TEST(RenewalPlan, AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline) {
   for (const Millis ttl : {10ms, 30ms, 1'000ms, 86'400'000ms}) {
-    KeepTerms t = terms(ttl);
+    RenewalConfig t = config(ttl);
     RenewalPlan plan = fresh(t);
     std::vector<Span> pauses;
     Deadline now = plan.next().at;
     while (plan.next().step == Step::renew) {
       now = plan.next().at;
       ASSERT_LT(now, full(t));
-      plan.saw_failed(plan.sent(now), now);  // refused at once
+      plan.on_failed(plan.sent(now), now);  // refused at once
       if (plan.next().step == Step::renew) pauses.push_back(plan.next().at - now);
     }
     ASSERT_GE(pauses.size(), 3U) << ttl.count();
@@ -150,7 +150,7 @@ TEST(RenewalPlan, AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline) 
 TEST(RenewalPlan, AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain) {
   for (const Millis ttl : {10ms, 20ms, 30'000ms, 86'400'000ms}) {
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
-      RenewalPlan plan = fresh(terms(ttl), seed);
+      RenewalPlan plan = fresh(config(ttl), seed);
       const Deadline sent = plan.next().at;
       plan.sent(sent);
       ASSERT_EQ(plan.next().step, Step::give_up);
@@ -159,7 +159,7 @@ TEST(RenewalPlan, AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain) {
       ASSERT_EQ(plan.next().step, Step::renew) << ttl.count();
       ASSERT_GT(plan.next().at, sent + plan.op_timeout());
       ASSERT_LT(plan.next().at, plan.deadline());
-      const Course course = fail_on(fresh(terms(ttl), seed));
+      const Course course = fail_on(fresh(config(ttl), seed));
       ASSERT_GE(course.renewals.size(), 2U);
       ASSERT_LT(course.renewals.back(), plan.deadline());
       ASSERT_EQ(course.lost, plan.deadline());
@@ -168,45 +168,45 @@ TEST(RenewalPlan, AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain) {
 }
 
 TEST(RenewalPlan, AFailedRenewalDoesNotMoveTheDeadline) {
-  RenewalPlan plan = fresh(terms());
+  RenewalPlan plan = fresh(config());
   for (int i = 0; i < 10; ++i) {
-    plan.saw_failed(plan.sent(start + 3s), start + 4s);
-    EXPECT_EQ(plan.deadline(), full(terms()));
+    plan.on_failed(plan.sent(start + 3s), start + 4s);
+    EXPECT_EQ(plan.deadline(), full(config()));
     plan.sent(start + 4s);
     plan.gave_up(start + 5s);
-    EXPECT_EQ(plan.deadline(), full(terms()));
+    EXPECT_EQ(plan.deadline(), full(config()));
   }
 }
 
 TEST(RenewalPlan, ARenewalThatFailsShortlyBeforeTheDeadlineIsNotTriedAgain) {
   for (const Span left : {Span(599us), Span(1ns), Span(0), Span(-1s)}) {
-    RenewalPlan plan = fresh(terms());
-    plan.saw_failed(plan.sent(start + 9s), plan.deadline() - left);
+    RenewalPlan plan = fresh(config());
+    plan.on_failed(plan.sent(start + 9s), plan.deadline() - left);
     EXPECT_EQ(plan.next().step, Step::lose);
-    EXPECT_EQ(plan.next().at, full(terms()));
+    EXPECT_EQ(plan.next().at, full(config()));
   }
-  RenewalPlan plan = fresh(terms());
-  plan.saw_failed(plan.sent(start + 9s), plan.deadline() - 10ms);
+  RenewalPlan plan = fresh(config());
+  plan.on_failed(plan.sent(start + 9s), plan.deadline() - 10ms);
   EXPECT_EQ(plan.next().step, Step::renew);
   EXPECT_EQ(plan.next().at, plan.deadline() - 5ms);
 }
 
 TEST(RenewalPlan, AfterASuccessfulRenewalThePausesAreShortAgain) {
-  RenewalPlan plan = fresh(terms());
-  for (int i = 0; i < 3; ++i) plan.saw_failed(plan.sent(start + 4s), start + 4s);
-  ASSERT_TRUE(plan.saw_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
-  plan.saw_failed(plan.sent(start + 8s), start + 8s);
+  RenewalPlan plan = fresh(config());
+  for (int i = 0; i < 3; ++i) plan.on_failed(plan.sent(start + 4s), start + 4s);
+  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
+  plan.on_failed(plan.sent(start + 8s), start + 8s);
   EXPECT_LE(plan.next().at, start + 8s + 275ms);
 }
 
 TEST(RenewalPlan, NoRenewalMovesTheDeadlinePastTheEndOfMaxHold) {
-  KeepTerms t = terms();
+  RenewalConfig t = config();
   t.cap = start + 15s;
   RenewalPlan plan = fresh(t);
   EXPECT_EQ(plan.deadline(), full(t));
-  ASSERT_TRUE(plan.saw_renewed(plan.sent(start + 4s), start + 4s, start + 4s));
+  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 4s), start + 4s, start + 4s));
   EXPECT_EQ(plan.deadline(), full(t, start + 4s));
-  ASSERT_TRUE(plan.saw_renewed(plan.sent(start + 8s), start + 8s, start + 8s));
+  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 8s), start + 8s, start + 8s));
   EXPECT_EQ(plan.deadline(), t.cap);
   EXPECT_EQ(plan.next().step, Step::lose) << "nothing is renewed any more";
   EXPECT_EQ(plan.next().at, t.cap);
@@ -216,7 +216,7 @@ TEST(RenewalPlan, NoRenewalMovesTheDeadlinePastTheEndOfMaxHold) {
 
 TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
   for (const Span cap : {Span(5s), Span(1ns), Span(0), Span(-1s)}) {
-    KeepTerms t = terms();
+    RenewalConfig t = config();
     t.cap = start + cap;
     for (RenewalPlan plan : {fresh(t), RenewalPlan(t, Deadline::max(), 1)}) {
       EXPECT_EQ(plan.next().step, Step::lose);
@@ -229,21 +229,21 @@ TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
 
 TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
   for (const bool unsent : {true, false}) {
-    KeepTerms t = terms();
+    RenewalConfig t = config();
     t.cap = start + 12s;
     RenewalPlan plan = fresh(t);
     const auto first = plan.sent(start + 4s);
     plan.gave_up(start + 5s);
     const auto second = plan.sent(start + 5s);
-    ASSERT_TRUE(plan.saw_renewed(first, start + 4s, start + 5s + 1ms));
+    ASSERT_TRUE(plan.on_renewed(first, start + 4s, start + 5s + 1ms));
     ASSERT_EQ(plan.deadline(), t.cap);
-    unsent ? plan.saw_unsent(second, start + 5s + 2ms) : (void)plan.saw_failed(second, start + 5s + 2ms);
+    unsent ? plan.on_unsent(second, start + 5s + 2ms) : (void)plan.on_failed(second, start + 5s + 2ms);
     EXPECT_EQ(plan.next().step, Step::lose);
   }
 }
 
 TEST(RenewalPlan, TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed) {
-  KeepTerms t = terms();
+  RenewalConfig t = config();
   t.stop_before = 5s;  // half of the ttl, the most there may be
   const Course course = fail_on(fresh(t));
   EXPECT_EQ(course.asked, full(t) - 5s);
@@ -253,23 +253,23 @@ TEST(RenewalPlan, TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed
   RenewalPlan plan = fresh(t);
   EXPECT_EQ(plan.signal().step, Step::ask_to_stop);
   plan.asked();
-  ASSERT_TRUE(plan.saw_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
+  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
   EXPECT_EQ(plan.next().step, Step::renew);
   EXPECT_EQ(plan.signal().step, Step::lose) << "asked once";
   EXPECT_EQ(plan.signal().at, full(t, start + 5s));
 }
 
 TEST(RenewalPlan, ARenewalAlsoMovesTheTimeAtWhichTheWorkIsAskedToStop) {
-  KeepTerms t = terms();
+  RenewalConfig t = config();
   t.stop_before = 2s;
   RenewalPlan plan = fresh(t);
-  ASSERT_TRUE(plan.saw_renewed(plan.sent(start + 3s), start + 3s, start + 4s));
+  ASSERT_TRUE(plan.on_renewed(plan.sent(start + 3s), start + 3s, start + 4s));
   EXPECT_EQ(plan.signal().step, Step::ask_to_stop);
   EXPECT_EQ(plan.signal().at, full(t, start + 3s) - 2s);
 }
 
 TEST(RenewalPlan, ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline) {
-  KeepTerms t = terms();
+  RenewalConfig t = config();
   t.renew = false;
   t.stop_before = 1s;
   const Course course = fail_on(fresh(t));
@@ -279,7 +279,7 @@ TEST(RenewalPlan, ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline) {
 }
 
 TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {
-  RenewalPlan plan = fresh(terms());
+  RenewalPlan plan = fresh(config());
   Deadline now = start;
   for (int i = 0; i < 40; ++i) {
     const Deadline usual = plan.next().at;
@@ -287,7 +287,7 @@ TEST(RenewalPlan, RepairsBackOffUntilTheUsualRenewalComesFirst) {
     EXPECT_EQ(plan.next().at, i < 9 ? now + 10ms * (1 << i) : usual);
     EXPECT_EQ(plan.early() == 0ms, i < 9);
     now = plan.next().at;
-    ASSERT_TRUE(plan.saw_renewed(plan.sent(now), now, now));
+    ASSERT_TRUE(plan.on_renewed(plan.sent(now), now, now));
   }
 }
 

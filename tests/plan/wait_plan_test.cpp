@@ -1,4 +1,5 @@
-// When a waiter asks, and when it gives up. Its inbox: wait_plan_inbox_test.cpp; grants: wait_plan_grant_test.cpp.
+// When a waiter asks, and when it gives up. Its subscription: wait_plan_subscription_test.cpp; grants:
+// wait_plan_grant_test.cpp.
 #include "plan/wait_plan.hpp"
 
 #include <gtest/gtest.h>
@@ -8,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "wait_terms.hpp"
+#include "wait_config.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -19,46 +20,46 @@ using Pause = LeaseClock::duration;
 
 constexpr Deadline start = wait_start;
 
-WaitPlan::Terms no_queue(std::uint64_t seed, Deadline give_up = Deadline::max()) {
-  WaitPlan::Terms terms = patient(seed);
-  terms.queue = false;
-  terms.give_up = give_up;
-  return terms;
+WaitPlan::Config no_queue(std::uint64_t seed, Deadline give_up = Deadline::max()) {
+  WaitPlan::Config config = long_wait(seed);
+  config.queue = false;
+  config.give_up = give_up;
+  return config;
 }
 
 // The pauses that a plan makes when it is always told the same.
-std::vector<Pause> pauses(WaitPlan plan, std::size_t count, auto saw) {
+std::vector<Pause> pauses(WaitPlan plan, std::size_t count, auto on_reply) {
   std::vector<Pause> out;
   for (Deadline now = start; out.size() < count;) {
-    saw(plan, now);
+    on_reply(plan, now);
     if (plan.next(now).step != WaitPlan::Step::listen) break;
     out.push_back(pause_of(plan, now));
     now += out.back();
   }
   return out;
 }
-constexpr auto trouble = [](WaitPlan& plan, Deadline now) { plan.saw_trouble(now); };
-constexpr auto busy_for_long = [](WaitPlan& plan, Deadline now) { plan.saw_busy(now, 1h); };
-constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.saw_busy(now, std::nullopt); };
+constexpr auto failure = [](WaitPlan& plan, Deadline now) { plan.on_failure(now); };
+constexpr auto busy_for_long = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, 1h); };
+constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, std::nullopt); };
 
 TEST(WaitPlan, AWaiterAsksAtOnceEvenIfItsTimeIsOver) {
   for (const bool queue : {false, true}) {
     for (const Deadline give_up : {Deadline::max(), start, Deadline::min()}) {
-      WaitPlan::Terms terms = no_queue(1, give_up);
-      terms.queue = queue;
-      EXPECT_EQ(wants(WaitPlan(terms), start), "to ask once");
+      WaitPlan::Config config = no_queue(1, give_up);
+      config.queue = queue;
+      EXPECT_EQ(wants(WaitPlan(config), start), "to ask once");
     }
   }
 }
 
 TEST(WaitPlan, AVeryShortWaitIsOneRequestThatTakesNoPlaceInTheQueue) {
   for (const Pause wait : {Pause(0), Pause(1ms), Pause(20ms)}) {
-    WaitPlan::Terms terms = patient();
-    terms.give_up = start + wait;
-    terms.inbox = true;
-    WaitPlan plan(terms);
+    WaitPlan::Config config = long_wait();
+    config.give_up = start + wait;
+    config.subscribed = true;
+    WaitPlan plan(config);
     EXPECT_EQ(wants(plan, start), "to ask once");
-    plan.saw_busy(start, 5ms);
+    plan.on_busy(start, 5ms);
     EXPECT_EQ(wants(plan, start), "to give up");
     EXPECT_FALSE(plan.in_queue());
   }
@@ -68,7 +69,7 @@ TEST(WaitPlan, WithoutAQueueAWaiterPollsAndOpensNoInbox) {
   WaitPlan plan(no_queue(1));
   for (Deadline now = start; now < start + 1min; now += pause_of(plan, now)) {
     ASSERT_EQ(wants(plan, now), "to ask once");
-    plan.saw_busy(now, 1h);
+    plan.on_busy(now, 1h);
     ASSERT_EQ(wants(plan, now), "to listen");
   }
   EXPECT_FALSE(plan.in_queue());
@@ -77,7 +78,7 @@ TEST(WaitPlan, WithoutAQueueAWaiterPollsAndOpensNoInbox) {
 TEST(WaitPlan, PausesGrowBy60PercentWith25PercentOfJitter) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     double middle = 10e6;
-    for (const Pause pause : pauses(WaitPlan(patient(seed)), 12, trouble)) {
+    for (const Pause pause : pauses(WaitPlan(long_wait(seed)), 12, failure)) {
       EXPECT_GE(static_cast<double>(pause.count()), middle * 0.75 - 1);
       EXPECT_LE(static_cast<double>(pause.count()), middle * 1.25 + 1);
       middle = std::min(middle * 1.6, 200e6);
@@ -87,7 +88,7 @@ TEST(WaitPlan, PausesGrowBy60PercentWith25PercentOfJitter) {
 
 TEST(WaitPlan, PausesStayBetween7And250Ms) {
   for (const Pause pause : pauses(WaitPlan(no_queue(7)), 10'000, busy_for_ever)) {
-    EXPECT_LE(pause, Pause(WaitPlan::longest_interval));
+    EXPECT_LE(pause, Pause(WaitPlan::max_interval));
     EXPECT_GE(pause, 7ms);
   }
 }
@@ -106,8 +107,8 @@ TEST(WaitPlan, WithoutAQueueAWaiterAsksJustAfterTheHoldersTtlEnds) {
   std::set<Pause> seen;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     WaitPlan plan(no_queue(seed));
-    for (int i = 0; i < 20; ++i) plan.saw_trouble(start);
-    plan.saw_busy(start, 30ms);
+    for (int i = 0; i < 20; ++i) plan.on_failure(start);
+    plan.on_busy(start, 30ms);
     seen.insert(pause_of(plan, start));
   }
   EXPECT_GE(*seen.begin(), 32ms);
@@ -118,7 +119,7 @@ TEST(WaitPlan, WithoutAQueueAWaiterAsksJustAfterTheHoldersTtlEnds) {
 
 TEST(WaitPlan, ALongTtlOfTheHolderDoesNotLengthenThePause) {
   WaitPlan plan(no_queue(3));
-  plan.saw_busy(start, 1h);
+  plan.on_busy(start, 1h);
   EXPECT_LE(pause_of(plan, start), 13ms);
 }
 
@@ -126,10 +127,10 @@ TEST(WaitPlan, AWaiterAsksAfter2To12MsIfNothingIsLeftOfTheHoldersTtl) {
   for (const Millis remaining : {0ms, -5ms, Millis::min()}) {
     WaitPlan polls(no_queue(3));
     for (int i = 0; i < 100; ++i) {
-      polls.saw_busy(start, remaining);
+      polls.on_busy(start, remaining);
       EXPECT_GE(pause_of(polls, start), 2ms);
       EXPECT_LT(pause_of(polls, start), 12ms);
-      const WaitPlan waits = in_line(patient(static_cast<std::uint64_t>(i)), place_at({}, remaining));
+      const WaitPlan waits = in_line(long_wait(static_cast<std::uint64_t>(i)), position_at({}, remaining));
       EXPECT_GE(pause_of(waits, start), 2ms);
       EXPECT_LT(pause_of(waits, start), 12ms);
     }
@@ -138,9 +139,9 @@ TEST(WaitPlan, AWaiterAsksAfter2To12MsIfNothingIsLeftOfTheHoldersTtl) {
 
 TEST(WaitPlan, APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl) {
   const auto lifetime = [](Millis ttl) {
-    WaitPlan::Terms terms = patient();
-    terms.ttl = ttl;
-    return WaitPlan(terms).lifetime();
+    WaitPlan::Config config = long_wait();
+    config.ttl = ttl;
+    return WaitPlan(config).lifetime();
   };
   EXPECT_EQ(lifetime(10ms), 3 * 1s);
   EXPECT_EQ(lifetime(6s), 3 * 1s);
@@ -151,18 +152,18 @@ TEST(WaitPlan, APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl) {
 
 TEST(WaitPlan, AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat) {
   std::set<Pause> seen;
-  for (std::uint64_t seed = 0; seed < 500; ++seed) seen.insert(pause_of(in_line(patient(seed)), start));
+  for (std::uint64_t seed = 0; seed < 500; ++seed) seen.insert(pause_of(in_line(long_wait(seed)), start));
   EXPECT_GE(*seen.begin(), 1'800ms);
   EXPECT_LT(*seen.begin(), 1'802ms);
   EXPECT_GT(*seen.rbegin(), 1'998ms);
   EXPECT_LT(*seen.rbegin(), 2s);
-  const WaitPlan plan = in_line(patient());
+  const WaitPlan plan = in_line(long_wait());
   EXPECT_EQ(wants(plan, start + 2s), "to ask for a place");
 }
 
 TEST(WaitPlan, TheHeartbeatDoesNotDependOnTheNumberOfWaitersAhead) {
   for (const std::size_t ahead : {std::size_t{1}, std::size_t{500}, std::numeric_limits<std::size_t>::max()}) {
-    const Pause pause = pause_of(in_line(patient(), place_at({}, std::nullopt, ahead)), start);
+    const Pause pause = pause_of(in_line(long_wait(), position_at({}, std::nullopt, ahead)), start);
     EXPECT_GE(pause, 1'800ms);
     EXPECT_LT(pause, 2s);
   }
@@ -172,7 +173,7 @@ TEST(WaitPlan, WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{1}, std::size_t{16}, std::size_t{20}}) {
     std::set<Pause> seen;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
-      seen.insert(pause_of(in_line(patient(seed), place_at({}, 300ms, ahead)), start));
+      seen.insert(pause_of(in_line(long_wait(seed), position_at({}, 300ms, ahead)), start));
     }
     const Pause first = 302ms + std::min<std::size_t>(ahead, 16) * 5ms + (ahead > 16 ? ahead - 16 : 0) * 20ms;
     EXPECT_GE(*seen.begin(), first);
@@ -188,9 +189,9 @@ TEST(WaitPlan, WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds) {
 TEST(WaitPlan, AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{500}, std::size_t{100'000}}) {
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
-      QueuePlace place = place_at({}, 0ms, ahead);
-      place.foreign = true;  // there is no holder, thus none of ours
-      EXPECT_LE(pause_of(in_line(patient(seed), place), start), 12ms);
+      QueuePosition position = position_at({}, 0ms, ahead);
+      position.foreign = true;  // there is no holder, thus none of ours
+      EXPECT_LE(pause_of(in_line(long_wait(seed), position), start), 12ms);
     }
   }
 }
@@ -199,9 +200,9 @@ TEST(WaitPlan, WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{3}}) {
     std::set<Pause> seen;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
-      QueuePlace place = place_at({}, std::nullopt, ahead);
-      place.foreign = true;
-      seen.insert(pause_of(in_line(patient(seed), place), start));
+      QueuePosition position = position_at({}, std::nullopt, ahead);
+      position.foreign = true;
+      seen.insert(pause_of(in_line(long_wait(seed), position), start));
     }
     const auto times = static_cast<Pause::rep>(ahead + 1);
     EXPECT_GE(*seen.begin(), times * 20ms);
@@ -209,72 +210,72 @@ TEST(WaitPlan, WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften) {
     EXPECT_GT(*seen.rbegin(), times * 99ms);
     EXPECT_LT(*seen.rbegin(), times * 100ms);
   }
-  QueuePlace far = place_at({}, 1h, 100'000);
+  QueuePosition far = position_at({}, 1h, 100'000);
   far.foreign = true;
-  EXPECT_GE(pause_of(in_line(patient(), far), start), 1'800ms) << "those far behind show no more than that they live";
+  EXPECT_GE(pause_of(in_line(long_wait(), far), start), 1'800ms) << "those far behind show no more than that they live";
 }
 
 TEST(WaitPlan, AfterFailedRequestsThePausesGrowUntilTheServerAnswers) {
-  WaitPlan plan = in_line(patient());
-  for (int i = 0; i < 20; ++i) plan.saw_trouble(start);
+  WaitPlan plan = in_line(long_wait());
+  for (int i = 0; i < 20; ++i) plan.on_failure(start);
   EXPECT_GE(pause_of(plan, start), 150ms);
   EXPECT_LE(pause_of(plan, start), 250ms);
   EXPECT_TRUE(plan.in_queue());
-  plan.saw_queued(start, place_at({}));
-  plan.saw_trouble(start);
+  plan.on_queued(start, position_at({}));
+  plan.on_failure(start);
   EXPECT_LE(pause_of(plan, start), 13ms);
 }
 
 TEST(WaitPlan, TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
-    WaitPlan::Terms terms = patient(seed);
-    terms.give_up = start + 1'500ms;
-    WaitPlan plan = in_line(terms);
+    WaitPlan::Config config = long_wait(seed);
+    config.give_up = start + 1'500ms;
+    WaitPlan plan = in_line(config);
     EXPECT_EQ(pause_of(plan, start), 1'480ms);
     EXPECT_EQ(wants(plan, start + 1'480ms), "to ask for the last time");
     EXPECT_TRUE(plan.in_queue()) << "until that is answered";
-    plan.saw_busy(start + 1'481ms, 1h);
+    plan.on_busy(start + 1'481ms, 1h);
     EXPECT_FALSE(plan.in_queue());
     EXPECT_EQ(wants(plan, start + 1'481ms), "to give up");
   }
 }
 
 TEST(WaitPlan, TheLastRequestLeavesTimeForTwoRoundTrips) {
-  WaitPlan::Terms terms = patient();
-  terms.give_up = start + 1'500ms;
-  WaitPlan plan = in_line(terms);
+  WaitPlan::Config config = long_wait();
+  config.give_up = start + 1'500ms;
+  WaitPlan plan = in_line(config);
   for (const auto& [trip, pause] : {std::pair{60ms, 1'360ms}, std::pair{24ms, 1'432ms}, std::pair{0ms, 1'480ms}}) {
-    plan.saw_round_trip(trip);
+    plan.on_round_trip(trip);
     EXPECT_EQ(pause_of(plan, start), pause);
     EXPECT_EQ(wants(plan, start + pause), "to ask for the last time");
   }
-  plan.saw_round_trip(Pause::max());
+  plan.on_round_trip(Pause::max());
   EXPECT_EQ(wants(plan, start), "to ask for the last time") << "longer than the wait";
 }
 
 TEST(WaitPlan, AWaiterStopsOpeningAnInboxWhenItsLastRequestIsDue) {
-  WaitPlan::Terms terms = patient();
-  terms.give_up = start + 1'500ms;
-  WaitPlan plan(terms);
-  plan.saw_round_trip(60ms);
-  plan.saw_busy(start, 1h);
-  ASSERT_EQ(wants(plan, start), "an inbox");
+  WaitPlan::Config config = long_wait();
+  config.give_up = start + 1'500ms;
+  WaitPlan plan(config);
+  plan.on_round_trip(60ms);
+  plan.on_busy(start, 1h);
+  ASSERT_EQ(wants(plan, start), "a subscription");
   EXPECT_EQ(plan.next(start).until, start + 1'360ms);
 }
 
 TEST(WaitPlan, AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue) {
-  WaitPlan::Terms terms = patient();
-  terms.give_up = start + 1'500ms;
-  WaitPlan plan = in_line(terms);
-  plan.saw_trouble(start + 1'482ms);
+  WaitPlan::Config config = long_wait();
+  config.give_up = start + 1'500ms;
+  WaitPlan plan = in_line(config);
+  plan.on_failure(start + 1'482ms);
   EXPECT_EQ(wants(plan, start + 1'482ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
 
 TEST(WaitPlan, AWaiterGivesUpWhenItsTimeIsOverAndMayStillBeInTheQueue) {
-  WaitPlan::Terms terms = patient();
-  terms.give_up = start + 1'500ms;
-  const WaitPlan plan = in_line(terms);
+  WaitPlan::Config config = long_wait();
+  config.give_up = start + 1'500ms;
+  const WaitPlan plan = in_line(config);
   EXPECT_EQ(wants(plan, start + 1'499ms), "to ask for the last time");
   EXPECT_EQ(wants(plan, start + 1'500ms), "to give up");
   EXPECT_EQ(wants(plan, Deadline::max()), "to give up");
@@ -289,7 +290,7 @@ TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSent20To22MsBeforeTheEnd) {
     for (; plan.next(now).step != WaitPlan::Step::give_up; now += pause_of(plan, now)) {
       last = now;
       ASSERT_LT(last, end);
-      plan.saw_busy(last, std::nullopt);
+      plan.on_busy(last, std::nullopt);
     }
     EXPECT_LE(last, end - 20ms);
     EXPECT_GE(last, end - 22ms) << "a lease that frees itself before the deadline must not be missed";
@@ -299,13 +300,13 @@ TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSent20To22MsBeforeTheEnd) {
 TEST(WaitPlan, NoRequestIsSentIfItsAnswerWouldComeTooLate) {
   for (const Pause left : {Pause(22ms), Pause(21ms), Pause(5ms), Pause(0), Pause(-1h)}) {
     WaitPlan plan(no_queue(9, start + 1h));
-    plan.saw_trouble(start + 1h - left);
+    plan.on_failure(start + 1h - left);
     EXPECT_EQ(wants(plan, start + 1h - left), "to give up") << left.count();
   }
 }
 
 TEST(WaitPlan, TheSameSeedGivesTheSamePlanAndAnotherSeedAnotherPlan) {
-  const auto plan = [](std::uint64_t seed) { return pauses(WaitPlan(patient(seed)), 50, trouble); };
+  const auto plan = [](std::uint64_t seed) { return pauses(WaitPlan(long_wait(seed)), 50, failure); };
   EXPECT_EQ(plan(1), plan(1));
   std::set<std::vector<Pause>> seen;
   for (std::uint64_t seed = 0; seed < 64; ++seed) EXPECT_TRUE(seen.insert(plan(seed)).second) << seed;

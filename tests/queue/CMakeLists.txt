@@ -1,6 +1,6 @@
 redlease_test(queue_test
   queue_channel_test.cpp queue_cost_test.cpp queue_dead_test.cpp queue_handover_test.cpp queue_keys_test.cpp
-  queue_leave_test.cpp queue_reserve_test.cpp queue_script_test.cpp queue_trouble_test.cpp queue_unread_test.cpp)
+  queue_leave_test.cpp queue_reserve_test.cpp queue_script_test.cpp queue_faults_test.cpp queue_unread_test.cpp)
 redlease_test(queue_faults_test
   ../safety/history.cpp queue_cut_test.cpp queue_death_test.cpp queue_denied_test.cpp queue_fair_test.cpp
   queue_foreign_test.cpp queue_history_test.cpp queue_kill_test.cpp queue_left_test.cpp queue_server_test.cpp

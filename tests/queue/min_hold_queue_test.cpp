@@ -23,13 +23,13 @@ class MinHoldQueue : public QueueTest {
     return store.release_after(key, token, min_hold, ample());
   }
   void expect_hinted(TestWaiter& waiter, Millis at_most = minimum) {
-    const auto heard = waiter.hears();
-    ASSERT_TRUE(heard) << "not told to ask";
-    EXPECT_EQ(heard->fence, FencingToken{}) << "granted";
+    const auto notification = waiter.receive();
+    ASSERT_TRUE(notification) << "not told to ask";
+    EXPECT_EQ(notification->fence, FencingToken{}) << "granted";
     const Queued queued = only<Queued>(waiter.ask());
     EXPECT_TRUE(queued.busy.given_back);
-    EXPECT_FALSE(queued.place.foreign);
-    EXPECT_LE(queued.place.remaining.value_or(1h), at_most);
+    EXPECT_FALSE(queued.position.foreign);
+    EXPECT_LE(queued.position.remaining.value_or(1h), at_most);
   }
   static constexpr Millis minimum{20s};
 };
@@ -41,15 +41,16 @@ TEST_F(MinHoldQueue, TheFirstAreToldThatItEndsSoonerAndKeepTheirPlaces) {
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), "holder");
   for (TestWaiter* waiter : {&a, &b, &c}) expect_hinted(*waiter);
-  EXPECT_FALSE(d.hears(100ms));
+  EXPECT_FALSE(d.receive(100ms));
   const Tokens in_order{a.token(), b.token(), c.token(), d.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
 TEST_F(MinHoldQueue, TheDeadAreNotToldInPlaceOfTheLiving) {
   hold();
-  for (int i = 0; i < 5; ++i) plant(RawAsk{.token = "dead" + std::to_string(i), .inbox = "nobody"}.member(), "1");
-  plant(RawAsk{.token = "polls"}.member(), "2");
+  for (int i = 0; i < 5; ++i)
+    plant(RawAcquire{.token = "dead" + std::to_string(i), .subscription = "nobody"}.member(), "1");
+  plant(RawAcquire{.token = "polls"}.member(), "2");
   TestWaiter alive(store, key, "alive");
   alive.enqueue();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
@@ -64,7 +65,8 @@ TEST_F(MinHoldQueue, ItCostsTheSameForFourWaitersAndForTwoThousand) {
     hold();
     const int waiters = names == &few ? 4 : 2'000;
     for (int i = 0; i < waiters; ++i) {
-      plant(RawAsk{.token = "w" + std::to_string(i), .inbox = "listener"}.member(), std::to_string(server_now()));
+      plant(RawAcquire{.token = "w" + std::to_string(i), .subscription = "listener"}.member(),
+            std::to_string(server_now()));
     }
     Monitor monitor(server.url());
     EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
@@ -84,9 +86,9 @@ TEST_F(MinHoldQueue, OnceItIsOverTheReleaseHandsOver) {
   a.enqueue();
   std::this_thread::sleep_for(50ms);
   EXPECT_EQ(release_after(20ms).outcome, ReleaseOutcome::released);
-  const auto heard = a.hears();
-  ASSERT_TRUE(heard);
-  EXPECT_NE(heard->fence, FencingToken{});
+  const auto notification = a.receive();
+  ASSERT_TRUE(notification);
+  EXPECT_NE(notification->fence, FencingToken{});
   EXPECT_EQ(holder(), a.token());
 }
 
@@ -103,9 +105,9 @@ TEST_F(MinHoldQueue, ALateQuestionTakesNoPlaceAndLengthensNothing) {
   hold();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   for (const std::string how : {"q", "l"}) {
-    const RawReply answer = ask({.token = "holder", .how = how});
-    ASSERT_EQ(answer.elements.size(), 3U) << to_string(answer);
-    EXPECT_EQ(answer.elements[0].integer, 0);
+    const RawReply reply = ask({.token = "holder", .how = how});
+    ASSERT_EQ(reply.elements.size(), 3U) << to_string(reply);
+    EXPECT_EQ(reply.elements[0].integer, 0);
   }
   EXPECT_LE(truth.pttl(key), minimum.count());
   EXPECT_TRUE(members().empty());

@@ -1,7 +1,7 @@
 // A lease with a min_hold is given back no sooner, however its work ends.
 #include "redlease/store/memory_store.hpp"
 #include "redlease/store/redis_store.hpp"
-#include "service/keeper_support.hpp"
+#include "service/renewer_support.hpp"
 
 namespace redlease {
 namespace {
@@ -15,7 +15,7 @@ LeaseOptions short_job(Millis ttl = 3s, Millis min_hold = minimum) { return {.tt
 class MinHold : public OnItsOwnServer {
  protected:
   // The key is there with its token for what is left of the minimum, and for no longer.
-  void expect_kept(const std::string& token, Millis min_hold = minimum) {
+  void expect_still_held(const std::string& token, Millis min_hold = minimum) {
     EXPECT_EQ(truth.get(key), token);
     EXPECT_GT(truth.pttl(key), min_hold.count() / 2);
     EXPECT_LE(truth.pttl(key), min_hold.count());
@@ -35,7 +35,7 @@ TEST_F(MinHold, ALeaseThatIsReleasedEarlyIsNotHeldAndStaysBusy) {
   EXPECT_FALSE(lease.held());
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
-  expect_kept(lease.token().str());
+  expect_still_held(lease.token().str());
 }
 
 TEST_F(MinHold, DestructorsReleaseAsReleaseDoes) {
@@ -44,13 +44,13 @@ TEST_F(MinHold, DestructorsReleaseAsReleaseDoes) {
     const Lease lease = taken(client, key, short_job());
     token = lease.token().str();
   }
-  expect_kept(token);
+  expect_still_held(token);
   EXPECT_TRUE(client.break_lease(key).value());
   {
     const LeaseGuard guard = guarded(client, key, short_job());
     token = guard.token().str();
   }
-  expect_kept(token);
+  expect_still_held(token);
 }
 
 TEST_F(MinHold, AGuardIsReleasedAsALeaseIs) {
@@ -58,7 +58,7 @@ TEST_F(MinHold, AGuardIsReleasedAsALeaseIs) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   EXPECT_FALSE(guard.held());
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
-  expect_kept(guard.token().str());
+  expect_still_held(guard.token().str());
 }
 
 TEST_F(MinHold, ALeaseThatWasHeldForLongerIsFreeAtOnce) {
@@ -105,26 +105,26 @@ TEST_F(MinHold, AWaiterThatIsServedHasItToo) {
 
 TEST_F(MinHold, AGuardThatTakesALeaseOverKeepsItsMinimumOrHasOneOfItsOwn) {
   for (const bool own : {false, true}) {
-    Lease lease = taken(client, key, own ? kept(3s) : short_job());
+    Lease lease = taken(client, key, own ? with_ttl(3s) : short_job());
     const std::string token = lease.token().str();
-    { const LeaseGuard guard(client, std::move(lease), own ? short_job() : kept(3s)); }
-    expect_kept(token);
+    { const LeaseGuard guard(client, std::move(lease), own ? short_job() : with_ttl(3s)); }
+    expect_still_held(token);
     EXPECT_TRUE(client.break_lease(key).value());
   }
 }
 
 TEST_F(MinHold, CountsFromTheGrantWhereALeaseWasHandedOver) {
-  Lease first = taken(client, key, kept(30s));
+  Lease first = taken(client, key, with_ttl(30s));
   const OwnerToken token = first.token();
   first.abandon();
   Lease second = client.adopt(key, token, short_job());
   ASSERT_EQ(second.renew(), RenewOutcome::renewed);
   EXPECT_EQ(second.release(), ReleaseOutcome::released);
-  expect_kept(token.str());
+  expect_still_held(token.str());
   Lease third = client.adopt(key, token);
   EXPECT_EQ(third.release(), ReleaseOutcome::not_held) << "it was given back before";
   EXPECT_EQ(client.adopt(key, token).renew(), RenewOutcome::lost);
-  expect_kept(token.str());
+  expect_still_held(token.str());
 }
 
 // The background, over a connection that fails.
@@ -151,7 +151,7 @@ TEST_F(MinHoldInDoubt, AReleaseThatCouldNotBeSentIsMadeUpForNoSooner) {
   proxy.refuse(false);
   EXPECT_TRUE(eventually([&] { return given_back(); }));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
-  expect_kept(token);
+  expect_still_held(token);
 }
 
 TEST_F(MinHoldInDoubt, AReleaseThatWasNotAnsweredIsMadeSureOfAndTakesNothingBack) {
@@ -159,7 +159,7 @@ TEST_F(MinHoldInDoubt, AReleaseThatWasNotAnsweredIsMadeSureOfAndTakesNothingBack
   proxy.withhold_replies();
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
-  expect_kept(lease.token().str());
+  expect_still_held(lease.token().str());
 }
 
 TEST_F(MinHoldInDoubt, ALostLeaseIsGivenBackNoSooner) {
@@ -169,7 +169,7 @@ TEST_F(MinHoldInDoubt, ALostLeaseIsGivenBackNoSooner) {
   ASSERT_TRUE(eventually([&] { return guard.loss() == LossCause::deadline; }));
   proxy.refuse(false);
   EXPECT_TRUE(eventually([&] { return given_back(); }));
-  expect_kept(guard.token().str());
+  expect_still_held(guard.token().str());
 }
 
 TEST_F(MinHoldInDoubt, AnAcquireThatNobodyWasToldOfKeepsNothing) {

@@ -29,22 +29,22 @@ inline Limits ample() { return {deadline_in(10s), {}}; }
 
 inline std::string describe(const WaitReply& reply) {
   if (std::holds_alternative<Granted>(reply.outcome)) return "granted";
-  if (std::holds_alternative<Busy>(reply.outcome)) return reply.place ? "queued" : "busy";
+  if (std::holds_alternative<Busy>(reply.outcome)) return reply.position ? "queued" : "busy";
   if (const auto* doubt = std::get_if<Doubtful>(&reply.outcome)) return "in doubt: " + doubt->error.detail;
   return "error: " + std::get<Error>(reply.outcome).detail;
 }
 
 struct Queued {
   Busy busy;
-  QueuePlace place;
+  QueuePosition position;
 };
 
 // The one reply that must have come; anything else is std::runtime_error.
 template <class Wanted>
 Wanted only(const WaitReply& reply) {
   if constexpr (std::is_same_v<Wanted, Queued>) {
-    if (reply.place) return {std::get<Busy>(reply.outcome), *reply.place};
-  } else if (std::holds_alternative<Wanted>(reply.outcome) && !reply.place) {
+    if (reply.position) return {std::get<Busy>(reply.outcome), *reply.position};
+  } else if (std::holds_alternative<Wanted>(reply.outcome) && !reply.position) {
     return std::get<Wanted>(reply.outcome);
   }
   throw std::runtime_error("the reply was " + describe(reply));
@@ -61,7 +61,7 @@ class TestWaiter {
   }
 
   const std::string& token() const { return steps_->token().str(); }
-  WaitReply ask(Ask how = Ask::queue) { return steps_->request(how, lifetime, ample()); }
+  WaitReply ask(QueueMode how = QueueMode::queue) { return steps_->request(how, lifetime, ample()); }
   void subscribe() {
     subscribed_ = steps_->subscribe(ample()) == Subscribed::yes;
     if (!subscribed_) throw std::runtime_error("no subscription");
@@ -72,7 +72,7 @@ class TestWaiter {
     return only<Queued>(ask());
   }
   // A grant or a hint.
-  std::optional<Notification> hears(Millis limit = 10s) {
+  std::optional<Notification> receive(Millis limit = 10s) {
     const auto notification = steps_->listen({deadline_in(limit), {}});
     return notification && notification->kind != Notification::Kind::subscription_lost ? notification : std::nullopt;
   }
@@ -86,15 +86,15 @@ class TestWaiter {
 };
 
 // One run of the acquire script, for what a waiter leaves to the clock.
-struct RawAsk {
+struct RawAcquire {
   std::string token;
   std::string arrival{"0"};
-  std::string inbox{"-"};
+  std::string subscription{"-"};
   std::string not_after{"0"};
   std::string life{std::to_string(lifetime.count())};
   std::string how{"q"};
 
-  std::string member() const { return token + " 30000 " + life + " 0 " + inbox + " host:1 " + token; }
+  std::string member() const { return token + " 30000 " + life + " 0 " + subscription + " host:1 " + token; }
 };
 
 class QueueTest : public ::testing::Test {
@@ -127,9 +127,9 @@ class QueueTest : public ::testing::Test {
     argv.insert(argv.end(), arguments.begin(), arguments.end());
     return truth.command(argv);
   }
-  RawReply ask(const RawAsk& ask) {
+  RawReply ask(const RawAcquire& ask) {
     return script(Scripts::acquire, {ask.token, "30000", ask.not_after, "0", "host:1 " + ask.token, retention, ask.how,
-                                     ask.member(), ask.arrival, ask.life, ask.inbox});
+                                     ask.member(), ask.arrival, ask.life, ask.subscription});
   }
 
   std::int64_t server_now() {
@@ -154,23 +154,23 @@ class QueueTest : public ::testing::Test {
     while (number-- >= 0) words >> text;
     return text;
   }
-  static std::string inbox_in(const std::string& member) { return word(member, 4); }
+  static std::string subscription_in(const std::string& member) { return word(member, 4); }
   std::vector<std::string> queued_tokens() {
     std::vector<std::string> tokens;
     for (const std::string& member : members()) tokens.push_back(word(member, 0));
     return tokens;
   }
-  std::string inbox_of(const TestWaiter& waiter) {
+  std::string subscription_of(const TestWaiter& waiter) {
     for (const std::string& member : members()) {
-      if (member.starts_with(waiter.token())) return inbox_in(member);
+      if (member.starts_with(waiter.token())) return subscription_in(member);
     }
     throw std::runtime_error("not in the queue");
   }
-  long long listeners(const std::string& inbox) {
-    return truth.command({"PUBSUB", "NUMSUB", "redlease:inbox:" + inbox}).elements.at(1).integer;
+  long long listeners(const std::string& subscription) {
+    return truth.command({"PUBSUB", "NUMSUB", "redlease:inbox:" + subscription}).elements.at(1).integer;
   }
-  // All inboxes at the server lose their connections.
-  void kill_inboxes() { truth.command({"CLIENT", "KILL", "TYPE", "pubsub"}); }
+  // All subscriptions at the server lose their connections.
+  void kill_subscriptions() { truth.command({"CLIENT", "KILL", "TYPE", "pubsub"}); }
   std::string holder() { return truth.get(key).value_or(""); }
   std::uint64_t fence() {
     const std::string text = truth.get(meta).value_or("0");

@@ -26,7 +26,7 @@ class QueueChannels : public QueueTest {
   std::string visit(Exit how) {
     TestWaiter visitor(shared, key, "visitor");
     visitor.enqueue();
-    std::string channel = inbox_of(visitor);
+    std::string channel = subscription_of(visitor);
     if (how == Exit::clean) visitor.steps().leave(ample());
     return channel;
   }
@@ -37,10 +37,10 @@ class QueueChannels : public QueueTest {
     return eventually([&] { return !proxy.stats(connection).open; }, 10s);
   }
   void expect_staying_is_notified() {
-    EXPECT_TRUE(staying.enqueue().place.heard);
+    EXPECT_TRUE(staying.enqueue().position.subscribed);
     release();
     EXPECT_EQ(holder(), staying.token());
-    EXPECT_TRUE(staying.hears());
+    EXPECT_TRUE(staying.receive());
   }
 
   FaultProxy proxy{"redis://channels:pw@127.0.0.1:" + std::to_string(server.port())};

@@ -25,7 +25,7 @@ class QueueCost : public QueueTest {
     std::vector<std::string> zadd{"ZADD", queue};
     for (std::size_t i = static_cast<std::size_t>(truth.command({"ZCARD", queue}).integer); i < size; ++i) {
       zadd.push_back(std::to_string(server_now()));
-      zadd.push_back(RawAsk{.token = "w" + std::to_string(++last), .inbox = "listener"}.member());
+      zadd.push_back(RawAcquire{.token = "w" + std::to_string(++last), .subscription = "listener"}.member());
     }
     if (zadd.size() > 2) truth.command(zadd);
     truth.command({"PEXPIRE", queue, "3600000"});
@@ -98,7 +98,7 @@ TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) 
     TestWaiter late(store, key, "late");
     late.subscribe();
     Monitor monitor(server.url());
-    EXPECT_EQ(only<Queued>(late.ask()).place.ahead, size);
+    EXPECT_EQ(only<Queued>(late.ask()).position.ahead, size);
     std::vector<std::string> names;
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
@@ -126,8 +126,8 @@ TEST_F(QueueCost, InspectTellsTheWaitersInOrderByHolderAndLabel) {
 }
 
 TEST_F(QueueCost, InspectTellsHowLongEachHasWaited) {
-  plant(RawAsk{.token = "x"}.member(), seconds_ago(100));
-  plant(RawAsk{.token = "y"}.member(), seconds_ago(50));
+  plant(RawAcquire{.token = "x"}.member(), seconds_ago(100));
+  plant(RawAcquire{.token = "y"}.member(), seconds_ago(50));
   const LeaseInfo info = store.inspect(key, ample()).value();
   ASSERT_EQ(info.waiting.size(), 2U);
   EXPECT_GE(info.waiting[0].waited, 100s);

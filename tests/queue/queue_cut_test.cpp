@@ -11,7 +11,7 @@ using namespace testing_support;
 
 class QueueCuts : public QueueFaults {
  protected:
-  enum Connection { command, inbox };  // in the order in which a waiter makes them
+  enum Connection { command, subscription };  // in the order in which a waiter makes them
 
   struct Sizes {
     std::uint64_t up, down;
@@ -25,7 +25,7 @@ class QueueCuts : public QueueFaults {
 
   End wait_once(Client& client, Millis wait, std::stop_token stop = {}) {
     End end;
-    AcquireResult result = client.acquire(key, patient_for(30s, wait, 1s), std::move(stop));
+    AcquireResult result = client.acquire(key, wait_options(30s, wait, 1s), std::move(stop));
     end.at = LeaseClock::now();
     end.outcome = result.outcome();
     end.words = describe(result);
@@ -38,7 +38,7 @@ class QueueCuts : public QueueFaults {
 
   // Waits behind a holder who releases once it is queued; the n-th connection has these faults. What came of it.
   End hand_over(Connection which, const Faults& faults) {
-    if (which == inbox) proxy.on_next({});
+    if (which == subscription) proxy.on_next({});
     proxy.on_next(faults);
     Lease lease = taken(holder, key);
     Client client(proxy.url(), {.name = "waiter"});
@@ -97,9 +97,9 @@ class QueueCuts : public QueueFaults {
 
 TEST_F(QueueCuts, OfTheCommandConnectionNeverLoseAGrant) { cut_everywhere(command); }
 
-TEST_F(QueueCuts, OfTheInboxConnectionNeverLoseAGrant) { cut_everywhere(inbox); }
+TEST_F(QueueCuts, OfTheInboxConnectionNeverLoseAGrant) { cut_everywhere(subscription); }
 
-// Stopped while it waits, and its farewell is cut: it is out of the queue all the same, or passed over.
+// Stopped while it waits, and its leave request is cut: it is out of the queue all the same, or passed over.
 TEST_F(QueueCuts, OfAFarewellNeverLoseAGrant) {
   Client of_b(server.unix_url());
   std::uint64_t size = 0;
@@ -108,7 +108,7 @@ TEST_F(QueueCuts, OfAFarewellNeverLoseAGrant) {
   Client client(proxy.url(), {.name = "waiter"});
   raw.command({"SET", "another", "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   std::stop_source others;
-  std::jthread companion([&] { (void)client.acquire("another", patient_for(30s, 600s), others.get_token()); });
+  std::jthread companion([&] { (void)client.acquire("another", wait_options(30s, 600s), others.get_token()); });
   ASSERT_TRUE(eventually([&] { return raw.exists(queue_of("another")); }));
   for (std::uint64_t bytes = 0; bytes <= size + 5; bytes += 5) {
     ASSERT_TRUE(reachable(client));
@@ -119,7 +119,7 @@ TEST_F(QueueCuts, OfAFarewellNeverLoseAGrant) {
     ASSERT_TRUE(await_queued(1));
     std::jthread second([&] { b = wait_once(of_b, 60s); });
     ASSERT_TRUE(await_queued(2));
-    // So that its farewell needs a new connection, which these faults are for.
+    // So that its leave request needs a new connection, which these faults are for.
     const auto before = proxy.connections();
     Faults faults;
     if (size > 0) faults.up.cut_after = bytes;

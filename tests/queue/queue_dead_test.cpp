@@ -1,4 +1,4 @@
-// Those who are dead or cannot hear are passed over, and nobody else.
+// Those who are dead or unreachable are passed over, and nobody else.
 #include "queue_at_server.hpp"
 
 namespace redlease {
@@ -7,18 +7,18 @@ namespace {
 
 using namespace testing_support;
 
-constexpr std::size_t most = 512;  // that one call passes over
+constexpr std::size_t maximum = 512;  // that one call passes over
 
 class QueueOfTheDead : public QueueTest {
  protected:
   // In the queue since a minute, alive for fifteen seconds from then.
-  RawAsk stale(const std::string& token) { return {.token = token, .arrival = seconds_ago(60), .life = "15000"}; }
+  RawAcquire stale(const std::string& token) { return {.token = token, .arrival = seconds_ago(60), .life = "15000"}; }
   void plant_dead(std::size_t number) {
     const std::string arrival = seconds_ago(60);
     std::vector<std::string> zadd{"ZADD", queue};
     for (std::size_t i = 0; i < number; ++i) {
       zadd.push_back(arrival);
-      zadd.push_back(RawAsk{.token = "dead" + std::to_string(i), .life = "15000"}.member());
+      zadd.push_back(RawAcquire{.token = "dead" + std::to_string(i), .life = "15000"}.member());
     }
     truth.command(zadd);
     truth.command({"PEXPIRE", queue, "3600000"});
@@ -29,7 +29,7 @@ TEST_F(QueueOfTheDead, AStaleOneIsPassedOver) {
   hold();
   plant(stale("old").member(), seconds_ago(60));
   TestWaiter a(store, key, "a");
-  EXPECT_EQ(a.enqueue().place.ahead, 1U);
+  EXPECT_EQ(a.enqueue().position.ahead, 1U);
   release();
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(members().empty());
@@ -37,7 +37,7 @@ TEST_F(QueueOfTheDead, AStaleOneIsPassedOver) {
 
 TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndStillAsksIsAlive) {
   hold();
-  const RawAsk old = stale("old");
+  const RawAcquire old = stale("old");
   ask(old);  // which says that it lives
   const double until = std::stod(truth.command({"HGET", seen, "old"}).text);
   EXPECT_NEAR(until, static_cast<double>(server_now()) / 1000 + 15'000, 5'000);
@@ -60,7 +60,7 @@ TEST_F(QueueOfTheDead, OneThatAsksForTheSecondTimeIsAliveForAWholeLifetimeFromTh
 
 TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndTakesTheFreeLeaseLeavesNoSignOfLife) {
   hold();
-  const RawAsk old = stale("old");
+  const RawAcquire old = stale("old");
   ask(old);
   ASSERT_TRUE(truth.exists(seen));
   truth.del(key);
@@ -85,14 +85,14 @@ TEST_F(QueueOfTheDead, OneThatNoFenceIsLeftForStaysAndKeepsNobodyWaiting) {
   a.steps().leave(ample());
 }
 
-// After its key has moved to this server, a waiter is in the queue with its former inbox too.
+// After its key has moved to this server, a waiter is in the queue with its former subscription too.
 TEST_F(QueueOfTheDead, OneWithTwoInboxesIsServedThroughTheSecond) {
   hold();
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:inbox:second"});
   const std::string arrival = seconds_ago(60);
-  for (const char* inbox : {"first", "second"}) {
-    plant(RawAsk{.token = "old", .inbox = inbox, .life = "15000"}.member(), arrival);
+  for (const char* subscription : {"first", "second"}) {
+    plant(RawAcquire{.token = "old", .subscription = subscription, .life = "15000"}.member(), arrival);
   }
   truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 + 15'000)});
   release();
@@ -121,13 +121,13 @@ TEST_F(QueueOfTheDead, WhoCannotBeReachedIsPassedOver) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  const std::string inbox = inbox_of(a);
-  kill_inboxes();
-  ASSERT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
+  const std::string subscription = subscription_of(a);
+  kill_subscriptions();
+  ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
   b.subscribe();
   release();
   EXPECT_EQ(holder(), b.token());
-  EXPECT_TRUE(b.hears());
+  EXPECT_TRUE(b.receive());
   EXPECT_TRUE(members().empty());
   EXPECT_EQ(a.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
 }
@@ -137,8 +137,8 @@ TEST_F(QueueOfTheDead, IfNobodyCanBeReachedTheLeaseIsFree) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  const std::string of_a = inbox_of(a), of_b = inbox_of(b);
-  kill_inboxes();
+  const std::string of_a = subscription_of(a), of_b = subscription_of(b);
+  kill_subscriptions();
   ASSERT_TRUE(eventually([&] { return listeners(of_a) + listeners(of_b) == 0; }));
   release();
   EXPECT_FALSE(truth.exists(key));
@@ -147,15 +147,15 @@ TEST_F(QueueOfTheDead, IfNobodyCanBeReachedTheLeaseIsFree) {
 }
 
 TEST_F(QueueOfTheDead, ATryBehindFewerDeadThanACallPassesOverGetsTheLease) {
-  plant_dead(most - 1);
+  plant_dead(maximum - 1);
   EXPECT_TRUE(free_try());
   EXPECT_FALSE(truth.exists(queue));
 }
 
 TEST_F(QueueOfTheDead, ATryBehindAsManyDeadAsACallPassesOverIsBusyForNoTimeAndTheNextGoesOn) {
-  plant_dead(2 * most + 22);
+  plant_dead(2 * maximum + 22);
   EXPECT_EQ(busy_try().remaining, 0ms);
-  EXPECT_EQ(members().size(), most + 22);
+  EXPECT_EQ(members().size(), maximum + 22);
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(busy_try().remaining, 0ms);
   EXPECT_EQ(members().size(), 22U);
@@ -164,12 +164,12 @@ TEST_F(QueueOfTheDead, ATryBehindAsManyDeadAsACallPassesOverIsBusyForNoTimeAndTh
 }
 
 TEST_F(QueueOfTheDead, AWaiterBehindAsManyDeadAsACallPassesOverIsToldToAskAgainAtOnceAndThenGetsTheLease) {
-  plant_dead(most);
+  plant_dead(maximum);
   TestWaiter a(store, key, "a");
   a.subscribe();
   const Queued queued = only<Queued>(a.ask());
-  EXPECT_EQ(queued.place.remaining, 0ms);
-  EXPECT_EQ(queued.place.ahead, 0U);
+  EXPECT_EQ(queued.position.remaining, 0ms);
+  EXPECT_EQ(queued.position.ahead, 0U);
   only<Granted>(a.ask());
   EXPECT_EQ(holder(), a.token());
 }
@@ -178,17 +178,17 @@ TEST_F(QueueOfTheDead, TheLastQuestionBehindAsManyDeadAsACallPassesOverIsBusyAnd
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
-  plant_dead(most);
+  plant_dead(maximum);
   truth.del(key);
-  EXPECT_EQ(only<Busy>(a.ask(Ask::last)).remaining, 0ms);
+  EXPECT_EQ(only<Busy>(a.ask(QueueMode::last)).remaining, 0ms);
   EXPECT_FALSE(truth.exists(queue));
 }
 
 TEST_F(QueueOfTheDead, AReleasePassesOverSoManyFreesTheLeaseAndTheLiveOneBehindIsNotOvertaken) {
   hold();
-  plant_dead(most);
+  plant_dead(maximum);
   TestWaiter a(store, key, "a");
-  EXPECT_EQ(a.enqueue().place.ahead, most);
+  EXPECT_EQ(a.enqueue().position.ahead, maximum);
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
   const Tokens rest{a.token()};
@@ -213,7 +213,7 @@ TEST_F(QueueOfTheDead, WhatIsNoEntryIsDropped) {
 
 TEST_F(QueueOfTheDead, AnEntryFromTheFutureCountsOnlyWithASignOfLife) {
   hold();
-  const RawAsk early{.token = "early", .arrival = std::to_string(server_now() + 3'600'000'000)};
+  const RawAcquire early{.token = "early", .arrival = std::to_string(server_now() + 3'600'000'000)};
   plant(early.member(), early.arrival);
   release();
   EXPECT_FALSE(truth.exists(key));

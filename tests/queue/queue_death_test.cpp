@@ -23,7 +23,7 @@ class QueueAndDeath : public QueueFaults {
       for (;;) {
         while (room[go + cell] == 0) std::this_thread::sleep_for(100us);
         if (room[go + cell] < 0) return;
-        Lease lease = lease_of(client.acquire(key, patient_for(ttl, 30s)));
+        Lease lease = lease_of(client.acquire(key, wait_options(ttl, 30s)));
         const Deadline until = lease.deadline();
         if (room.enter(lease)) room[acquired_at + cell] = Room::ticks(LeaseClock::now());
         while (room[released + cell] == 0 && lease.held()) std::this_thread::sleep_for(100us);
@@ -177,7 +177,7 @@ TEST_F(QueueAndDeath, OfAHundredWaitersCostsTheNextNoWaitingTime) {
       Client client(server.unix_url());
       std::vector<std::jthread> threads;
       for (int i = 0; i < 100; ++i) {
-        threads.emplace_back([&] { (void)client.acquire(key, patient_for(30s, 60s)); });
+        threads.emplace_back([&] { (void)client.acquire(key, wait_options(30s, 60s)); });
       }
     });
     EXPECT_TRUE(await_queued(100));
@@ -185,7 +185,7 @@ TEST_F(QueueAndDeath, OfAHundredWaitersCostsTheNextNoWaitingTime) {
     Client client(server.unix_url());
     (void)client.break_lease(key);
     const Deadline at = LeaseClock::now();
-    lease_of(client.acquire(key, patient_for(30s, 20s))).release();
+    lease_of(client.acquire(key, wait_options(30s, 20s))).release();
     return since(at);
   });
   EXPECT_IN_TIME(wait, 200ms) << "a liveness period is 5 s";

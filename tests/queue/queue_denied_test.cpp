@@ -12,9 +12,9 @@ namespace {
 using namespace testing_support;
 
 struct Unheard : Observer {
-  std::atomic<int> told{0};
+  std::atomic<int> notified{0};
   void unheard(const Event& event) noexcept override {
-    ++told;
+    ++notified;
     with_error = event.error != nullptr && event.error->code == Errc::denied;
   }
   std::atomic<bool> with_error{false};
@@ -60,7 +60,7 @@ TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
     std::vector<std::jthread> crew;
     for (int i = 0; i < waiters; ++i) {
       crew.emplace_back([&, i] {
-        Lease mine = lease_of(client.acquire(key, patient_for(6s, 30s)));
+        Lease mine = lease_of(client.acquire(key, wait_options(6s, 30s)));
         {
           const std::lock_guard lock(mutex);
           order.push_back(i);
@@ -76,7 +76,7 @@ TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
         EXPECT_TRUE(eventually([&] { return resigned() == waiters && queued() == waiters; }));
       }
       if (is("pubsub")) {
-        EXPECT_TRUE(eventually([&] { return observer->told == 1; }));
+        EXPECT_TRUE(eventually([&] { return observer->notified == 1; }));
       }
     }
     const Deadline released = LeaseClock::now();
@@ -86,7 +86,7 @@ TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
     EXPECT_IN_TIME(since(released), 6s);
   }
   EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4, 5}));
-  EXPECT_EQ(observer->told, 1);
+  EXPECT_EQ(observer->notified, 1);
   EXPECT_TRUE(observer->with_error);
   expect_exclusion();
   expect_nothing_left(1s);
@@ -99,16 +99,16 @@ TEST_P(QueueAndDenials, StopNobodyWhoTakesTurns) {
     Client client(url(), {.observer = observer});
     if (GetParam().from_the_start) deny();
     Crew crew(4, [&](int) {
-      auto lease = client.acquire(key, patient_for(2s, 30s)).lease();
+      auto lease = client.acquire(key, wait_options(2s, 30s)).lease();
       lease ? void(stay(room, *std::move(lease), 500us)) : void(++failed);
     });
-    EXPECT_TRUE(eventually([&] { return crew.least() >= 1; }, 20s));
+    EXPECT_TRUE(eventually([&] { return crew.minimum() >= 1; }, 20s));
     if (!GetParam().from_the_start) deny();
-    const int before = crew.least();
-    EXPECT_TRUE(eventually([&] { return crew.least() >= before + 2; }, 20s)) << crew.least() - before;
+    const int before = crew.minimum();
+    EXPECT_TRUE(eventually([&] { return crew.minimum() >= before + 2; }, 20s)) << crew.minimum() - before;
   }
   EXPECT_EQ(failed, 0);
-  EXPECT_LE(observer->told, 1);
+  EXPECT_LE(observer->notified, 1);
   expect_exclusion();
   expect_nothing_left(3s);
 }
@@ -124,7 +124,7 @@ TEST_P(QueueAndDenials, CostAWaiterNoProcessorAndFewQuestions) {
   });
   timespec before{}, after{};
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &before);
-  busy_of(without_doubt([&] { return client.acquire(key, patient_for(6s, 1'500ms)); }));
+  busy_of(without_doubt([&] { return client.acquire(key, wait_options(6s, 1'500ms)); }));
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &after);
   denier.join();
   EXPECT_LE((after.tv_sec - before.tv_sec) * 1'000 + (after.tv_nsec - before.tv_nsec) / 1'000'000, 300) << "it spun";

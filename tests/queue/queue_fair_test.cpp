@@ -17,7 +17,7 @@ class QueueFairness : public QueueFaults {
     std::vector<std::jthread> crew;
     for (int i = 0; i < waiters; ++i) {
       crew.emplace_back([&, i] {
-        Lease lease = lease_of(client.acquire(key, patient_for(6s, 60s)));
+        Lease lease = lease_of(client.acquire(key, wait_options(6s, 60s)));
         {
           const std::lock_guard lock(mutex);
           order.push_back(i);
@@ -47,10 +47,10 @@ TEST_F(QueueFairness, ThoseWhoAlwaysWaitGetItEquallyOften) {
     Crew crew(5, [&](int seat) {
       const auto& client = clients[static_cast<std::size_t>(seat)];
       // Long enough for the one before to be back in the queue.
-      stay(room, lease_of(client->acquire(key, patient_for(6s, 30s))), sanitized ? 25ms : 8ms);
+      stay(room, lease_of(client->acquire(key, wait_options(6s, 30s))), sanitized ? 25ms : 8ms);
     });
-    EXPECT_TRUE(eventually([&] { return crew.least() >= 40; }, 60s)) << crew.least();
-    best = std::min(best, crew.most() - crew.least());
+    EXPECT_TRUE(eventually([&] { return crew.minimum() >= 40; }, 60s)) << crew.minimum();
+    best = std::min(best, crew.maximum() - crew.minimum());
   }
   EXPECT_LE(best, 2) << "one for those who wait, and one for the start and the end";
   expect_exclusion();
@@ -62,13 +62,13 @@ TEST_F(QueueFairness, AReleaseAndAnImmediateAcquireComeBehindWhoeverWaits) {
     Lease mine = taken(a, key);
     std::uint64_t fence_of_b = 0;
     std::jthread waiter([&] {
-      Lease lease = lease_of(b.acquire(key, patient_for(30s, 30s)));
+      Lease lease = lease_of(b.acquire(key, wait_options(30s, 30s)));
       fence_of_b = fence_of(lease);
       EXPECT_TRUE(stay(room, std::move(lease)));
     });
     ASSERT_TRUE(await_queued(1));
     mine.release();
-    Lease again = lease_of(a.acquire(key, patient_for(30s, 30s)));
+    Lease again = lease_of(a.acquire(key, wait_options(30s, 30s)));
     const std::uint64_t fence_of_a = fence_of(again);
     EXPECT_TRUE(stay(room, std::move(again)));
     waiter.join();
@@ -92,7 +92,8 @@ TEST_F(QueueFairness, TriesNeverOvertakeThoseWhoWait) {
             ++tries;
             if (!got) continue;
             const std::uint64_t fence = fence_of(*got);
-            for (auto least = first_try.load(); fence < least && !first_try.compare_exchange_weak(least, fence);) {
+            for (auto minimum = first_try.load();
+                 fence < minimum && !first_try.compare_exchange_weak(minimum, fence);) {
             }
           }
         });

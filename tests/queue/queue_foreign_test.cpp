@@ -39,12 +39,12 @@ TEST_F(QueueAndForeigners, WhoBargeInOurWaitersAllMakeProgress) {
     auto first = foreigner(2ms), second = foreigner(3ms);
     // As long as one of ours waits the lease is never free for anybody else.
     Crew crew(3, [&](int seat) {
-      auto lease = client.acquire(key, patient_for(2s, 30s)).lease();
+      auto lease = client.acquire(key, wait_options(2s, 30s)).lease();
       lease ? void(stay(room, *std::move(lease), 300us)) : void(++failed);
       std::this_thread::sleep_for(10ms + seat * 3ms);
     });
-    EXPECT_TRUE(eventually([&] { return crew.least() >= 10 && foreign_turns >= 20; }, 20s))
-        << crew.least() << " turns, foreigners " << foreign_turns;
+    EXPECT_TRUE(eventually([&] { return crew.minimum() >= 10 && foreign_turns >= 20; }, 20s))
+        << crew.minimum() << " turns, foreigners " << foreign_turns;
     crew.end();
   }
   EXPECT_EQ(failed, 0);
@@ -80,7 +80,7 @@ TEST_F(QueueAndForeigners, AKeyWithoutAnExpiryIsNeverTakenAndSoonWhenItIsDeleted
     raw.set(key, "somebody's");
     Deadline got{};
     std::jthread waiter([&] {
-      Lease lease = lease_of(client.acquire(key, patient_for(6s, 30s)));
+      Lease lease = lease_of(client.acquire(key, wait_options(6s, 30s)));
       got = LeaseClock::now();
       lease.release();
     });
@@ -106,7 +106,7 @@ TEST_F(QueueAndForeigners, AnotherLibrarysReleaseIsFoundOutSoonAndInOrder) {
     Deadline first{};
     for (std::size_t i = 0; i < 3; ++i) {
       crew.emplace_back([&, i] {
-        Lease lease = lease_of(client.acquire(key, patient_for(6s, 30s)));
+        Lease lease = lease_of(client.acquire(key, wait_options(6s, 30s)));
         if (i == 0) first = LeaseClock::now();
         fences[i] = fence_of(lease);
         EXPECT_TRUE(stay(room, std::move(lease), 1ms));
@@ -132,7 +132,7 @@ TEST_F(QueueAndForeigners, ALeaseThatIsBrokenOrDeletedGoesToTheNextInOrder) {
     std::vector<std::jthread> crew;
     for (std::size_t i = 0; i < 3; ++i) {
       crew.emplace_back([&, i] {
-        Lease lease = lease_of(client.acquire(key, patient_for(6s, 30s)));
+        Lease lease = lease_of(client.acquire(key, wait_options(6s, 30s)));
         fences[i] = fence_of(lease);
         EXPECT_TRUE(stay(room, std::move(lease), 1ms));
       });

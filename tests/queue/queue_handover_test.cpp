@@ -1,4 +1,4 @@
-// Who gets a lease that is given back, what that one is told, and in which order it is done.
+// Who gets a lease that is given back, what that one receives, and in which order it is done.
 #include "queue_at_server.hpp"
 
 namespace redlease {
@@ -46,7 +46,7 @@ TEST_F(QueueHandOver, EachGrantHasALargerFence) {
     TestWaiter next(store, key, "next");
     next.enqueue();
     ASSERT_EQ(release(holding), ReleaseOutcome::released);
-    const auto grant = next.hears();
+    const auto grant = next.receive();
     ASSERT_TRUE(grant);
     EXPECT_EQ(static_cast<std::uint64_t>(grant->fence), fence());
     EXPECT_GT(fence(), last);
@@ -60,7 +60,7 @@ TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  const std::string inbox = inbox_of(a);
+  const std::string subscription = subscription_of(a);
   const std::int64_t before = server_now();
   Monitor monitor(server.url());
   release();
@@ -78,7 +78,7 @@ TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
   const std::vector<std::string> in_order{"SET " + meta, "SET " + key, "PUBLISH"};
   EXPECT_EQ(writes, in_order);
   ASSERT_EQ(said.size(), 3U);
-  EXPECT_EQ(said[1], "redlease:inbox:" + inbox);
+  EXPECT_EQ(said[1], "redlease:inbox:" + subscription);
   const std::string time = word(said[2], 2);
   EXPECT_EQ(said[2], a.token() + " " + std::to_string(fence()) + " " + time + " " + key);
   EXPECT_GE(std::stoll(time), before);
@@ -91,12 +91,12 @@ TEST_F(QueueHandOver, TheWaiterHearsFenceAndTimeOfItsGrantAndOthersHearNothing) 
   const Queued queued = a.enqueue();
   b.enqueue();
   release();
-  const auto grant = a.hears();
+  const auto grant = a.receive();
   ASSERT_TRUE(grant);
   EXPECT_EQ(static_cast<std::uint64_t>(grant->fence), fence());
-  EXPECT_GE(grant->server_time, queued.place.server_time);
+  EXPECT_GE(grant->server_time, queued.position.server_time);
   EXPECT_LE(grant->server_time, server_now());
-  EXPECT_FALSE(b.hears(20ms));
+  EXPECT_FALSE(b.receive(20ms));
 }
 
 TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
@@ -106,7 +106,7 @@ TEST_F(QueueHandOver, ABrokenLeaseGoesToTheFirstWaiter) {
   b.enqueue();
   EXPECT_TRUE(store.break_lease(key, ample()).value());
   EXPECT_EQ(holder(), a.token());
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
   EXPECT_TRUE(store.break_lease(key, ample()).value());
   EXPECT_EQ(holder(), b.token());
   EXPECT_TRUE(store.break_lease(key, ample()).value());
@@ -162,9 +162,9 @@ TEST_F(QueueHandOver, AnExpiredLeaseGoesToTheFirstWhenTheNextAsks) {
   a.enqueue();
   b.enqueue();
   ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
   EXPECT_EQ(holder(), a.token());
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
 }
 
 TEST_F(QueueHandOver, GrantsOnOneConnectionReachTheWaiterTheyAreFor) {
@@ -172,12 +172,12 @@ TEST_F(QueueHandOver, GrantsOnOneConnectionReachTheWaiterTheyAreFor) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_NE(inbox_of(a), inbox_of(b));
+  EXPECT_NE(subscription_of(a), subscription_of(b));
   release();
-  EXPECT_TRUE(a.hears());
-  EXPECT_FALSE(b.hears(20ms));
+  EXPECT_TRUE(a.receive());
+  EXPECT_FALSE(b.receive(20ms));
   release(a.token());
-  EXPECT_TRUE(b.hears());
+  EXPECT_TRUE(b.receive());
   EXPECT_EQ(holder(), b.token());
 }
 

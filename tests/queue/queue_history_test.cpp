@@ -18,7 +18,7 @@ TEST_F(QueueHistory, HasNoTwoHoldersThroughCutsStopsForeignersAndADeletedQueue) 
   Client one(server.unix_url(), {.name = "one"}), two(server.url(), {.name = "two"});
   std::atomic<int> turns{0};
   Crew crew(8, [&](int seat) {
-    LeaseOptions options = patient_for(500ms, 400ms);
+    LeaseOptions options = wait_options(500ms, 400ms);
     if (seat == 7) options.min_hold = 10ms;
     auto lease = (seat % 2 == 0 ? one : two).acquire(key, options).lease();
     if (lease && stay(room, *std::move(lease), seat * 200us)) ++turns;
@@ -41,7 +41,7 @@ TEST_F(QueueHistory, HasNoTwoHoldersThroughCutsStopsForeignersAndADeletedQueue) 
   EXPECT_GE(turns, 200);
   expect_exclusion();
   const History history = judge(read_history(server.dir()), key);
-  EXPECT_EQ(history.flaws, std::vector<std::string>{});
+  EXPECT_EQ(history.violations, std::vector<std::string>{});
   EXPECT_GE(history.handed_over, 50U);
   EXPECT_GT(history.given_back, 0U);
   EXPECT_GT(history.grants, history.ours) << "the foreigner never got it";
@@ -63,7 +63,7 @@ TEST_F(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
   for (int i = 0; i < count; ++i) {
     crew.emplace_back([&] {
       for (int round = 0; round < 20; ++round) {
-        auto lease = client_.acquire("turn", patient_for(30s, 60s)).lease();
+        auto lease = client_.acquire("turn", wait_options(30s, 60s)).lease();
         if (lease && stay(room_, *std::move(lease))) ++got;
       }
     });

@@ -20,14 +20,14 @@ class QueueKeys : public QueueTest {
     a.enqueue();
     b.enqueue();
     c.enqueue();
-    d.ask(Ask::reserve);
-    d.ask(Ask::reserve);
+    d.ask(QueueMode::reserve);
+    d.ask(QueueMode::reserve);
     ask({.token = "old", .arrival = seconds_ago(60)});  // writes a sign of life
-    plant(RawAsk{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
+    plant(RawAcquire{.token = "dead", .life = "1000"}.member(), seconds_ago(60));
     release();
     (void)store.inspect(key, ample());
     busy_try();
-    c.ask(Ask::last);
+    c.ask(QueueMode::last);
     release("old");
     release(a.token());
     truth.del(key);
@@ -135,7 +135,7 @@ TEST_F(QueueKeys, SomethingElseInPlaceOfTheSignsOfLifeIsLeftAlone) {
   EXPECT_EQ(release(), ReleaseOutcome::released);
   EXPECT_EQ(holder(), "old") << "its lifetime is a minute";
   EXPECT_EQ(release("old"), ReleaseOutcome::released);
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
   EXPECT_EQ(truth.get(seen), "somebody's");
   EXPECT_EQ(truth.pttl(seen), -1);
   truth.del(seen);
@@ -168,13 +168,13 @@ TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
     const Acquisition held = store.acquire({.key = name, .token = "holder", .ttl = 60s}, ample());
     ASSERT_TRUE(std::holds_alternative<Granted>(held)) << name;
     waiters.push_back(std::make_unique<TestWaiter>(store, name, name));
-    EXPECT_EQ(waiters.back()->enqueue().place.ahead, 0U) << name;
+    EXPECT_EQ(waiters.back()->enqueue().position.ahead, 0U) << name;
   }
   for (std::size_t i = 0; i < names.size(); ++i) {
     EXPECT_EQ(store.inspect(names[i], ample()).value().waiters, 1U) << names[i];
     EXPECT_EQ(store.release(names[i], "holder", ample()).outcome, ReleaseOutcome::released);
     EXPECT_EQ(truth.get(names[i]), waiters[i]->token());
-    EXPECT_TRUE(waiters[i]->hears()) << names[i];
+    EXPECT_TRUE(waiters[i]->receive()) << names[i];
     EXPECT_EQ(store.inspect(names[i], ample()).value().label, names[i]);
   }
 }
@@ -184,14 +184,14 @@ TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
   hold();
   ASSERT_TRUE(std::holds_alternative<Granted>(elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, ample())));
   TestWaiter here(store, key, "here"), there(elsewhere, key, "there");
-  EXPECT_EQ(here.enqueue().place.ahead, 0U);
-  EXPECT_EQ(there.enqueue().place.ahead, 0U);
+  EXPECT_EQ(here.enqueue().position.ahead, 0U);
+  EXPECT_EQ(there.enqueue().position.ahead, 0U);
   EXPECT_EQ(elsewhere.release(key, "holder", ample()).outcome, ReleaseOutcome::released);
-  EXPECT_TRUE(there.hears());
+  EXPECT_TRUE(there.receive());
   EXPECT_EQ(holder(), "holder");
-  EXPECT_FALSE(here.hears(20ms));
+  EXPECT_FALSE(here.receive(20ms));
   release();
-  EXPECT_TRUE(here.hears());
+  EXPECT_TRUE(here.receive());
 }
 
 TEST_F(QueueKeys, TheSameNameUnderTwoPrefixesHasTwoQueues) {

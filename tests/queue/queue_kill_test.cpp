@@ -13,7 +13,7 @@ class QueueAndKills : public QueueFaults {
 
   // One turn: a wait, which may end in nothing but a lease while connections die, and a short stay.
   void turn(Client& client) {
-    auto lease = client.acquire(key, patient_for(2s, 20s, 600ms)).lease();
+    auto lease = client.acquire(key, wait_options(2s, 20s, 600ms)).lease();
     if (lease) {
       stay(room, *std::move(lease), 300us);
     } else {
@@ -27,12 +27,12 @@ class QueueAndKills : public QueueFaults {
       Client client(server.url());
       Crew crew(waiters, [&](int) { turn(client); });
       const Deadline limit = deadline_in(20s);
-      while ((crew.least() < turns || kills <= waiters) && LeaseClock::now() < limit) {
+      while ((crew.minimum() < turns || kills <= waiters) && LeaseClock::now() < limit) {
         std::this_thread::sleep_for(every);
         const RawReply killed = raw.command(kill);
         if (killed.integer > 0) kills += static_cast<int>(killed.integer);
       }
-      EXPECT_GE(crew.least(), turns);
+      EXPECT_GE(crew.minimum(), turns);
       crew.end();
     }
     EXPECT_EQ(failed, 0);
@@ -54,7 +54,7 @@ TEST_F(QueueAndKills, OfAllConnectionsStopNobody) {
   kill_while_they_take_turns({"CLIENT", "KILL", "SKIPME", "yes", "USER", "default"}, 50ms, 10);
 }
 
-// Killed while it waits, the holder being somebody who releases later: is it heard without waiting for a heartbeat?
+// Killed while it waits, the holder being somebody who releases later: is it received without waiting for a heartbeat?
 TEST_F(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
   Client holder(server.url());
   Client client(server.url());
@@ -62,7 +62,7 @@ TEST_F(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
     Lease lease = taken(holder, key);
     Deadline got{};
     std::jthread waiter([&] {
-      Lease mine = lease_of(client.acquire(key, patient_for(30s, 20s)));
+      Lease mine = lease_of(client.acquire(key, wait_options(30s, 20s)));
       got = LeaseClock::now();
       mine.release();
     });

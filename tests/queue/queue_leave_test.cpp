@@ -16,7 +16,7 @@ TEST_F(QueueLeave, TheLastQuestionLeavesTheQueue) {
   b.enqueue();
   truth.command({"HSET", seen, a.token(), "1", b.token(), "1"});
   truth.command({"PEXPIRE", seen, "60000"});
-  only<Busy>(a.ask(Ask::last));
+  only<Busy>(a.ask(QueueMode::last));
   const Tokens rest{b.token()};
   EXPECT_EQ(queued_tokens(), rest);
   EXPECT_FALSE(truth.command({"HEXISTS", seen, a.token()}).integer);
@@ -28,7 +28,7 @@ TEST_F(QueueLeave, TheLastQuestionTakesALeaseThatIsFree) {
   TestWaiter a(store, key, "a");
   a.enqueue();
   truth.del(key);
-  only<Granted>(a.ask(Ask::last));
+  only<Granted>(a.ask(QueueMode::last));
   EXPECT_EQ(holder(), a.token());
   EXPECT_FALSE(truth.exists(queue));
 }
@@ -50,9 +50,9 @@ TEST_F(QueueLeave, LeavingLeavesTheQueueAndNothingElse) {
 TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
   const auto doubled = [this](TestWaiter& waiter) {
     waiter.enqueue();
-    const std::string inbox = " " + inbox_of(waiter) + " ";  // a token may begin as an inbox's name does
+    const std::string subscription = " " + subscription_of(waiter) + " ";  // a token may begin as a channel ID does
     std::string bare = members().at(0);
-    bare.replace(bare.find(inbox), inbox.size(), " - ");
+    bare.replace(bare.find(subscription), subscription.size(), " - ");
     plant(bare, std::to_string(server_now()));
   };
   {
@@ -65,7 +65,7 @@ TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
   {
     TestWaiter a(store, key, "a");
     doubled(a);
-    only<Busy>(a.ask(Ask::last));
+    only<Busy>(a.ask(QueueMode::last));
     EXPECT_FALSE(truth.exists(queue));
   }
   TestWaiter a(store, key, "a");
@@ -81,7 +81,7 @@ TEST_F(QueueLeave, ThatTheServerRefusesIsNotTakenForDone) {
   a.enqueue();
   const Tokens still{a.token()};
   truth.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
-  const WaitReply last = a.ask(Ask::last);
+  const WaitReply last = a.ask(QueueMode::last);
   const Released left = a.steps().leave(ample());
   truth.command({"CONFIG", "SET", "min-replicas-to-write", "0"});
   EXPECT_TRUE(contains(only<Error>(last).detail, "refused ZREM")) << describe(last);
@@ -101,7 +101,7 @@ TEST_F(QueueLeave, AGrantThatCrossedTheLeavingGoesToTheNext) {
   ASSERT_EQ(holder(), a.token());
   EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
   EXPECT_EQ(holder(), b.token());
-  EXPECT_TRUE(b.hears());
+  EXPECT_TRUE(b.receive());
   EXPECT_FALSE(truth.exists(queue));
 }
 
@@ -110,50 +110,50 @@ TEST_F(QueueLeave, AWaiterThatGoesAwayInTheQueueHasNoInboxAnyMoreAndIsPassedOver
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  const std::string inbox = inbox_of(a);
-  EXPECT_EQ(listeners(inbox), 1);
+  const std::string subscription = subscription_of(a);
+  EXPECT_EQ(listeners(subscription), 1);
   a.go_away();
-  ASSERT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
+  ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
   TestWaiter c(store, key, "c");
   c.enqueue();
-  EXPECT_NE(inbox_of(c), inbox) << "its name is never used again";
+  EXPECT_NE(subscription_of(c), subscription) << "its name is never used again";
   release();
   EXPECT_EQ(holder(), b.token());
 }
 
 TEST_F(QueueLeave, TheInboxOfAWaiterThatLeftIsUsedByTheNext) {
   hold();
-  std::string inbox;
+  std::string subscription;
   {
     TestWaiter a(store, key, "a");
     a.enqueue();
-    inbox = inbox_of(a);
+    subscription = subscription_of(a);
     a.steps().leave(ample());
   }
   TestWaiter b(store, key, "b");
   EXPECT_TRUE(b.steps().subscribed_at_once());
   b.enqueue();
-  EXPECT_EQ(inbox_of(b), inbox);
+  EXPECT_EQ(subscription_of(b), subscription);
   release();
-  EXPECT_TRUE(b.hears());
+  EXPECT_TRUE(b.receive());
 }
 
 TEST_F(QueueLeave, AnInboxThatNobodyUsesIsClosed) {
   hold();
-  std::string inbox;
+  std::string subscription;
   {
     TestWaiter a(store, key, "a");
     a.enqueue();
-    inbox = inbox_of(a);
+    subscription = subscription_of(a);
     a.steps().leave(ample());
   }
-  EXPECT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
+  EXPECT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
 }
 
 TEST_F(QueueLeave, AnEntryOfWhoeverReleasesIsDroppedAndNotGranted) {
   hold();
   ask({.token = "holder"});  // changes nothing: it holds
-  plant(RawAsk{.token = "holder"}.member(), seconds_ago(1));
+  plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
   TestWaiter a(store, key, "a");
   a.enqueue();
   release();
@@ -165,7 +165,7 @@ TEST_F(QueueLeave, AnEntryOfWhoeverReleasesIsDroppedAndNotGranted) {
 
 TEST_F(QueueLeave, AnEntryOfABrokenLeaseIsDroppedAndNotGranted) {
   hold();
-  plant(RawAsk{.token = "holder"}.member(), seconds_ago(1));
+  plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
   EXPECT_TRUE(store.break_lease(key, ample()).value());
   EXPECT_FALSE(truth.exists(key));
   EXPECT_FALSE(truth.exists(queue));
@@ -175,12 +175,12 @@ TEST_F(QueueLeave, AWaiterThatCanNoLongerBeWokenHasOnePlaceAndLeavesItWhole) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
-  EXPECT_EQ(only<Queued>(a.ask(Ask::reserve)).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask(QueueMode::reserve)).position.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
-  EXPECT_EQ(inbox_in(members().at(0)), "-");
-  EXPECT_EQ(only<Queued>(a.ask(Ask::queue)).place.ahead, 0U);
+  EXPECT_EQ(subscription_in(members().at(0)), "-");
+  EXPECT_EQ(only<Queued>(a.ask(QueueMode::queue)).position.ahead, 0U);
   EXPECT_EQ(members().size(), 1U);
-  a.ask(Ask::reserve);
+  a.ask(QueueMode::reserve);
   a.steps().leave(ample());
   EXPECT_FALSE(truth.exists(queue));
 }

@@ -22,7 +22,7 @@ TEST_F(QueueLeftOvers, ACrowdThatLeavesAtOnceLeavesNoEntryAndNoChannel) {
     std::vector<std::jthread> threads;
     for (int i = 0; i < crowd; ++i) {
       threads.emplace_back([&, &client = i % 2 == 0 ? one : two] {
-        const AcquireResult result = client.acquire(key, patient_for(30s, 600s), source.get_token());
+        const AcquireResult result = client.acquire(key, wait_options(30s, 600s), source.get_token());
         if (result.outcome() == AcquireOutcome::acquired) ++acquired;
       });
     }
@@ -44,7 +44,7 @@ TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeas
     std::optional<AcquireResult> result;
     {
       const std::jthread waiter([&] {
-        result = client.acquire(key, patient_for(20s, stopped ? Millis(60s) : Millis(1'500)), source.get_token());
+        result = client.acquire(key, wait_options(20s, stopped ? Millis(60s) : Millis(1'500)), source.get_token());
       });
       ASSERT_TRUE(await_queued(1));
       raw.command({"CONFIG", "SET", "min-replicas-to-write", "1"});
@@ -59,7 +59,7 @@ TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeas
     Deadline released{}, got{};
     {
       const std::jthread waiter([&] {
-        next = client.acquire(key, patient_for(20s, 10s));
+        next = client.acquire(key, wait_options(20s, 10s));
         got = LeaseClock::now();
       });
       ASSERT_TRUE(await_queued(1));
@@ -79,7 +79,7 @@ TEST_F(QueueLeftOvers, ACrowdWhoseTimeIsOverLeavesNoEntryAndNoChannel) {
     std::vector<std::jthread> threads;
     for (int i = 0; i < crowd / 2; ++i) {
       threads.emplace_back([&, &client = i % 2 == 0 ? one : two] {
-        const AcquireResult result = client.acquire(key, patient_for(30s, 2s));
+        const AcquireResult result = client.acquire(key, wait_options(30s, 2s));
         if (result.outcome() == AcquireOutcome::acquired) ++acquired;
       });
     }
@@ -99,7 +99,7 @@ TEST_F(QueueLeftOvers, TenThousandTurnsOnFreshNamesLeaveNoChannelNoMemoryAndNoDe
     for (int i = 0; i < crew_size; ++i) {
       crew.emplace_back([&, from, to] {
         for (int name = from; name < to; ++name) {
-          auto lease = client.acquire("fresh:" + std::to_string(name), patient_for(30s, 30s)).lease();
+          auto lease = client.acquire("fresh:" + std::to_string(name), wait_options(30s, 30s)).lease();
           lease ? void(lease->release()) : void(++failed);
         }
       });

@@ -1,4 +1,5 @@
-// Where nobody can be told, a turn is kept for its waiter until it asks. And what a waiter learns of its inbox.
+// Where nobody can be notified, a turn is kept for its waiter until it asks. And what a waiter learns of its
+// subscription.
 #include "queue_at_server.hpp"
 
 namespace redlease {
@@ -52,7 +53,7 @@ class QueueReserve : public QueueTest {
     EXPECT_EQ(releaser.release(key, holding, ample()).outcome, ReleaseOutcome::released);
     EXPECT_FALSE(truth.exists(key));
   }
-  struct Told final : Observer {
+  struct PollingObserver final : Observer {
     int times{0};
     std::string why;
     void unheard(const Event& event) noexcept override {
@@ -65,9 +66,9 @@ class QueueReserve : public QueueTest {
 TEST_F(QueueReserve, TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsItsOwnWhenItAsks) {
   hold();
   TestWaiter a(store, key, "a", 120s);
-  const Queued queued = only<Queued>(a.ask(Ask::reserve));
-  EXPECT_EQ(queued.place.ahead, 0U);
-  EXPECT_TRUE(queued.place.heard) << "there is nothing to be heard";
+  const Queued queued = only<Queued>(a.ask(QueueMode::reserve));
+  EXPECT_EQ(queued.position.ahead, 0U);
+  EXPECT_TRUE(queued.position.subscribed) << "there is nothing to be received";
   Monitor monitor(server.url());
   release();
   for (const MonitorLine& line : monitor.lines()) EXPECT_NE(line.name(), "PUBLISH") << line.line;
@@ -80,21 +81,21 @@ TEST_F(QueueReserve, WithInboxAndWithoutStandInOneOrder) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b", 120s), c(store, key, "c");
   a.enqueue();
-  b.ask(Ask::reserve);
-  EXPECT_EQ(c.enqueue().place.ahead, 2U);
+  b.ask(QueueMode::reserve);
+  EXPECT_EQ(c.enqueue().position.ahead, 2U);
   release();
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
   release(a.token());
   expect_reserved_for(b);
   release(b.token());
-  EXPECT_TRUE(c.hears());
+  EXPECT_TRUE(c.receive());
   EXPECT_EQ(holder(), c.token());
 }
 
 TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
-  a.ask(Ask::reserve);
+  a.ask(QueueMode::reserve);
   b.enqueue();
   release();
   expect_reserved_for(a);
@@ -108,7 +109,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
 TEST_F(QueueReserve, AFreeLeaseIsKeptForTheWaiterByATryToo) {
   hold();
   TestWaiter a(store, key, "a", 120s);
-  a.ask(Ask::reserve);
+  a.ask(QueueMode::reserve);
   truth.del(key);
   const Busy busy = busy_try();
   EXPECT_EQ(busy.holder, "host:1 a");
@@ -119,7 +120,7 @@ TEST_F(QueueReserve, AFreeLeaseIsKeptForTheWaiterByATryToo) {
 TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
-  a.ask(Ask::reserve);
+  a.ask(QueueMode::reserve);
   b.enqueue();
   release();
   EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
@@ -140,7 +141,7 @@ TEST_F(QueueReserve, WhoMayNotSeeSubscribersHintsThatATurnIsKept) {
   a.enqueue();
   limited({"-pubsub"})->release(key, "holder", ample());
   expect_reserved_for(a);
-  const auto hint = a.hears();
+  const auto hint = a.receive();
   ASSERT_TRUE(hint);
   EXPECT_EQ(hint->fence, FencingToken{}) << "which is no grant";
   expect_whole_after_asking(a, 120s);
@@ -179,8 +180,8 @@ TEST_F(QueueReserve, WhoMayNotSeeTheQueueReleasesAndTheWaitersStay) {
 }
 
 TEST_F(QueueReserve, WhoMayNotStandInTheQueueAsksAgainAndAgainAndIsToldOnce) {
-  const auto told = std::make_shared<Told>();
-  const auto refused = limited({"-zadd"}, told);
+  const auto observer = std::make_shared<PollingObserver>();
+  const auto refused = limited({"-zadd"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
     TestWaiter waiter(*refused, key, label);
@@ -188,50 +189,50 @@ TEST_F(QueueReserve, WhoMayNotStandInTheQueueAsksAgainAndAgainAndIsToldOnce) {
     only<Busy>(waiter.ask());
     only<Busy>(waiter.ask());
   }
-  EXPECT_EQ(told->times, 1);
-  EXPECT_TRUE(contains(told->why, "ZADD")) << told->why;
-  EXPECT_FALSE(contains(told->why, secret)) << told->why;
+  EXPECT_EQ(observer->times, 1);
+  EXPECT_TRUE(contains(observer->why, "ZADD")) << observer->why;
+  EXPECT_FALSE(contains(observer->why, secret)) << observer->why;
 }
 
 TEST_F(QueueReserve, AWaiterWhoseInboxCannotBeCheckedIsToldOnceAndStillWaits) {
-  const auto told = std::make_shared<Told>();
-  const auto unsure = limited({"-pubsub"}, told);
+  const auto observer = std::make_shared<PollingObserver>();
+  const auto unsure = limited({"-pubsub"}, observer);
   hold();
   TestWaiter a(*unsure, key, "a"), b(*unsure, key, "b");
-  EXPECT_TRUE(a.enqueue().place.heard) << "for all that is known";
+  EXPECT_TRUE(a.enqueue().position.subscribed) << "for all that is known";
   b.enqueue();
   a.ask();
-  EXPECT_EQ(told->times, 1);
-  EXPECT_TRUE(contains(told->why, "PUBSUB")) << told->why;
+  EXPECT_EQ(observer->times, 1);
+  EXPECT_TRUE(contains(observer->why, "PUBSUB")) << observer->why;
   release();
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
 }
 
 TEST_F(QueueReserve, AWaiterThatMayNotSubscribeIsToldOnce) {
-  const auto told = std::make_shared<Told>();
-  const auto deaf = limited({"-subscribe"}, told);
+  const auto observer = std::make_shared<PollingObserver>();
+  const auto deaf = limited({"-subscribe"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
     TestWaiter waiter(*deaf, key, label, 120s);
     EXPECT_EQ(waiter.steps().subscribe(ample()), Subscribed::refused);
-    only<Queued>(waiter.ask(Ask::reserve));
+    only<Queued>(waiter.ask(QueueMode::reserve));
     waiter.steps().leave(ample());
   }
-  EXPECT_EQ(told->times, 1);
-  EXPECT_TRUE(contains(told->why, "SUBSCRIBE")) << told->why;
+  EXPECT_EQ(observer->times, 1);
+  EXPECT_TRUE(contains(observer->why, "SUBSCRIBE")) << observer->why;
 }
 
 TEST_F(QueueReserve, AWaiterWhoseInboxIsGoneLearnsItWhenItAsks) {
   hold();
   TestWaiter a(store, key, "a");
-  EXPECT_TRUE(a.enqueue().place.heard);
-  const std::string inbox = inbox_of(a);
-  kill_inboxes();
-  ASSERT_TRUE(eventually([&] { return listeners(inbox) == 0; }));
-  EXPECT_FALSE(only<Queued>(a.ask()).place.heard);
+  EXPECT_TRUE(a.enqueue().position.subscribed);
+  const std::string subscription = subscription_of(a);
+  kill_subscriptions();
+  ASSERT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
+  EXPECT_FALSE(only<Queued>(a.ask()).position.subscribed);
   a.subscribe();
-  EXPECT_EQ(inbox_of(a), inbox) << "under its old name";
-  EXPECT_TRUE(only<Queued>(a.ask()).place.heard);
+  EXPECT_EQ(subscription_of(a), subscription) << "under its old name";
+  EXPECT_TRUE(only<Queued>(a.ask()).position.subscribed);
 }
 
 TEST_F(QueueReserve, AnInboxAtAnotherServerIsNoInbox) {
@@ -240,10 +241,10 @@ TEST_F(QueueReserve, AnInboxAtAnotherServerIsNoInbox) {
   RedisStore moving(parse_endpoint(proxy.url()));
   hold();
   TestWaiter a(moving, key, "a");
-  only<Busy>(a.ask(Ask::once));  // opens the connection for the questions
+  only<Busy>(a.ask(QueueMode::once));  // opens the connection for the requests
   proxy.retarget(other.url());
   const Queued queued = a.enqueue();
-  EXPECT_FALSE(queued.place.heard);
+  EXPECT_FALSE(queued.position.subscribed);
   TestWaiter b(store, key, "b");
   b.enqueue();
   release();

@@ -12,12 +12,12 @@ class QueueOrder : public QueueTest {};
 TEST_F(QueueOrder, WaitersStandInTheOrderInWhichTheyFirstAsked) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
-  EXPECT_EQ(a.enqueue().place.ahead, 0U);
-  EXPECT_EQ(b.enqueue().place.ahead, 1U);
+  EXPECT_EQ(a.enqueue().position.ahead, 0U);
+  EXPECT_EQ(b.enqueue().position.ahead, 1U);
   const Queued last = c.enqueue();
-  EXPECT_EQ(last.place.ahead, 2U);
-  EXPECT_TRUE(last.place.heard);
-  EXPECT_FALSE(last.place.foreign);
+  EXPECT_EQ(last.position.ahead, 2U);
+  EXPECT_TRUE(last.position.subscribed);
+  EXPECT_FALSE(last.position.foreign);
   EXPECT_EQ(last.busy.holder, "host:0 first");
   EXPECT_GT(last.busy.remaining.value_or(0ms), 30s);
   const Tokens in_order{a.token(), b.token(), c.token()};
@@ -29,8 +29,8 @@ TEST_F(QueueOrder, AskingAgainKeepsThePlace) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 1U);
-  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 1U);
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
@@ -42,12 +42,12 @@ TEST_F(QueueOrder, AWaiterGetsItsPlaceBackAfterTheQueueWasDeleted) {
   b.enqueue();
   c.enqueue();
   truth.del(queue);
-  EXPECT_EQ(only<Queued>(c.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<Queued>(b.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
-  EXPECT_EQ(only<Queued>(c.ask()).place.ahead, 2U);
+  EXPECT_EQ(only<Queued>(c.ask()).position.ahead, 0U);
+  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_EQ(only<Queued>(c.ask()).position.ahead, 2U);
   TestWaiter late(store, key, "late");
-  EXPECT_EQ(late.enqueue().place.ahead, 3U) << "newcomers stand behind those who had a place";
+  EXPECT_EQ(late.enqueue().position.ahead, 3U) << "newcomers stand behind those who had a place";
   const Tokens in_order{a.token(), b.token(), c.token(), late.token()};
   EXPECT_EQ(queued_tokens(), in_order);
 }
@@ -57,16 +57,16 @@ TEST_F(QueueOrder, AWaiterWhoseInboxWasLostInItsTurnGetsItsPlaceBack) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  kill_inboxes();
+  kill_subscriptions();
   b.subscribe();
-  ASSERT_TRUE(eventually([&] { return listeners(inbox_of(a)) == 0; }));
+  ASSERT_TRUE(eventually([&] { return listeners(subscription_of(a)) == 0; }));
   ASSERT_EQ(release(), ReleaseOutcome::released);
   ASSERT_EQ(holder(), b.token());
   TestWaiter late(store, key, "late");
   late.subscribe();
   late.enqueue();
   a.subscribe();
-  EXPECT_EQ(only<Queued>(a.ask()).place.ahead, 0U);
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
 }
 
 TEST_F(QueueOrder, ARepeatedFirstQuestionFindsItsOldArrival) {
@@ -84,7 +84,7 @@ TEST_F(QueueOrder, ARepeatedFirstQuestionFindsItsOldArrival) {
 
 TEST_F(QueueOrder, ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox) {
   hold();
-  const RawAsk w{.token = "w", .inbox = "inbox"};
+  const RawAcquire w{.token = "w", .subscription = "channel"};
   const RawReply first = ask(w);
   ask({.token = "x"});
   const RawReply again = script(
@@ -96,7 +96,7 @@ TEST_F(QueueOrder, ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox) {
 
 TEST_F(QueueOrder, AnArrivalThatTheServerWritesWithAnExponentIsAnsweredInDigits) {
   hold();
-  const RawAsk w{.token = "w"};
+  const RawAcquire w{.token = "w"};
   plant(w.member(), "100000000000000000");
   const RawReply again = ask(w);
   ASSERT_EQ(again.elements.size(), 7U) << to_string(again);
@@ -107,7 +107,7 @@ TEST_F(QueueOrder, AnArrivalInManyZerosComesBackAsItWasCarried) {
   hold();
   // Newer servers write such scores as 1.7e+15.
   for (const std::string round : {"1700000000000000", "1760000000000000", "1760000000100000"}) {
-    const RawAsk w{.token = "w" + round, .arrival = round};
+    const RawAcquire w{.token = "w" + round, .arrival = round};
     const RawReply reply = ask(w);
     ASSERT_EQ(reply.elements.size(), 7U) << to_string(reply);
     EXPECT_EQ(reply.elements[5].text, round);
@@ -128,7 +128,7 @@ TEST_F(QueueOrder, ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease) {
   EXPECT_LE(busy.remaining.value_or(1h), 20s);
   EXPECT_GT(busy.remaining.value_or(0ms), 10s);
   EXPECT_EQ(holder(), a.token());
-  const auto grant = a.hears();
+  const auto grant = a.receive();
   ASSERT_TRUE(grant);
   EXPECT_EQ(static_cast<std::uint64_t>(grant->fence), fence());
   EXPECT_TRUE(members().empty());
@@ -141,11 +141,11 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   b.enqueue();
   truth.del(key);
   c.subscribe();
-  const Queued queued = only<Queued>(c.ask());  // its first question
-  EXPECT_EQ(queued.place.ahead, 1U);
+  const Queued queued = only<Queued>(c.ask());  // its first request
+  EXPECT_EQ(queued.position.ahead, 1U);
   EXPECT_EQ(queued.busy.holder, "host:1 a");
   EXPECT_EQ(holder(), a.token());
-  EXPECT_TRUE(a.hears());
+  EXPECT_TRUE(a.receive());
   const Tokens rest{b.token(), c.token()};
   EXPECT_EQ(queued_tokens(), rest);
 }
@@ -181,7 +181,7 @@ TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
   a.enqueue();
   release();
   const Granted granted = only<Granted>(a.ask());
-  const auto grant = a.hears();
+  const auto grant = a.receive();
   ASSERT_TRUE(grant);
   EXPECT_EQ(grant->fence, granted.fence);
   EXPECT_FALSE(truth.exists(queue));
@@ -190,13 +190,13 @@ TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
 TEST_F(QueueOrder, AForeignHolderIsToldAsSuch) {
   truth.command({"SET", key, "of-another-library", "PX", "60000"});
   TestWaiter a(store, key, "a");
-  EXPECT_TRUE(a.enqueue().place.foreign);
+  EXPECT_TRUE(a.enqueue().position.foreign);
 }
 
 TEST_F(QueueOrder, AHolderWithoutExpiryIsBusyWithoutRemainingAndIsNotStolen) {
   truth.set(key, "for-ever");
   TestWaiter a(store, key, "a");
-  EXPECT_FALSE(a.enqueue().place.remaining.has_value());
+  EXPECT_FALSE(a.enqueue().position.remaining.has_value());
   EXPECT_EQ(holder(), "for-ever");
 }
 

@@ -1,4 +1,4 @@
-// Waiters and a server in trouble.
+// Waiters and a failing server.
 #include "queue_support.hpp"
 #include "support/in_time.hpp"
 
@@ -17,16 +17,16 @@ class QueueAndServer : public QueueFaults {
     {
       Client client(server.url());
       Crew crew(count, [&](int) {
-        auto lease = client.acquire(key, patient_for(2s, 30s, 600ms)).lease();
+        auto lease = client.acquire(key, wait_options(2s, 30s, 600ms)).lease();
         lease ? void(stay(room, *std::move(lease), 200us)) : void(++failed);
       });
       const Deadline limit = deadline_in(20s);
-      for (int before = -1; crew.least() < turns && LeaseClock::now() < limit;) {
+      for (int before = -1; crew.minimum() < turns && LeaseClock::now() < limit;) {
         std::this_thread::sleep_for(every);
-        if (crew.least() > before) harm();  // or a slow machine sees nothing but harm
-        before = std::min(before, crew.least());
+        if (crew.minimum() > before) harm();  // or a slow machine sees nothing but harm
+        before = std::min(before, crew.minimum());
       }
-      EXPECT_GE(crew.least(), turns);
+      EXPECT_GE(crew.minimum(), turns);
     }
     EXPECT_EQ(failed, 0);
     expect_exclusion();
@@ -37,7 +37,7 @@ class QueueAndServer : public QueueFaults {
     std::vector<std::jthread> crew;
     for (int i = 0; i < count; ++i) {
       crew.emplace_back([&] {
-        AcquireResult result = client.acquire(key, patient_for(6s, 60s));
+        AcquireResult result = client.acquire(key, wait_options(6s, 60s));
         const std::string text = describe(result);
         auto lease = std::move(result).lease();
         EXPECT_TRUE(lease) << text;

@@ -23,7 +23,7 @@ TEST_F(ManyWaiters, AllGetItInTheirOrderAndSoon) {
   for (int i = 0; i < waiters; ++i) {
     in_order.push_back(i);
     crew.emplace_back([&, i] {
-      Lease mine = lease_of(client.acquire(key, patient_for(30s, 60s)));
+      Lease mine = lease_of(client.acquire(key, wait_options(30s, 60s)));
       {
         const std::lock_guard lock(mutex);
         order.push_back(i);
@@ -48,10 +48,10 @@ TEST_F(ManyWaiters, TheyTakeTurnsForLong) {
   {
     Client client(server.unix_url());
     Crew crew(waiters, [&](int) {
-      auto lease = client.acquire(key, patient_for(30s, 30s)).lease();
+      auto lease = client.acquire(key, wait_options(30s, 30s)).lease();
       lease ? void(stay(room, *std::move(lease))) : void(++failed);
     });
-    EXPECT_TRUE(eventually([&] { return crew.least() >= 15; }, 20s)) << crew.least();
+    EXPECT_TRUE(eventually([&] { return crew.minimum() >= 15; }, 20s)) << crew.minimum();
     EXPECT_LE(channels(), std::size_t{waiters}) << "channels are reused";
   }
   EXPECT_EQ(failed, 0);
@@ -69,7 +69,7 @@ TEST_F(ManyWaiters, OnesStopIsNoOthersBusiness) {
   for (int i = 0; i < waiters; ++i) {
     crew.emplace_back([&, i] {
       AcquireResult result =
-          client.acquire(key, patient_for(30s, 60s), i % 2 == 0 ? source.get_token() : std::stop_token{});
+          client.acquire(key, wait_options(30s, 60s), i % 2 == 0 ? source.get_token() : std::stop_token{});
       auto mine = std::move(result).lease();
       if (mine) ++got;
       if (mine) stay(room, *std::move(mine));
@@ -95,7 +95,7 @@ TEST_F(ManyWaiters, UserWithoutUnsubscribeServesAllWaitersAndLeaksNoChannel) {
   Lease lease = taken(client, key);
   std::vector<std::jthread> crew;
   for (int i = 0; i < 4; ++i) {  // the first channel expires while the last waiter still waits
-    crew.emplace_back([&] { stay(room, lease_of(client.acquire(key, patient_for(30s, 60s))), 300ms); });
+    crew.emplace_back([&] { stay(room, lease_of(client.acquire(key, wait_options(30s, 60s))), 300ms); });
   }
   ASSERT_TRUE(await_queued(4));
   lease.release();
@@ -106,9 +106,9 @@ TEST_F(ManyWaiters, UserWithoutUnsubscribeServesAllWaitersAndLeaksNoChannel) {
 }
 
 struct Counts : Observer {
-  std::atomic<int> connects{0}, answers{0};
+  std::atomic<int> connects{0}, replies{0};
   void connected(const Event&) noexcept override { ++connects; }
-  void busy(const Event&) noexcept override { ++answers; }
+  void busy(const Event&) noexcept override { ++replies; }
 };
 
 TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
@@ -118,7 +118,7 @@ TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
   std::stop_source source;
   {
     const std::jthread waiter([&] {
-      auto claim = client.acquire(key, patient_for(30s, 60s), source.get_token()).claim();
+      auto claim = client.acquire(key, wait_options(30s, 60s), source.get_token()).claim();
       if (claim) std::move(*claim).abandon();  // else its withdrawal is tried again and again
     });
     ASSERT_TRUE(eventually([&] { return channels() == 1; }));
@@ -140,7 +140,7 @@ TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   Client holder(server.unix_url()), client(proxy.url(), {.observer = counts});
   std::vector<std::jthread> crew;
   Lease lease = taken(holder, key, {.ttl = 10min});
-  const auto wait = [&] { stay(room, lease_of(client.acquire(key, patient_for(6s, 60s)))); };
+  const auto wait = [&] { stay(room, lease_of(client.acquire(key, wait_options(6s, 60s)))); };
   crew.emplace_back(wait);
   ASSERT_TRUE(await_queued(1));
   Faults silent;
@@ -150,10 +150,10 @@ TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   crew.emplace_back(wait);  // subscribes on the dead connection
   ASSERT_TRUE(await_queued(2));
   EXPECT_TRUE(eventually([&] { return channels() == 2; }, 20s)) << "nobody replaced it";
-  const int before = counts->answers;
-  ASSERT_TRUE(eventually([&] { return counts->answers >= before + 6; }, 20s)) << "each asks once a second";
+  const int before = counts->replies;
+  ASSERT_TRUE(eventually([&] { return counts->replies >= before + 6; }, 20s)) << "each asks once a second";
   for (const RawReply& entry : raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements) {
-    EXPECT_EQ(entry.text.find(" - "), entry.text.npos) << "does without an inbox: " << entry.text;
+    EXPECT_EQ(entry.text.find(" - "), entry.text.npos) << "does without a subscription: " << entry.text;
   }
   lease.release();
   crew.clear();
@@ -170,7 +170,7 @@ TEST_F(QueueFaults, WhoeverComesToASharedInboxThatMayNotSubscribeHasAPlaceAtOnce
   std::vector<std::jthread> crew;
   for (int i = 1; i <= 3; ++i) {
     const Deadline at = LeaseClock::now();
-    crew.emplace_back([&] { (void)client.acquire(key, patient_for(6s, 60s, 2s), source.get_token()); });
+    crew.emplace_back([&] { (void)client.acquire(key, wait_options(6s, 60s, 2s), source.get_token()); });
     ASSERT_TRUE(await_queued(i));
     EXPECT_IN_TIME(since(at), 500ms) << i;
   }

@@ -1,6 +1,6 @@
 // Stops and deadlines at every point of a hand-over.
 #include "queue_support.hpp"
-#include "service/keeper_support.hpp"
+#include "service/renewer_support.hpp"
 #include "support/in_time.hpp"
 
 namespace redlease {
@@ -61,9 +61,9 @@ void QueueAndStops::race(bool stopped, Client& of_a, int rounds) {
     End a, b;
     const Millis wait = stopped ? 20'000ms : 100ms;
     const Deadline a_ends = deadline_in(wait);
-    std::jthread first([&] { a = wait_once(of_a, patient_for(30s, wait), source.get_token()); });
+    std::jthread first([&] { a = wait_once(of_a, wait_options(30s, wait), source.get_token()); });
     ASSERT_TRUE(eventually([&] { return queued() >= 1 || LeaseClock::now() > a_ends; }));
-    std::jthread second([&] { b = wait_once(of_b, patient_for(30s, 20s)); });
+    std::jthread second([&] { b = wait_once(of_b, wait_options(30s, 20s)); });
     eventually([&] { return queued() >= 2 || LeaseClock::now() > a_ends - 40ms; });
     Deadline due = a_ends, released{};
     const auto stop = [&] {
@@ -126,7 +126,7 @@ TEST_F(QueueAndStops, AStopAnywhereOnTheWayIntoTheQueueLeavesNothingInIt) {
       due = LeaseClock::now();
       source.request_stop();
     });
-    const End end = wait_once(client, patient_for(30s, 20s), source.get_token());
+    const End end = wait_once(client, wait_options(30s, 20s), source.get_token());
     stopper.join();
     count(end, due, witness);
     EXPECT_TRUE(end.cancelled || end.outcome == AcquireOutcome::unknown);
@@ -151,7 +151,7 @@ TEST_F(QueueAndStops, AStopWhileSubscribingIsCancelledAtOnceAndNothingIsLeft) {
     proxy.on_next(dumb);
     std::stop_source source;
     End end;
-    std::jthread waiter([&] { end = wait_once(client, patient_for(30s, 20s), source.get_token()); });
+    std::jthread waiter([&] { end = wait_once(client, wait_options(30s, 20s), source.get_token()); });
     ASSERT_TRUE(eventually([&] { return proxy.connections() > connections; }));
     std::this_thread::sleep_for(20ms);
     const Deadline due = LeaseClock::now();
@@ -171,9 +171,9 @@ TEST_F(QueueAndStops, AStopWhileTheServerStandsIsUnknownAtOnceAndTheNextOneHasIt
     Lease lease = taken(holder, key);
     std::stop_source source;
     End a, b;
-    std::jthread first([&] { a = wait_once(of_a, patient_for(30s, 20s), source.get_token()); });
+    std::jthread first([&] { a = wait_once(of_a, wait_options(30s, 20s), source.get_token()); });
     EXPECT_TRUE(await_queued(1));
-    std::jthread second([&] { b = wait_once(of_b, patient_for(30s, 20s)); });
+    std::jthread second([&] { b = wait_once(of_b, wait_options(30s, 20s)); });
     EXPECT_TRUE(await_queued(2));
     Deadline due{};
     {
@@ -201,14 +201,14 @@ TEST_F(QueueAndStops, WhoeverLeftASharedInboxWithoutAWordIsPassedOver) {
   Client shared(proxy.url(), {.name = "shared"});
   std::stop_source others;
   raw.command({"SET", "another", "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
-  std::jthread keeper([&] { (void)shared.acquire("another", patient_for(30s, 60s), others.get_token()); });
+  std::jthread other_waiter([&] { (void)shared.acquire("another", wait_options(30s, 60s), others.get_token()); });
   ASSERT_TRUE(eventually([&] { return channels() == 1 && raw.exists(queue_of("another")); }));
   Lease lease = taken(holder, key);
   std::stop_source source;
   End a, b;
-  std::jthread first([&] { a = wait_once(shared, patient_for(30s, 60s), source.get_token()); });
+  std::jthread first([&] { a = wait_once(shared, wait_options(30s, 60s), source.get_token()); });
   ASSERT_TRUE(await_queued(1));
-  std::jthread second([&] { b = wait_once(of_b, patient_for(30s, 60s)); });
+  std::jthread second([&] { b = wait_once(of_b, wait_options(30s, 60s)); });
   ASSERT_TRUE(await_queued(2));
   proxy.refuse();
   // All that the client has for commands is gone; the subscription stays.
@@ -231,7 +231,7 @@ TEST_F(QueueAndStops, AClaimThatIsRetriedWaitsNoLonger) {
   Client client(server.unix_url());
   std::stop_source source;
   std::optional<Claim> claim;
-  std::jthread waiter([&] { claim = claim_of(client.acquire(key, patient_for(30s, 20s), source.get_token())); });
+  std::jthread waiter([&] { claim = claim_of(client.acquire(key, wait_options(30s, 20s), source.get_token())); });
   ASSERT_TRUE(await_queued(1));
   {
     const Stopped stopped(server);

@@ -135,8 +135,8 @@ class Crew {
     over_ = true;
     threads_.clear();
   }
-  int least() const { return *std::min_element(turns_.begin(), turns_.end()); }
-  int most() const { return *std::max_element(turns_.begin(), turns_.end()); }
+  int minimum() const { return *std::min_element(turns_.begin(), turns_.end()); }
+  int maximum() const { return *std::max_element(turns_.begin(), turns_.end()); }
 
  private:
   std::atomic<bool> over_{false};
@@ -144,7 +144,7 @@ class Crew {
   std::vector<std::jthread> threads_;
 };
 
-inline LeaseOptions patient_for(Millis ttl, Millis wait, std::optional<Millis> op_timeout = {}) {
+inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> op_timeout = {}) {
   return {.ttl = ttl, .wait = wait, .op_timeout = op_timeout};
 }
 

@@ -22,9 +22,9 @@ TEST_F(QueueAndThreads, ThatWantTwoLeasesInBothOrdersGoOnSinceTheirWaitsEnd) {
     Crew crew(4, [&](int seat) {
       std::this_thread::sleep_for(seat * 11ms);
       const std::string first = seat % 2 == 0 ? "left" : "right", second = seat % 2 == 0 ? "right" : "left";
-      auto one = client.acquire(first, patient_for(30s, 100ms)).lease();
+      auto one = client.acquire(first, wait_options(30s, 100ms)).lease();
       if (!one) return void(++gave_up);
-      auto two = client.acquire(second, patient_for(30s, 60ms)).lease();
+      auto two = client.acquire(second, wait_options(30s, 60ms)).lease();
       if (!two) return void(++gave_up);
       EXPECT_TRUE(stay(room, *std::move(two)));
       ++both;
@@ -44,10 +44,10 @@ TEST_F(QueueAndThreads, ThatShareOneConnectionAllGetTheirTurns) {
   Client client(server.unix_url(), {.max_connections = 1});
   std::atomic<int> failed{0};
   Crew crew(32, [&](int) {
-    auto lease = client.acquire(key, patient_for(30s, 30s)).lease();
+    auto lease = client.acquire(key, wait_options(30s, 30s)).lease();
     lease ? void(stay(room, *std::move(lease))) : void(++failed);
   });
-  EXPECT_TRUE(eventually([&] { return crew.least() >= 10; }, 20s)) << crew.least();
+  EXPECT_TRUE(eventually([&] { return crew.minimum() >= 10; }, 20s)) << crew.minimum();
   crew.end();
   EXPECT_EQ(failed, 0);
   expect_exclusion();
@@ -59,14 +59,14 @@ TEST_F(QueueAndThreads, ThatShareOneConnectionAllGetTheirTurns) {
 TEST_F(QueueAndThreads, ThatShareOneConnectionAllHearThatItIsBusyInTime) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   Client client(server.unix_url(), {.max_connections = 1});
-  int most_busy = 0, least_late = 32;
-  for (int run = 0; run < 3 && (most_busy < 16 || least_late > 3); ++run) {
+  int max_busy = 0, min_late = 32;
+  for (int run = 0; run < 3 && (max_busy < 16 || min_late > 3); ++run) {
     std::atomic<int> busy{0}, unknown{0}, late{0};
     std::vector<std::jthread> crew;
     for (int i = 0; i < 32; ++i) {
       crew.emplace_back([&] {
         const Deadline begun = LeaseClock::now();
-        const AcquireResult result = client.acquire(key, patient_for(30s, 400ms));
+        const AcquireResult result = client.acquire(key, wait_options(30s, 400ms));
         if (since(begun) > 400ms + at_once) ++late;
         busy += result.outcome() == AcquireOutcome::busy;
         unknown += result.outcome() == AcquireOutcome::unknown;
@@ -74,11 +74,11 @@ TEST_F(QueueAndThreads, ThatShareOneConnectionAllHearThatItIsBusyInTime) {
     }
     crew.clear();
     EXPECT_EQ(busy + unknown, 32);
-    most_busy = std::max(most_busy, busy.load());
-    least_late = std::min(least_late, late.load());
+    max_busy = std::max(max_busy, busy.load());
+    min_late = std::min(min_late, late.load());
   }
-  EXPECT_GE(most_busy, 16) << "a doubt where there was none";
-  EXPECT_LE(least_late, 3);
+  EXPECT_GE(max_busy, 16) << "a doubt where there was none";
+  EXPECT_LE(min_late, 3);
   expect_no_queue();
 }
 
@@ -88,7 +88,7 @@ TEST_F(QueueAndThreads, WaitInsideAnOnLostCallback) {
   Lease other = taken(client, "other");
   LeaseOptions options{.ttl = 3s, .wait = 5s};
   options.on_lost = [&](LossCause) {
-    auto lease = client.acquire("other", patient_for(30s, 10s)).lease();
+    auto lease = client.acquire("other", wait_options(30s, 10s)).lease();
     got = lease.has_value();
   };
   LeaseGuard guard(client, key, options);
@@ -104,7 +104,7 @@ TEST_F(QueueAndThreads, WaitInsideAStopCallback) {
   Lease other = taken(client, "other");
   LeaseGuard guard(client, key, {.ttl = 3s, .wait = 5s});
   const std::stop_callback callback(guard.stop_token(), [&] {
-    auto lease = client.acquire("other", patient_for(30s, 10s)).lease();
+    auto lease = client.acquire("other", wait_options(30s, 10s)).lease();
     got = lease.has_value();
   });
   raw.set(key, "stolen");
@@ -125,7 +125,7 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
       std::vector<std::jthread> crew;
       for (int i = 0; i < 4; ++i) {
         crew.emplace_back([&] {
-          auto mine = client->acquire(key, patient_for(30s, 30s, 500ms), source.get_token()).lease();
+          auto mine = client->acquire(key, wait_options(30s, 30s, 500ms), source.get_token()).lease();
           if (mine) stay(room, *std::move(mine));
         });
       }
@@ -153,14 +153,14 @@ TEST_F(QueueAndThreads, AForkInTheMiddleOfAWaitLeavesTheParentWaitingAndTheChild
   Lease lease = taken(holder, key);
   std::atomic<bool> got{false};
   std::jthread waiter([&] {
-    Lease mine = lease_of(client.acquire(key, patient_for(30s, 60s)));
+    Lease mine = lease_of(client.acquire(key, wait_options(30s, 60s)));
     got = true;
     EXPECT_TRUE(stay(room, std::move(mine)));
   });
   ASSERT_TRUE(await_queued(1));
   Children child(1, [&](int) {
     // Behind the parent's waiter, by the same client.
-    auto mine = client.acquire(key, patient_for(30s, 20s)).lease();
+    auto mine = client.acquire(key, wait_options(30s, 20s)).lease();
     require(mine.has_value(), "the child did not get it");
     require(stay(room, *std::move(mine)), "it was over when the child came in");
   });
@@ -169,7 +169,7 @@ TEST_F(QueueAndThreads, AForkInTheMiddleOfAWaitLeavesTheParentWaitingAndTheChild
   const Deadline at = LeaseClock::now();
   lease.release();
   waiter.join();
-  EXPECT_IN_TIME(since(at), 500ms) << "the child had the parent's inbox";
+  EXPECT_IN_TIME(since(at), 500ms) << "the child had the parent's subscription";
   EXPECT_EQ(child.wait(), std::vector<int>{0});
   EXPECT_IN_TIME(since(at), 1s);
   expect_exclusion();

@@ -10,7 +10,7 @@ using namespace testing_support;
 
 class QueueUnread : public QueueTest {
  protected:
-  // From now on the newest connection hears nothing, and the server knows no script.
+  // From now on the newest connection receives nothing, and the server knows no script.
   void forget_and_withhold() {
     proxy.withhold_replies();
     truth.command({"SCRIPT", "FLUSH"});

@@ -1,4 +1,4 @@
-// Five servers, some of which are in trouble.
+// Five servers, some of which are failing.
 #include <gtest/gtest.h>
 
 #include <functional>
@@ -15,12 +15,12 @@ namespace {
 
 constexpr Millis op_timeout{500};
 
-struct Trouble {
+struct Fault {
   std::string name;
   std::function<void(RedisServer&)> begin, end;
   std::string reason;  // in the error of a quorum that is lost; empty: such a server still serves
 
-  friend void PrintTo(const Trouble& trouble, std::ostream* out) { *out << trouble.name; }
+  friend void PrintTo(const Fault& fault, std::ostream* out) { *out << fault.name; }
 };
 
 void configure(RedisServer& server, const std::string& name, const std::string& value) {
@@ -31,7 +31,7 @@ void replicate(RedisServer& server, const std::string& host, const std::string& 
   RawClient(server.unix_url()).command({"REPLICAOF", host, port});
 }
 
-std::vector<Trouble> troubles() {
+std::vector<Fault> all_faults() {
   return {
       {"Hung", [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); }, "did not answer"},
       {"Killed", [](RedisServer& s) { s.kill(); }, [](RedisServer& s) { s.restart(); }, "Connection refused"},
@@ -92,16 +92,16 @@ LeaseClock::duration cycle_time(Client& client) {
 void expect_no_cost(Client& client) {
   static QuorumServers healthy_servers;
   Client healthy(healthy_servers.url(), without_quarantine());
-  std::vector<LeaseClock::duration> troubled, well;
+  std::vector<LeaseClock::duration> faulty, well;
   for (int i = 0; i < 150 && !::testing::Test::HasFailure(); ++i) {
     well.push_back(cycle_time(healthy));
-    troubled.push_back(cycle_time(client));
+    faulty.push_back(cycle_time(client));
   }
   constexpr Millis tolerance{20};  // for a busy machine; to wait for a bad server would cost far more
-  EXPECT_IN_TIME(median(troubled), 2 * median(well) + tolerance);
+  EXPECT_IN_TIME(median(faulty), 2 * median(well) + tolerance);
 }
 
-class QuorumInTrouble : public ::testing::TestWithParam<Trouble> {
+class QuorumInTrouble : public ::testing::TestWithParam<Fault> {
  protected:
   QuorumServers servers;
   Client client{servers.url(), without_quarantine()};
@@ -117,11 +117,11 @@ TEST_P(QuorumInTrouble, AMinorityOfBadServersCostsNothingOnceItIsKnown) {
 }
 
 TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
-  const Trouble& trouble = GetParam();
+  const Fault& fault = GetParam();
   expect_cycle(client, "job");
-  for (const std::size_t bad : {0U, 2U, 3U}) trouble.begin(servers[bad]);
-  if (trouble.reason.empty()) return expect_cycle(client, "job");
-  // What was sent before the trouble was known may have been executed.
+  for (const std::size_t bad : {0U, 2U, 3U}) fault.begin(servers[bad]);
+  if (fault.reason.empty()) return expect_cycle(client, "job");
+  // What was sent before the fault was known may have been executed.
   for (int i = 0; i < 3; ++i) {
     std::string failure;
     EXPECT_IN_TIME(fair_time([&] {
@@ -133,7 +133,7 @@ TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
       EXPECT_NE(named, std::string::npos) << failure;
       // The first attempt may only have found a connection broken.
       if (i > 0 && named != std::string::npos) {
-        EXPECT_NE(failure.find(trouble.reason, named), std::string::npos) << failure;
+        EXPECT_NE(failure.find(fault.reason, named), std::string::npos) << failure;
       }
     }
     // On a busy machine the good ones may not answer in time either.
@@ -142,11 +142,11 @@ TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
     }
     if (i == 0) std::cout << failure << '\n';
   }
-  for (const std::size_t bad : {0U, 2U, 3U}) trouble.end(servers[bad]);
+  for (const std::size_t bad : {0U, 2U, 3U}) fault.end(servers[bad]);
   EXPECT_TRUE(eventually([&] { return client.try_acquire("job", {.op_timeout = op_timeout}).lease().has_value(); }));
 }
 
-INSTANTIATE_TEST_SUITE_P(All, QuorumInTrouble, ::testing::ValuesIn(troubles()),
+INSTANTIATE_TEST_SUITE_P(All, QuorumInTrouble, ::testing::ValuesIn(all_faults()),
                          [](const auto& each) { return each.param.name; });
 
 // Requests wait in the sockets of a hung server, and it executes them when it goes on. The ttl is so long that only a
@@ -218,7 +218,7 @@ TEST(QuorumOnSlowLinks, TwoSlowServersCostNothingAndThreeTheirDelay) {
   EXPECT_GE(watch.elapsed_ms(), Millis(200));
 }
 
-// Its answer decides, since another server has lost the lease.
+// Its reply decides, since another server has lost the lease.
 TEST(QuorumOnSlowLinks, AnAdoptedLeaseIsRenewedThoughTheAnswerThatDecidesIsSlow) {
   QuorumServers servers(3);
   FaultProxy slow(servers[1].unix_url());

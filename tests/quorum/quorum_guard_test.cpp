@@ -89,7 +89,7 @@ TEST_F(QuorumGuard, IsLostWhenAMajorityForgetsItAndIsNotPutBack) {
   expect_it_stays_gone();
 }
 
-// Each question of the waiter leaves a newer fence at the server that was flushed.
+// Each request of the waiter leaves a newer fence at the server that was flushed.
 TEST_F(QuorumGuard, IsPutBackThoughAnotherWaitsForIt) {
   ASSERT_TRUE(eventually([&] { return all_hold_it(); }, 2 * ttl));
   std::stop_source stop;

@@ -59,10 +59,10 @@ TEST(QuorumLimits, AWaiterAsksWithAFreshTokenEachTime) {
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("another's", Millis(10'000)), soon())));
   testing_support::BlockingWaiter waiter(store, request({}, Millis(10'000)));
   const std::string first(waiter.token().str());
-  ASSERT_TRUE(std::holds_alternative<Busy>(waiter.request(Ask::once, {}, soon()).outcome));
+  ASSERT_TRUE(std::holds_alternative<Busy>(waiter.request(detail::QueueMode::once, {}, soon()).outcome));
   EXPECT_EQ(waiter.token().str(), first);
   ASSERT_EQ(store.release("job", "another's", soon()).outcome, ReleaseOutcome::released);
-  ASSERT_TRUE(std::holds_alternative<Granted>(waiter.request(Ask::once, {}, soon()).outcome));
+  ASSERT_TRUE(std::holds_alternative<Granted>(waiter.request(detail::QueueMode::once, {}, soon()).outcome));
   EXPECT_NE(waiter.token().str(), first);
   EXPECT_GE(servers.holding("job", std::string(waiter.token().str())), 2U) << "the waiter tells the one that it holds";
 }

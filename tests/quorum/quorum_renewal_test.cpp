@@ -23,7 +23,7 @@ RenewOutcome renew_in_background(QuorumStore& store, Millis timeout = Millis(10'
   return backend.loop().run([&] { return backend.renew(request, limits); }).outcome;
 }
 
-// Two of three servers refuse a renewal, and their answers are late.
+// Two of three servers refuse a renewal, and their replies are late.
 class QuorumBatchLateRefusal : public ::testing::Test {
  protected:
   void SetUp() override {

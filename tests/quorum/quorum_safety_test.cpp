@@ -19,30 +19,30 @@ constexpr int contenders = 8;
 constexpr Millis interval{300};
 constexpr Millis duration{20'000};
 
-// What is a flaw at a single server only. A token whose request may still arrive is marked as given back before it has
-// come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
-bool is_usual_in_a_quorum(const std::string& flaw) {
+// What is a violation at a single server only. A token whose request may still arrive is marked as given back before it
+// has come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
+bool is_usual_in_a_quorum(const std::string& violation) {
   static const std::regex same_fence("fence (\\d+) does not grow: \\1 was before it");
-  return flaw.ends_with("which did not hold it") || std::regex_search(flaw, same_fence);
+  return violation.ends_with("which did not hold it") || std::regex_search(violation, same_fence);
 }
 
 class QuorumContest : public ::testing::Test {
  protected:
   Contest start() {
-    terms.ttl = Millis(900);
-    terms.op_timeout = Millis(300);
-    terms.resource = "ledger";
-    terms.witness = witness.unix_url();
-    return Contest(contenders, [this](int seat) { contend(servers.url(), terms, board, seat); });
+    config.ttl = Millis(900);
+    config.op_timeout = Millis(300);
+    config.resource = "ledger";
+    config.witness = witness.unix_url();
+    return Contest(contenders, [this](int seat) { contend(servers.url(), config, board, seat); });
   }
 
   void expect_exclusion(Contest& contest) {
-    EXPECT_TRUE(eventually([&] { return board.least_done(contenders) >= 5; }, Millis(60'000)));
+    EXPECT_TRUE(eventually([&] { return board.min_done(contenders) >= 5; }, Millis(60'000)));
     EXPECT_FALSE(contest.anyone_ended());
     EXPECT_EQ(contest.finish(board), "");
     std::int64_t total = 0;
     for (int seat = 0; seat < contenders; ++seat) total += board.done(seat);
-    std::cout << "sections: " << total << ", the least of a process: " << board.least_done(contenders)
+    std::cout << "sections: " << total << ", the least of a process: " << board.min_done(contenders)
               << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
               << ", unavailable: " << board.count(Board::unavailable)
               << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
@@ -51,11 +51,12 @@ class QuorumContest : public ::testing::Test {
     EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
     EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
     EXPECT_IN_TIME(Millis(board.count(Board::longest_excess)), Millis(500)) << "an acquire did not end";
-    EXPECT_TRUE(eventually([&] { return servers.holding(terms.key, "") == servers.size(); }, terms.ttl + Millis(1'000)))
+    EXPECT_TRUE(
+        eventually([&] { return servers.holding(config.key, "") == servers.size(); }, config.ttl + Millis(1'000)))
         << "left behind";
     witness.shut_down();
-    const History written = judge(read_history(witness.dir()), terms.key, terms.resource);
-    for (const std::string& flaw : written.flaws) ADD_FAILURE() << flaw;
+    const History written = judge(read_history(witness.dir()), config.key, config.resource);
+    for (const std::string& violation : written.violations) ADD_FAILURE() << violation;
     EXPECT_GE(written.writes, static_cast<std::size_t>(total) / 2);
   }
 
@@ -79,18 +80,18 @@ class QuorumContest : public ::testing::Test {
   QuorumServers servers{5, keep_a_history()};
   RedisServer witness{keep_a_history()};
   Board board;
-  Terms terms;
+  ContestConfig config;
 };
 
 TEST_F(QuorumContest, UndisturbedEachServerSeesOneHolderAfterAnother) {
   Contest contest = start();
-  eventually([&] { return board.least_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
+  eventually([&] { return board.min_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
   expect_exclusion(contest);
   for (std::size_t i = 0; i < servers.size(); ++i) {
     servers[i].shut_down();
-    const History history = judge(read_history(servers[i].dir()), terms.key);
-    for (const std::string& flaw : history.flaws) {
-      if (!is_usual_in_a_quorum(flaw)) ADD_FAILURE() << "server " << i << ": " << flaw;
+    const History history = judge(read_history(servers[i].dir()), config.key);
+    for (const std::string& violation : history.violations) {
+      if (!is_usual_in_a_quorum(violation)) ADD_FAILURE() << "server " << i << ": " << violation;
     }
     EXPECT_GT(history.grants, 0U);
   }
@@ -112,13 +113,13 @@ TEST_F(QuorumContest, ThereIsOneHolderThoughServersRestartInTurns) {
 
 // What they forget is protected by the quarantine, as long as no majority is in it.
 TEST_F(QuorumContest, ThereIsOneHolderThoughServersRestartEmptyInTurns) {
-  terms.quarantine = Millis(1'000);
-  std::this_thread::sleep_for(terms.quarantine);
+  config.quarantine = Millis(1'000);
+  std::this_thread::sleep_for(config.quarantine);
   Contest contest = start();
   const Deadline end = deadline_in(duration / 2);
   for (std::size_t i = 0; LeaseClock::now() < end && !contest.anyone_ended(); ++i) {
     servers[(2 * i) % servers.size()].restart();
-    std::this_thread::sleep_for(terms.quarantine * 2 / 3);
+    std::this_thread::sleep_for(config.quarantine * 2 / 3);
   }
   expect_exclusion(contest);
 }

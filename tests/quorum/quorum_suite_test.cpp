@@ -20,8 +20,8 @@ std::vector<Endpoint> five() {
 }
 
 // The first lease would miss a server that is slow to connect, and a repeated acquire would then get a higher fence.
-struct ConnectedQuorum : RealTimeWorld<QuorumStore> {
-  explicit ConnectedQuorum(const std::vector<Endpoint>& servers) : RealTimeWorld(servers, Millis(0)) {
+struct ConnectedQuorum : RealTimeEnv<QuorumStore> {
+  explicit ConnectedQuorum(const std::vector<Endpoint>& servers) : RealTimeEnv(servers, Millis(0)) {
     (void)static_cast<QuorumStore&>(store()).inspect_each("any", {});
   }
 };

@@ -176,7 +176,7 @@ TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
     stop.request_stop();
     threads.clear();
     std::cout << waiters << " waiters caused " << asked << " commands in a second\n";
-    // Each asks about 5 times a second, and a question takes a few commands. While the hung server could make up a
+    // Each asks about 5 times a second, and a request takes a few commands. While the hung server could make up a
     // majority, each asks up to 6 times in a row.
     EXPECT_LT(asked, waiters * 5 * 12 * (one_is_hung ? 6 : 1));
     if (one_is_hung) servers[2].resume();

@@ -26,13 +26,13 @@ unsigned seed_of(int seat) { return static_cast<unsigned>(seat * 1'000'003 + ::g
 
 class Contender {
  public:
-  Contender(const std::string& url, const Terms& terms, Board& board, int seat)
-      : terms_(terms),
+  Contender(const std::string& url, const ContestConfig& config, Board& board, int seat)
+      : config_(config),
         board_(board),
         seat_(seat),
         dice_(seed_of(seat)),
-        client_(url, {.quarantine = terms.quarantine, .acks = terms.acks}),
-        witness_(terms.witness.empty() ? url : terms.witness, {.quarantine = terms.quarantine}) {}
+        client_(url, {.quarantine = config.quarantine, .acks = config.acks}),
+        witness_(config.witness.empty() ? url : config.witness, {.quarantine = config.quarantine}) {}
 
   void run() {
     while (board_.count(Board::over) == 0) try_once();
@@ -40,11 +40,11 @@ class Contender {
 
  private:
   void try_once() {
-    LeaseOptions options{.ttl = terms_.ttl, .op_timeout = terms_.op_timeout};
+    LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (dice_.one_in(8)) options.wait = Millis(20);
-    const Deadline limit = deadline_in(std::max(terms_.op_timeout, options.wait));
-    AcquireResult result = client_.acquire(terms_.key, options);
-    board_.saw_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
+    const Deadline limit = deadline_in(std::max(config_.op_timeout, options.wait));
+    AcquireResult result = client_.acquire(config_.key, options);
+    board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
     std::move(result).match([this](Lease lease) { hold(lease); },
                             [this](const Busy&) {
                               board_.add(Board::busy);
@@ -60,9 +60,9 @@ class Contender {
   // Each of the cures in turn; to drop it is one as well.
   void settle(Claim claim) {
     if (dice_.one_in(3)) {
-      (void)std::move(claim).withdraw(deadline_in(terms_.op_timeout));
+      (void)std::move(claim).withdraw(deadline_in(config_.op_timeout));
     } else if (dice_.one_in(2)) {
-      auto lease = std::move(claim).retry(deadline_in(terms_.op_timeout)).lease();
+      auto lease = std::move(claim).retry(deadline_in(config_.op_timeout)).lease();
       if (lease) hold(*lease);
     }
   }
@@ -100,14 +100,14 @@ class Contender {
   }
 
   void write(const Lease& lease) {
-    if (terms_.resource.empty()) return;
+    if (config_.resource.empty()) return;
     const Deadline until = lease.deadline();
-    const auto answer = fenced_set(witness_, terms_.resource, lease.token().str(), *lease.fencing_token());
-    if (!answer.has_value() || answer.value().accepted) return;
+    const auto reply = fenced_set(witness_, config_.resource, lease.token().str(), *lease.fencing_token());
+    if (!reply.has_value() || reply.value().accepted) return;
     board_.add(lease.held() && LeaseClock::now() < until ? Board::refused_in_time : Board::refused_late);
   }
 
-  const Terms& terms_;
+  const ContestConfig& config_;
   Board& board_;
   const int seat_;
   Dice dice_;
@@ -138,8 +138,8 @@ class PlainRedis {
 
 }  // namespace
 
-Diary diary_of(const Terms& terms, Board& board, int seat) {
-  return {terms.diary, terms.key + '/' + std::to_string(seat), board.until(seat)};
+Diary diary_of(const ContestConfig& config, Board& board, int seat) {
+  return {config.diary, config.key + '/' + std::to_string(seat), board.until(seat)};
 }
 
 bool is_alive(pid_t process) {
@@ -150,10 +150,10 @@ bool is_alive(pid_t process) {
   return state != 'Z' && state != 'X';
 }
 
-std::int64_t Board::least_done(int contenders) {
-  std::int64_t least = std::numeric_limits<std::int64_t>::max();
-  for (int seat = 0; seat < contenders; ++seat) least = std::min(least, done(seat));
-  return least;
+std::int64_t Board::min_done(int contenders) {
+  std::int64_t minimum = std::numeric_limits<std::int64_t>::max();
+  for (int seat = 0; seat < contenders; ++seat) minimum = std::min(minimum, done(seat));
+  return minimum;
 }
 
 void Board::enter(int seat, Deadline until) {
@@ -178,20 +178,20 @@ bool Board::meets(int seat) {
 
 void Board::leave(int seat) { time_of(seat) = 0; }
 
-void contend(const std::string& url, const Terms& terms, Board& board, int seat) {
-  Contender(url, terms, board, seat).run();
+void contend(const std::string& url, const ContestConfig& config, Board& board, int seat) {
+  Contender(url, config, board, seat).run();
 }
 
-void contend_in_plain_redis(const std::string& server, const Terms& terms, Board& board, int seat) {
+void contend_in_plain_redis(const std::string& server, const ContestConfig& config, Board& board, int seat) {
   PlainRedis redis(server);
-  Diary diary = diary_of(terms, board, seat);
+  Diary diary = diary_of(config, board, seat);
   Dice dice(seed_of(seat));
-  const long long ttl = terms.ttl.count();
+  const long long ttl = config.ttl.count();
   for (int i = 0; board.count(Board::over) == 0; ++i) {
     const std::string token = "plain-" + std::to_string(::getpid()) + "-" + std::to_string(i);
-    diary.ask(terms.key);
-    const Deadline until = deadline_in(terms.ttl - Millis(2) - terms.ttl / 100);
-    if (!redis.says_yes("SET %s %s NX PX %lld", terms.key.c_str(), token.c_str(), ttl)) {
+    diary.ask(config.key);
+    const Deadline until = deadline_in(config.ttl - Millis(2) - config.ttl / 100);
+    if (!redis.says_yes("SET %s %s NX PX %lld", config.key.c_str(), token.c_str(), ttl)) {
       diary.note(Diary::refused);
       board.add(Board::busy);
       std::this_thread::sleep_for(dice.up_to(longest_rest));
@@ -212,7 +212,7 @@ void contend_in_plain_redis(const std::string& server, const Terms& terms, Board
     board.leave(seat);
     const bool deleted = redis.says_yes(
         "EVAL %s 1 %s %s", "if redis.call('GET',KEYS[1])==ARGV[1] then return redis.call('DEL',KEYS[1]) end return 0",
-        terms.key.c_str(), token.c_str());
+        config.key.c_str(), token.c_str());
     if (in_time) diary.note(deleted ? Diary::released : Diary::unclear);
     if (!deleted && LeaseClock::now() < until) board.add(Board::robbed);
     if (was_held) board.add_done(seat);

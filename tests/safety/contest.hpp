@@ -39,10 +39,10 @@ class Board {
 
   std::int64_t count(Count which) { return cell(which); }
   void add(Count which) { ++cell(which); }
-  void saw_excess(Millis excess) { page_.raise(longest_excess, excess.count()); }
+  void record_excess(Millis excess) { page_.raise(longest_excess, excess.count()); }
   std::int64_t done(int seat) { return page_.counter(done_at + std::size_t(seat)); }
   void add_done(int seat) { ++page_.counter(done_at + std::size_t(seat)); }
-  std::int64_t least_done(int contenders);
+  std::int64_t min_done(int contenders);
 
   void enter(int seat, Deadline until);
   /// Whether this seat's holder and another are inside now. Other seats with is_held_by() are left out: they look for
@@ -71,7 +71,7 @@ class Board {
   SharedPage page_;
 };
 
-struct Terms {
+struct ContestConfig {
   std::string key{"contest"};
   std::string resource{};  ///< what is written under the lease by fenced_set; empty: nothing
   std::string witness{};   ///< the URL of the server to which it is written; empty: the one that grants the lease
@@ -86,16 +86,16 @@ struct Terms {
 };
 
 /// The diary of the client in this seat.
-Diary diary_of(const Terms&, Board&, int seat);
+Diary diary_of(const ContestConfig&, Board&, int seat);
 
 /// Whether a process is there, and no zombie.
 bool is_alive(pid_t);
 
 /// Contends until the board says that it is over.
-void contend(const std::string& url, const Terms&, Board&, int seat);
+void contend(const std::string& url, const ContestConfig&, Board&, int seat);
 
 /// The same as another library would: SET NX PX and compare-and-delete, on hiredis. Keeps a diary.
-void contend_in_plain_redis(const std::string& server, const Terms&, Board&, int seat);
+void contend_in_plain_redis(const std::string& server, const ContestConfig&, Board&, int seat);
 
 /// The processes, one for each seat.
 class Contest {
@@ -130,6 +130,6 @@ class Contest {
 /// How many sections a process makes in the longest of the tests.
 inline constexpr int sections = 1'000;
 /// How long a test may take at most.
-inline constexpr Millis patience{300'000};
+inline constexpr Millis contest_timeout{300'000};
 
 }  // namespace redlease::inline v0

@@ -29,11 +29,11 @@ class Judge {
     // A release before the end of a min_hold shortens the lease. The next command marks it as given back.
     const std::string shortened = std::exchange(shortened_, {});
     follow(command);
-    if (!shortened.empty() && !given_back_) history_.flaws.push_back(shortened);
+    if (!shortened.empty() && !given_back_) history_.violations.push_back(shortened);
   }
 
   History result() && {
-    if (!shortened_.empty()) history_.flaws.push_back(shortened_);
+    if (!shortened_.empty()) history_.violations.push_back(shortened_);
     return std::move(history_);
   }
 
@@ -61,13 +61,13 @@ class Judge {
       holder_.reset();
       return;
     }
-    flaw("the lease was changed by " + verb);
+    violation("the lease was changed by " + verb);
   }
 
   std::string here(const std::string& what) const {
     return "command " + std::to_string(at_) + " of the history: " + what;
   }
-  void flaw(const std::string& what) { history_.flaws.push_back(here(what)); }
+  void violation(const std::string& what) { history_.violations.push_back(here(what)); }
 
   void fence(const AofCommand& command) {
     std::istringstream words(command.at(2));
@@ -77,12 +77,13 @@ class Judge {
     // "fence token since-holder": given back, and busy until its min_hold is over.
     given_back_ = since.find('-') != since.npos;
     if (given_back_) {
-      if (number != last_fence_ || token != holder_) flaw("given back by " + token + ", which did not hold it");
+      if (number != last_fence_ || token != holder_) violation("given back by " + token + ", which did not hold it");
       ++history_.given_back;
       return;
     }
     if (number <= last_fence_) {
-      flaw("fence " + std::to_string(number) + " does not grow: " + std::to_string(last_fence_) + " was before it");
+      violation("fence " + std::to_string(number) + " does not grow: " + std::to_string(last_fence_) +
+                " was before it");
     }
     last_fence_ = number;
     announced_ = token;
@@ -101,7 +102,7 @@ class Judge {
       const auto first = std::min_element(queue_of_.begin(), queue_of_.end(), [](const auto& a, const auto& b) {
         return std::tie(a.second, a.first) < std::tie(b.second, b.first);
       });
-      if (first == queue_of_.end()) return flaw("one was taken from an empty queue");
+      if (first == queue_of_.end()) return violation("one was taken from an empty queue");
       popped_.insert(first->first.substr(0, first->first.find(' ')));
       queue_of_.erase(first);
     } else if (verb == "DEL" || verb == "UNLINK") {
@@ -116,15 +117,15 @@ class Judge {
     if (holder_ && popped_.contains(token)) {
       ++history_.handed_over;
     } else if (holder_) {
-      flaw("granted to " + token + " while " + *holder_ + " held it");
+      violation("granted to " + token + " while " + *holder_ + " held it");
     }
     if (announced_ == token) ++history_.ours;
-    if (announced_ && announced_ != token) flaw("the fence of " + *announced_ + " came with the token " + token);
+    if (announced_ && announced_ != token) violation("the fence of " + *announced_ + " came with the token " + token);
     announced_.reset();
     holder_ = token;
     const auto px = std::find(command.begin() + 3, command.end(), "PXAT");
     if (px == command.end() || px + 1 == command.end()) {
-      flaw("granted to " + token + " without an expiry");
+      violation("granted to " + token + " without an expiry");
     } else {
       until_ = std::stoll(*(px + 1));
     }
@@ -132,8 +133,8 @@ class Judge {
 
   void renewal(long long until) {
     ++history_.renewals;
-    if (!holder_) flaw("a renewal revived it");
-    if (given_back_ && until > until_ + 1) flaw("what was given back was renewed");  // 1: the server's rounding
+    if (!holder_) violation("a renewal revived it");
+    if (given_back_ && until > until_ + 1) violation("what was given back was renewed");  // 1: the server's rounding
     if (until < until_ && !given_back_)
       shortened_ = here("a renewal shortened it by " + std::to_string(until_ - until) + " ms");
     until_ = until;
@@ -145,11 +146,11 @@ class Judge {
     const std::uint64_t number = std::stoull(field("fence"));
     const std::string token = field("value");
     if (number < written_) {
-      flaw("the resource took fence " + std::to_string(number) + " after " + std::to_string(written_));
+      violation("the resource took fence " + std::to_string(number) + " after " + std::to_string(written_));
     }
     written_ = number;
     const auto [first, fresh] = writers_.emplace(number, token);
-    if (!fresh && first->second != token) flaw("two tokens wrote with fence " + std::to_string(number));
+    if (!fresh && first->second != token) violation("two tokens wrote with fence " + std::to_string(number));
   }
 
   const std::string key_, meta_, queue_, resource_;
@@ -158,7 +159,7 @@ class Judge {
   std::optional<std::string> holder_, announced_;
   std::set<std::string> popped_;  // in this transaction
   bool given_back_{false};        // the holder was, before its min_hold was over
-  std::string shortened_;         // the flaw, unless the next command explains it
+  std::string shortened_;         // the violation, unless the next command explains it
   std::map<std::string, double> queue_of_;
   long long until_{0};
   std::uint64_t last_fence_{0}, written_{0};

@@ -23,7 +23,7 @@ struct History {
   std::size_t given_back{};   ///< before a min_hold was over
   std::size_t removals{};     ///< of K, by a release or by the server when its time was over
   std::size_t writes{};       ///< to the resource
-  std::vector<std::string> flaws;
+  std::vector<std::string> violations;
 };
 
 /// It cannot see whether the one who released was the holder, which is not in the file. The rules: nobody is granted K

@@ -13,10 +13,10 @@ const std::vector<AofCommand> fence_5{{"MULTI"}, {"SET", "k:{k}lease:meta", "5 a
 const AofCommand grant_a{"SET", "k", "a", "PXAT", "1000"};
 const AofCommand grant_b{"SET", "k", "b", "PXAT", "2000"};
 
-void expect_flaw(const std::vector<AofCommand>& commands, const std::string& what) {
-  const auto flaws = judge(commands, "k", "r").flaws;
-  ASSERT_EQ(flaws.size(), 1U) << "expected: " << what;
-  EXPECT_NE(flaws[0].find(what), std::string::npos) << flaws[0];
+void expect_violation(const std::vector<AofCommand>& commands, const std::string& what) {
+  const auto violations = judge(commands, "k", "r").violations;
+  ASSERT_EQ(violations.size(), 1U) << "expected: " << what;
+  EXPECT_NE(violations[0].find(what), std::string::npos) << violations[0];
 }
 
 TEST(HistoryJudge, AcceptsAndCountsWhatIsRight) {
@@ -30,7 +30,7 @@ TEST(HistoryJudge, AcceptsAndCountsWhatIsRight) {
                                  {"DEL", "k"},
                                  grant_b},
                                 "k", "r");
-  EXPECT_EQ(history.flaws, std::vector<std::string>{});
+  EXPECT_EQ(history.violations, std::vector<std::string>{});
   EXPECT_EQ(history.grants, 2U);
   EXPECT_EQ(history.ours, 1U);
   EXPECT_EQ(history.renewals, 1U);
@@ -39,11 +39,13 @@ TEST(HistoryJudge, AcceptsAndCountsWhatIsRight) {
 }
 
 TEST(HistoryJudge, AfterAFlushTheLeaseIsFree) {
-  EXPECT_EQ(judge({grant_a, {"FLUSHALL"}, grant_b}, "k").flaws, std::vector<std::string>{});
-  expect_flaw({grant_a, {"FLUSHALL"}, grant_b, grant_a}, "granted to a while b held it");
+  EXPECT_EQ(judge({grant_a, {"FLUSHALL"}, grant_b}, "k").violations, std::vector<std::string>{});
+  expect_violation({grant_a, {"FLUSHALL"}, grant_b, grant_a}, "granted to a while b held it");
 }
 
-TEST(HistoryJudge, SeesAGrantWhileAnotherHoldsIt) { expect_flaw({grant_a, grant_b}, "granted to b while a held it"); }
+TEST(HistoryJudge, SeesAGrantWhileAnotherHoldsIt) {
+  expect_violation({grant_a, grant_b}, "granted to b while a held it");
+}
 
 TEST(HistoryJudge, AcceptsAHandOverToTheFirstInTheQueueAlone) {
   const std::string queue = "k:{k}lease:queue";
@@ -55,55 +57,55 @@ TEST(HistoryJudge, AcceptsAHandOverToTheFirstInTheQueueAlone) {
   auto right = waiting;
   right.push_back(grant_b);
   const History history = judge(right, "k", "r");
-  EXPECT_EQ(history.flaws, std::vector<std::string>{});
+  EXPECT_EQ(history.violations, std::vector<std::string>{});
   EXPECT_EQ(history.handed_over, 1U);
   auto wrong = waiting;
   wrong.push_back({"SET", "k", "c", "PXAT", "2000"});
-  expect_flaw(wrong, "granted to c while a held it");
+  expect_violation(wrong, "granted to c while a held it");
   wrong = waiting;
   wrong.insert(wrong.end(), {{"EXEC"}, grant_b});
-  expect_flaw(wrong, "granted to b while a held it");
-  expect_flaw({{"ZPOPMIN", queue}}, "an empty queue");
+  expect_violation(wrong, "granted to b while a held it");
+  expect_violation({{"ZPOPMIN", queue}}, "an empty queue");
 }
 
 TEST(HistoryJudge, SeesALeaseWithoutAnExpiry) {
-  expect_flaw({{"SET", "k", "a"}}, "without an expiry");
-  expect_flaw({grant_a, {"PERSIST", "k"}}, "changed by PERSIST");
+  expect_violation({{"SET", "k", "a"}}, "without an expiry");
+  expect_violation({grant_a, {"PERSIST", "k"}}, "changed by PERSIST");
 }
 
 TEST(HistoryJudge, SeesARenewalThatRevivesOrShortens) {
-  expect_flaw({{"PEXPIREAT", "k", "1000"}}, "revived");
-  expect_flaw({grant_a, {"PEXPIREAT", "k", "999"}}, "shortened it by 1 ms");
-  expect_flaw({grant_a, {"PEXPIREAT", "k", "999"}, {"DEL", "k"}}, "shortened it by 1 ms");
+  expect_violation({{"PEXPIREAT", "k", "1000"}}, "revived");
+  expect_violation({grant_a, {"PEXPIREAT", "k", "999"}}, "shortened it by 1 ms");
+  expect_violation({grant_a, {"PEXPIREAT", "k", "999"}, {"DEL", "k"}}, "shortened it by 1 ms");
 }
 
 TEST(HistoryJudge, AcceptsOneShorteningByAReleaseBeforeItsMinimumAndNothingBehindIt) {
   auto history = fence_5;
   const AofCommand mark{"SET", "k:{k}lease:meta", "5 a 1-host:1 ", "KEEPTTL"};
   history.insert(history.end(), {grant_a, {"PEXPIREAT", "k", "700"}, mark});
-  EXPECT_EQ(judge(history, "k", "r").flaws, std::vector<std::string>{});
+  EXPECT_EQ(judge(history, "k", "r").violations, std::vector<std::string>{});
   EXPECT_EQ(judge(history, "k", "r").given_back, 1U);
   history.push_back({"PEXPIREAT", "k", "1000"});
-  expect_flaw(history, "was renewed");
+  expect_violation(history, "was renewed");
   history = fence_5;
   history.insert(history.end(), {grant_a, {"SET", "k:{k}lease:meta", "5 b 1-host:1 ", "KEEPTTL"}});
-  expect_flaw(history, "which did not hold it");
+  expect_violation(history, "which did not hold it");
 }
 
 TEST(HistoryJudge, SeesAFenceThatDoesNotGrowOrIsAnothers) {
   auto history = fence_5;
   history.insert(history.end(), {grant_a, {"DEL", "k"}});
   history.push_back({"SET", "k:{k}lease:meta", "5 b 1 host:1 ", "PXAT", "9000"});
-  expect_flaw(history, "fence 5 does not grow");
+  expect_violation(history, "fence 5 does not grow");
   history = fence_5;
   history.push_back(grant_b);
-  expect_flaw(history, "the fence of a came with the token b");
+  expect_violation(history, "the fence of a came with the token b");
 }
 
 TEST(HistoryJudge, SeesAStaleWriteAndAFenceOfTwo) {
   const AofCommand write{"HSET", "r", "fence", "5", "value", "a"};
-  expect_flaw({write, {"HSET", "r", "fence", "4", "value", "b"}}, "fence 4 after 5");
-  expect_flaw({write, {"HSET", "r", "fence", "5", "value", "b"}}, "two tokens");
+  expect_violation({write, {"HSET", "r", "fence", "4", "value", "b"}}, "fence 4 after 5");
+  expect_violation({write, {"HSET", "r", "fence", "5", "value", "b"}}, "two tokens");
 }
 
 }  // namespace

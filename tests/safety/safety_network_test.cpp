@@ -43,13 +43,13 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteNobodyMeetsInsideAndNothingIsLeftBehind) {
   std::minstd_rand random(start);
   RedisServer server(keep_a_history());
   Board board;
-  Terms terms;
-  terms.ttl = Millis(120);
-  terms.op_timeout = Millis(30);
-  terms.resource = "ledger";
+  ContestConfig config;
+  config.ttl = Millis(120);
+  config.op_timeout = Millis(30);
+  config.resource = "ledger";
   FaultProxy proxy(server.url());
   proxy.on_new(random_faults(random));
-  Contest contest(clients, [&](int seat) { contend(proxy.url(), terms, board, seat); });
+  Contest contest(clients, [&](int seat) { contend(proxy.url(), config, board, seat); });
 
   const int wanted = sections / 10;
   int cuts = 0;
@@ -60,13 +60,13 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteNobodyMeetsInsideAndNothingIsLeftBehind) {
           proxy.cut_all();
           ++cuts;
         }
-        const bool enough = board.least_done(clients) >= wanted && board.count(Board::unknown) >= 20 && cuts >= 20;
+        const bool enough = board.min_done(clients) >= wanted && board.count(Board::unknown) >= 20 && cuts >= 20;
         return enough || contest.anyone_ended();
       },
-      patience);
+      contest_timeout);
   EXPECT_EQ(contest.finish(board), "");
-  EXPECT_TRUE(done && board.least_done(clients) >= wanted)
-      << "done: " << board.least_done(clients) << ", unknown: " << board.count(Board::unknown);
+  EXPECT_TRUE(done && board.min_done(clients) >= wanted)
+      << "done: " << board.min_done(clients) << ", unknown: " << board.count(Board::unknown);
 
   EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
   EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
@@ -79,11 +79,12 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteNobodyMeetsInsideAndNothingIsLeftBehind) {
   const auto only_what_may_stay = [&] {
     return raw.keys() == std::vector<std::string>{"contest:{contest}lease:meta", "ledger"};
   };
-  EXPECT_TRUE(eventually(only_what_may_stay, terms.ttl + Millis(1'000)));
+  EXPECT_TRUE(eventually(only_what_may_stay, config.ttl + Millis(1'000)));
   EXPECT_GT(raw.pttl("contest:{contest}lease:meta"), 0);
   server.shut_down();
-  const History history = judge(read_history(server.dir()), terms.key, terms.resource);
-  EXPECT_TRUE(history.flaws.empty()) << history.flaws.size() << " flaws, the first: " << history.flaws[0];
+  const History history = judge(read_history(server.dir()), config.key, config.resource);
+  EXPECT_TRUE(history.violations.empty())
+      << history.violations.size() << " violations, the first: " << history.violations[0];
   EXPECT_EQ(history.ours, history.grants);
   EXPECT_GE(history.grants, static_cast<std::size_t>(wanted * clients));
 }

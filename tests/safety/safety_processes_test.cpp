@@ -14,9 +14,9 @@ namespace {
 
 constexpr int contenders = 8;
 
-std::string joined(const std::vector<std::string>& flaws) {
+std::string joined(const std::vector<std::string>& violations) {
   std::string text;
-  for (std::size_t i = 0; i < flaws.size() && i < 10; ++i) text += flaws[i] + '\n';
+  for (std::size_t i = 0; i < violations.size() && i < 10; ++i) text += violations[i] + '\n';
   return text;
 }
 
@@ -26,18 +26,18 @@ class SafetyAmongProcesses : public ::testing::Test {
   Contest start(int ours) {
     return Contest(contenders, [this, ours](int seat) {
       if (seat < ours) {
-        contend(server.unix_url(), terms, board, seat);
+        contend(server.unix_url(), config, board, seat);
       } else {
-        contend_in_plain_redis(server.unix_url(), terms, board, seat);
+        contend_in_plain_redis(server.unix_url(), config, board, seat);
       }
     });
   }
 
-  bool all_did(int wanted) { return board.least_done(contenders) >= wanted; }
+  bool all_did(int wanted) { return board.min_done(contenders) >= wanted; }
 
   void await(const Contest& contest, int wanted) {
-    eventually([&] { return all_did(wanted) || contest.anyone_ended(); }, patience);
-    EXPECT_TRUE(all_did(wanted)) << "done: " << board.least_done(contenders);
+    eventually([&] { return all_did(wanted) || contest.anyone_ended(); }, contest_timeout);
+    EXPECT_TRUE(all_did(wanted)) << "done: " << board.min_done(contenders);
   }
 
   void expect_exclusion(Contest& contest) {
@@ -48,10 +48,11 @@ class SafetyAmongProcesses : public ::testing::Test {
     EXPECT_GT(board.count(Board::busy), contenders) << "there was no contention";
 
     RawClient raw(server.unix_url());
-    EXPECT_TRUE(eventually([&] { return !raw.exists(terms.key); }, terms.ttl + Millis(1000))) << "left behind";
+    EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, config.ttl + Millis(1000))) << "left behind";
     server.shut_down();
-    history = judge(read_history(server.dir()), terms.key, terms.resource);
-    EXPECT_TRUE(history.flaws.empty()) << history.flaws.size() << " flaws:\n" << joined(history.flaws);
+    history = judge(read_history(server.dir()), config.key, config.resource);
+    EXPECT_TRUE(history.violations.empty()) << history.violations.size() << " violations:\n"
+                                            << joined(history.violations);
     EXPECT_GE(history.grants, total_done());
     EXPECT_GE(history.removals + 1, history.grants);
   }
@@ -64,31 +65,31 @@ class SafetyAmongProcesses : public ::testing::Test {
 
   // Until each process has made its sections and enough harm was done where it matters.
   void storm(Contest& contest, int wanted) {
-    const Deadline limit = deadline_in(patience);
+    const Deadline limit = deadline_in(contest_timeout);
     while (!all_did(wanted) || stale_pauses < 5 || kills < 10 ||
-           (!terms.resource.empty() && board.count(Board::refused_late) == 0)) {
+           (!config.resource.empty() && board.count(Board::refused_late) == 0)) {
       ASSERT_LT(LeaseClock::now(), limit)
-          << "done: " << board.least_done(contenders) << ", paused beyond the ttl: " << stale_pauses
+          << "done: " << board.min_done(contenders) << ", paused beyond the ttl: " << stale_pauses
           << ", killed: " << kills << ", stale writes refused: " << board.count(Board::refused_late);
-      if (contest.pause_inside(board, 2 * terms.ttl) > terms.ttl) ++stale_pauses;
+      if (contest.pause_inside(board, 2 * config.ttl) > config.ttl) ++stale_pauses;
       kills += contest.kill_inside(board) ? 1 : 0;
-      const auto goal = board.least_done(contenders) + wanted / 50;
-      eventually([&] { return all_did(wanted) || board.least_done(contenders) >= goal; }, Millis(200));
+      const auto goal = board.min_done(contenders) + wanted / 50;
+      eventually([&] { return all_did(wanted) || board.min_done(contenders) >= goal; }, Millis(200));
     }
   }
 
   RedisServer server{keep_a_history()};
   Board board;
-  Terms terms;
+  ContestConfig config;
   History history;
   int stale_pauses{0};
   int kills{0};
 };
 
 TEST_F(SafetyAmongProcesses, UndisturbedTheyNeverMeetInside) {
-  terms.ttl = Millis(30'000);
-  terms.op_timeout = Millis(5'000);
-  terms.resource = "ledger";
+  config.ttl = Millis(30'000);
+  config.op_timeout = Millis(5'000);
+  config.resource = "ledger";
   Contest contest = start(contenders);
   await(contest, sections / 2);
   expect_exclusion(contest);
@@ -100,7 +101,7 @@ TEST_F(SafetyAmongProcesses, UndisturbedTheyNeverMeetInside) {
 }
 
 TEST_F(SafetyAmongProcesses, PausedAndKilledInsideOnlyTheTimeIsLostAndTheFenceRefusesTheStale) {
-  terms.resource = "ledger";
+  config.resource = "ledger";
   Contest contest = start(contenders);
   storm(contest, sections);
   expect_exclusion(contest);
@@ -109,8 +110,8 @@ TEST_F(SafetyAmongProcesses, PausedAndKilledInsideOnlyTheTimeIsLostAndTheFenceRe
 }
 
 TEST_F(SafetyAmongProcesses, PlainSetNxPxClientsAreExcludedAndExclude) {
-  terms.ttl = Millis(30'000);
-  terms.op_timeout = Millis(5'000);
+  config.ttl = Millis(30'000);
+  config.op_timeout = Millis(5'000);
   Contest contest = start(contenders / 2);
   await(contest, sections / 2);
   expect_exclusion(contest);

@@ -25,7 +25,7 @@ void run_threads(const std::function<void(int)>& fn) {
 }
 
 // Long, so that no load of the machine is taken for a fault of the library.
-const LeaseOptions patient{.ttl = Millis(60'000), .op_timeout = Millis(20'000)};
+const LeaseOptions long_timeout{.ttl = Millis(60'000), .op_timeout = Millis(20'000)};
 
 TEST(SafetyAmongThreads, OnKeysOfTheirOwnEveryCycleOfEveryThreadSucceeds) {
   const int in_all = sanitized ? 8'000 : 100'000, cycles = in_all / threads;
@@ -36,7 +36,7 @@ TEST(SafetyAmongThreads, OnKeysOfTheirOwnEveryCycleOfEveryThreadSucceeds) {
     const LeaseKey key("own:" + std::to_string(i));
     FencingToken before{};
     for (int n = 0; n < cycles; ++n) {
-      auto lease = client.try_acquire(key, patient).lease();
+      auto lease = client.try_acquire(key, long_timeout).lease();
       ASSERT_TRUE(lease) << "thread " << i << ", cycle " << n;
       ASSERT_GT(*lease->fencing_token(), before);
       before = *lease->fencing_token();
@@ -65,7 +65,7 @@ TEST(SafetyAmongThreads, OnOneKeyThereIsOneHolderAtATimeAndNobodyIsLeftOut) {
   std::atomic<int> fences_that_fell{0};
   run_threads([&](int i) {
     for (int done = 0; done < cycles;) {
-      auto result = client.try_acquire("shared", patient);
+      auto result = client.try_acquire("shared", long_timeout);
       if (result.outcome() == AcquireOutcome::busy) {
         ++busy;
         std::this_thread::sleep_for(std::chrono::microseconds(1'000 + 100 * i));

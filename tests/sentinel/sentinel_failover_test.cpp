@@ -80,7 +80,7 @@ TEST_F(Failover, AHungPrimaryIsLeftAndNeverUsedAgain) {
   Lease before = taken(client, key, {.ttl = 60s});
   const std::size_t former = group.primary();
   group.server(former).pause();
-  // Somebody who waits for an answer is not left with the hung server.
+  // Somebody who waits for a reply is not left with the hung server.
   const Stopwatch watch;
   const AcquireResult waited = client.acquire("other", {.ttl = 30s, .wait = 20s, .op_timeout = 10s});
   EXPECT_EQ(waited.outcome(), AcquireOutcome::acquired) << describe(waited);

@@ -83,7 +83,7 @@ void SentinelGroup::settle() {
            field(master, "port") == std::to_string(port(primary()));
   };
   for (RedisServer& each : sentinels_) {
-    if (!eventually([&] { return well(each); }, settle_timeout)) throw std::runtime_error("a sentinel sees trouble");
+    if (!eventually([&] { return well(each); }, settle_timeout)) throw std::runtime_error("a sentinel sees a failure");
   }
 }
 

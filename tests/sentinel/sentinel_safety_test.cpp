@@ -23,9 +23,9 @@ int failovers() {
 // With acks on every replica, whichever is promoted knows the holder.
 TEST(SentinelContest, ThroughFailoversThereIsOneHolderIfAllReplicasAcknowledge) {
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
-  const Terms terms{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
+  const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
   Board board;
-  Contest contest(contenders, [&](int seat) { contend(group.url(), terms, board, seat); });
+  Contest contest(contenders, [&](int seat) { contend(group.url(), config, board, seat); });
   const auto total = [&] {
     std::int64_t sum = 0;
     for (int seat = 0; seat < contenders; ++seat) sum += board.done(seat);
@@ -40,10 +40,10 @@ TEST(SentinelContest, ThroughFailoversThereIsOneHolderIfAllReplicasAcknowledge) 
     std::cout << "service was back " << watch.elapsed_ms().count() << " ms after the failover\n";
     group.settle();
   }
-  EXPECT_TRUE(eventually([&] { return board.least_done(contenders) > 0; }, 60s)) << "somebody is never served";
+  EXPECT_TRUE(eventually([&] { return board.min_done(contenders) > 0; }, 60s)) << "somebody is never served";
   EXPECT_FALSE(contest.anyone_ended());
   EXPECT_EQ(contest.finish(board), "");
-  std::cout << "sections: " << total() << ", the least of a process: " << board.least_done(contenders)
+  std::cout << "sections: " << total() << ", the least of a process: " << board.min_done(contenders)
             << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
             << ", unavailable: " << board.count(Board::unavailable)
             << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";

@@ -12,8 +12,8 @@ Endpoint watched() {
   return parse_endpoint(group.url());
 }
 
-struct UnderSentinels : RealTimeWorld<RedisStore> {
-  UnderSentinels() : RealTimeWorld(watched()) {}
+struct UnderSentinels : RealTimeEnv<RedisStore> {
+  UnderSentinels() : RealTimeEnv(watched()) {}
 };
 
 }  // namespace

@@ -1,6 +1,6 @@
 // A guard is given the lease of another Client: kept at its key, or refused at once.
-#include "keeper_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
 
 namespace redlease {
 namespace {
@@ -9,7 +9,7 @@ using namespace testing_support;
 
 std::string refusal(Client& client, Lease lease) {
   try {
-    const LeaseGuard guard(client, std::move(lease), kept(900ms));
+    const LeaseGuard guard(client, std::move(lease), with_ttl(900ms));
     ADD_FAILURE() << "it was taken over";
   } catch (const LeaseLost& error) {
     return error.what();
@@ -27,10 +27,10 @@ TEST_F(ALeaseOfAnotherClient, IsKeptAtItsKeyWhateverThePrefixes) {
       truth.flushall();
       Client giver(server.url(), {.key_prefix = one});
       Client taker(server.unix_url(), {.key_prefix = two});
-      Lease lease = taken(giver, key, kept(900ms));
+      Lease lease = taken(giver, key, with_ttl(900ms));
       const std::string token = lease.token().str();
       const auto fence = lease.fencing_token();
-      LeaseGuard guard(taker, std::move(lease), kept(900ms));
+      LeaseGuard guard(taker, std::move(lease), with_ttl(900ms));
       for (const Stopwatch watch; watch.elapsed_ms() < 1'500ms;) {
         if (!guard.held()) return "lost";
         if (truth.get(one + key) != token) return "not at its key";
@@ -61,7 +61,7 @@ TEST_F(ALeaseOfAnotherClient, IsAdoptedAtItsKey) {
   Client taker(server.url(), {.key_prefix = "two:"});
   Lease first = taken(giver, key);
   first.abandon();
-  LeaseGuard guard(taker, giver.adopt(key, first.token()), kept(60s));
+  LeaseGuard guard(taker, giver.adopt(key, first.token()), with_ttl(60s));
   EXPECT_TRUE(guard.held());
   EXPECT_EQ(guard.fencing_token(), first.fencing_token());
   EXPECT_GT(truth.pttl("one:" + key), 40'000) << "with the options given";
@@ -76,7 +76,7 @@ TEST_F(ALeaseOfAnotherClient, IsRefusedAtOnceAndGivenBackWhereTheServersDiffer) 
   const std::string db = server.url() + "/1";
   for (const std::string& url : {other.url(), db}) {
     Client taker(url);
-    const std::string why = refusal(taker, taken(giver, key, kept(30s)));
+    const std::string why = refusal(taker, taken(giver, key, with_ttl(30s)));
     EXPECT_TRUE(contains(why, key) && contains(why, server.url() + "/0")) << why;
     EXPECT_TRUE(contains(why, url)) << why;
     EXPECT_FALSE(truth.exists(key)) << "not given back";
@@ -89,7 +89,7 @@ TEST_F(ALeaseOfAnotherClient, IsRefusedAndGivenBackWhereNobodyCanTellWhetherTheS
   Client giver(server.url());
   Client taker(proxy.url());
   proxy.refuse();
-  const std::string why = refusal(taker, taken(giver, key, kept(30s)));
+  const std::string why = refusal(taker, taken(giver, key, with_ttl(30s)));
   EXPECT_TRUE(contains(why, key) && contains(why, std::to_string(proxy.port()))) << why;
   EXPECT_FALSE(truth.exists(key)) << "not given back";
 }
@@ -98,7 +98,7 @@ TEST_F(ALeaseOfAnotherClient, LivesByTheClockOfTheNewOne) {
   ManualClock clock;
   Client giver(server.url(), {.clock = &clock});
   Client taker(server.url());
-  Lease lease = taken(giver, key, kept(60s));
+  Lease lease = taken(giver, key, with_ttl(60s));
   clock.advance(5s);
   const LeaseGuard guard(taker, std::move(lease), {.ttl = 60s, .max_hold = 30s});
   EXPECT_TRUE(guard.held());

@@ -123,17 +123,18 @@ class SignalStorm {
 
 inline Limits within(Millis limit, std::stop_token stop = {}) { return {deadline_in(limit), std::move(stop)}; }
 
-// Never shorter than `least`; at most `most` in one of three runs, since a busy machine only ever makes things longer.
-inline void expect_takes(Millis least, Millis most, const std::function<void()>& call) {
+// Never shorter than `minimum`; at most `maximum` in one of three runs, since a busy machine only ever makes things
+// longer.
+inline void expect_takes(Millis minimum, Millis maximum, const std::function<void()>& call) {
   Millis best = forever;
-  for (int run = 0; run < 3 && best > most; ++run) {
+  for (int run = 0; run < 3 && best > maximum; ++run) {
     const Stopwatch watch;
     call();
     const Millis took = watch.elapsed_ms();
-    EXPECT_GE(took, least);
+    EXPECT_GE(took, minimum);
     best = std::min(best, took);
   }
-  EXPECT_IN_TIME(best, most);
+  EXPECT_IN_TIME(best, maximum);
 }
 
 }  // namespace redlease::inline v0

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "keeper_support.hpp"
+#include "renewer_support.hpp"
 #include "support/in_time.hpp"
 
 namespace redlease {
@@ -105,7 +105,7 @@ TEST_F(Acks, WhoWaitedHasALeaseThatAReplicaHas) {
   }
 }
 
-// The release of a lease that did not count might arrive after the next grant, if its answer was lost.
+// The release of a lease that did not count might arrive after the next grant, if its reply was lost.
 TEST_F(Acks, AWaiterKeepsTheLeaseUntilTheReplicaHasItAndSendsNoReleaseBefore) {
   Client client = client_with(1);
   std::optional<Stopped> hung(std::in_place, replica);
@@ -132,11 +132,11 @@ TEST_F(Acks, AWaitThatEndsWithTooFewGivesTheLeaseBack) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-// Behind each batch of renewals goes one question about replicas.
+// Behind each batch of renewals goes one request about replicas.
 TEST_F(Acks, ManyGuardsShareTheQuestions) {
   Client client = client_with(1);
   std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 200; ++i) guards.push_back(guarded(client, "key" + std::to_string(i), kept(3s)));
+  for (int i = 0; i < 200; ++i) guards.push_back(guarded(client, "key" + std::to_string(i), with_ttl(3s)));
   const auto calls = [&](const std::string& command) {
     const std::string line = truth.info("cmdstat_" + command);
     return std::stol(line.substr(line.find("calls=") + 6));
@@ -152,13 +152,13 @@ TEST_F(Acks, ManyGuardsShareTheQuestions) {
 TEST_F(Acks, WithoutItsReplicaAGuardIsLostAtItsDeadlineAndNoSooner) {
   unless_stalled(150ms, [&]() -> std::string {
     Client client = client_with(1);
-    Told told;
-    LeaseGuard guard = guarded(client, fresh_key(), {.ttl = 2s, .on_lost = told.recorder()});
+    LossRecorder loss;
+    LeaseGuard guard = guarded(client, fresh_key(), {.ttl = 2s, .on_lost = loss.recorder()});
     const Stopped hung(replica);
     pause_for(100ms);
     const Deadline deadline = guard.deadline();
-    if (!eventually([&] { return told.times > 0; }, 10s)) return "the loss is not told";
-    return guard.deadline() != deadline ? "a renewal counted" : fault_of("the loss", told.at, deadline);
+    if (!eventually([&] { return loss.times > 0; }, 10s)) return "the loss is not told";
+    return guard.deadline() != deadline ? "a renewal counted" : fault_of("the loss", loss.at, deadline);
   });
 }
 
@@ -189,7 +189,7 @@ TEST_F(Acks, CountAlsoWhenAllSentinelsAreGone) {
 // Servers before Redis 7.2 cannot tell what is on disk. Then nothing is granted.
 class AcksOnDisk : public ::testing::Test {
  protected:
-  bool server_can_tell() { return truth.command({"WAITAOF", "0", "0", "1"}).kind == RawReply::Kind::array; }
+  bool server_supports_it() { return truth.command({"WAITAOF", "0", "0", "1"}).kind == RawReply::Kind::array; }
   void expect_refused(const std::string& part) {
     const Error error = error_of(client.try_acquire(key));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
@@ -206,7 +206,7 @@ class AcksOnDisk : public ::testing::Test {
 };
 
 TEST_F(AcksOnDisk, ALeaseCountsOnceItIsOnDisk) {
-  if (!server_can_tell()) return expect_refused("Redis 7.2");
+  if (!server_supports_it()) return expect_refused("Redis 7.2");
   const LeaseOptions options{.ttl = 20s, .op_timeout = 5s};
   Lease lease = taken(client, key, options);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
@@ -224,7 +224,7 @@ TEST_F(AcksOnDisk, ALeaseCountsOnceItIsOnDisk) {
 }
 
 TEST_F(AcksOnDisk, AGuardIsKeptByRenewalsOnDisk) {
-  if (!server_can_tell()) return expect_refused("Redis 7.2");
+  if (!server_supports_it()) return expect_refused("Redis 7.2");
   LeaseGuard guard = guarded(client, key, {.ttl = 9s, .op_timeout = 3s});
   const Deadline first = guard.deadline();
   EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }, 9s));
@@ -236,7 +236,7 @@ TEST_F(AcksOnDisk, AGuardIsKeptByRenewalsOnDisk) {
 
 // While a server waits for its disk, it executes nothing else from the same connection.
 TEST_F(AcksOnDisk, GuardsThatAreRenewedAtDifferentTimesAreAllKept) {
-  if (!server_can_tell()) return expect_refused("Redis 7.2");
+  if (!server_supports_it()) return expect_refused("Redis 7.2");
   std::atomic<int> kept{0};
   std::vector<std::jthread> threads;
   for (int i = 0; i < 12; ++i) {
@@ -257,7 +257,7 @@ TEST_F(AcksOnDisk, AServerWithoutAnAppendOnlyFileIsRefused) {
 }
 
 TEST_F(AcksOnDisk, ReplicasMustHaveItOnDiskToo) {
-  if (!server_can_tell()) return expect_refused("Redis 7.2");
+  if (!server_supports_it()) return expect_refused("Redis 7.2");
   truth.config_set("repl-diskless-sync-delay", "0");
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});  // writes nothing to its disk
   RawClient at_replica(replica.unix_url());

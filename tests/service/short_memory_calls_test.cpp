@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "keeper_support.hpp"
+#include "renewer_support.hpp"
 #include "short_memory.hpp"
 #include "support/children.hpp"
 #include "wire/resp.hpp"
@@ -124,9 +124,9 @@ TEST_F(ShortMemoryIn, ALeasesEndEndsNothingElse) {
 
 TEST_F(ShortMemoryIn, AGuardsEndEndsNothingElse) {
   const auto guard = [this](const std::string& key) {
-    LeaseOptions kept = options;
-    kept.on_lost = [](LossCause) {};
-    return std::make_unique<LeaseGuard>(guarded(client, key, kept));
+    LeaseOptions guard_options = options;
+    guard_options.on_lost = [](LossCause) {};
+    return std::make_unique<LeaseGuard>(guarded(client, key, guard_options));
   };
   each_allocation("~LeaseGuard", guard, [](std::unique_ptr<LeaseGuard>& it, ShortMemory&) { it.reset(); });
   if (!frames_are_pooled) return;
@@ -153,17 +153,17 @@ TEST_F(ShortMemoryIn, AStopTokenIsNeverOneThatNobodyStops) {
 TEST_F(ShortMemoryIn, AGuardThatOutlivesItsClientTellsItsLoss) {
   struct Left {
     std::optional<LeaseGuard> guard;
-    Told told;
+    LossRecorder loss;
   };
   const auto left = [this](const std::string& key) {
     auto it = std::make_unique<Left>();
     Client gone(server.url());
-    it->guard.emplace(guarded(gone, key, {.ttl = 50ms, .renew = false, .on_lost = it->told.recorder()}));
+    it->guard.emplace(guarded(gone, key, {.ttl = 50ms, .renew = false, .on_lost = it->loss.recorder()}));
     return it;
   };
   each_allocation("held", left, [](std::unique_ptr<Left>& it, ShortMemory&) {
     while (it->guard->held()) pause_for(1ms);
-    EXPECT_EQ(it->told.times, 1);
+    EXPECT_EQ(it->loss.times, 1);
   });
 }
 
@@ -270,7 +270,7 @@ TEST(ShortMemory, IsNoBadReply) {
     const ShortMemory memory(ShortMemory::For::this_thread, first);
     try {
       reader.feed(reply);
-      EXPECT_EQ(reader.next(), ReplyReader::State::ready) << reader.trouble();
+      EXPECT_EQ(reader.next(), ReplyReader::State::ready) << reader.last_error();
     } catch (const std::bad_alloc&) {
       // It says what is the matter.
     }

@@ -1,5 +1,5 @@
 // One allocation of the library's own threads fails, each in turn: the program goes on, leases are kept or their loss
-// is told, whoever waits has his turn, and nothing stays on the server for longer than its ttl.
+// is notified, whoever waits has his turn, and nothing stays on the server for longer than its ttl.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -8,8 +8,8 @@
 #include <thread>
 #include <vector>
 
-#include "keeper_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
 #include "short_memory.hpp"
 #include "support/children.hpp"
 #include "support/client_list.hpp"
@@ -37,9 +37,9 @@ class Life {
         client_("redis://localhost:" + std::to_string(server.port()), {.name = name, .key_prefix = name + ":"}) {}
 
   void live() {
-    Told steady_loss;
-    Told deleted_loss;
-    Told late_loss;
+    LossRecorder steady_loss;
+    LossRecorder deleted_loss;
+    LossRecorder late_loss;
     LeaseGuard steady = keep("steady", steady_loss);
     LeaseGuard deleted = keep("deleted", deleted_loss);
     LeaseGuard late = keep("late", late_loss, false);
@@ -71,8 +71,8 @@ class Life {
   }
 
  private:
-  LeaseGuard keep(const std::string& key, Told& told, bool renew = true) {
-    return guarded(client_, key, {.ttl = renew ? ttl : ttl / 2, .renew = renew, .on_lost = told.recorder()});
+  LeaseGuard keep(const std::string& key, LossRecorder& loss, bool renew = true) {
+    return guarded(client_, key, {.ttl = renew ? ttl : ttl / 2, .renew = renew, .on_lost = loss.recorder()});
   }
 
   // With several callers, the library's thread runs parts of their calls.
@@ -193,19 +193,19 @@ TEST(ShortMemory, KeepsNoLossFromBeingTold) {
   const RedisServer server;
   unless_stalled(150ms, [&]() -> std::string {
     Client client(server.url());
-    std::array<Told, 20> told;
+    std::array<LossRecorder, 20> loss;
     std::vector<LeaseGuard> guards;
     std::vector<std::unique_ptr<StopTime>> stops;
-    for (std::size_t i = 0; i < told.size(); ++i) {
+    for (std::size_t i = 0; i < loss.size(); ++i) {
       const std::string key = "key" + std::to_string(i);
-      guards.push_back(guarded(client, key, {.ttl = 2s, .renew = false, .on_lost = told.at(i).recorder()}));
+      guards.push_back(guarded(client, key, {.ttl = 2s, .renew = false, .on_lost = loss.at(i).recorder()}));
       stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
     }
     pause_for(1s);
     const ShortMemory memory(ShortMemory::For::the_library, 1, 1min);
     pause_for(1'500ms);
-    for (std::size_t i = 0; i < told.size(); ++i) {
-      for (const Deadline at : {told.at(i).at.load(), stops[i]->at()}) {
+    for (std::size_t i = 0; i < loss.size(); ++i) {
+      for (const Deadline at : {loss.at(i).at.load(), stops[i]->at()}) {
         if (const auto fault = fault_of("a signal", at, guards[i].deadline(), 100ms); !fault.empty()) return fault;
       }
     }
@@ -215,7 +215,7 @@ TEST(ShortMemory, KeepsNoLossFromBeingTold) {
 
 TEST(ShortMemory, KeepsNoLossFromBeingToldWhileAnotherOnLostRuns) {
   ManualClock clock;
-  std::atomic<bool> runs{false}, told{false}, may_end{false};
+  std::atomic<bool> runs{false}, loss{false}, may_end{false};
   Client client("memory:", {.clock = &clock});
   const auto run_long = [&](const auto&...) {
     runs = true;
@@ -223,13 +223,13 @@ TEST(ShortMemory, KeepsNoLossFromBeingToldWhileAnotherOnLostRuns) {
   };
   const LeaseGuard first = guarded(client, "first", {.ttl = 10s, .renew = false, .on_lost = run_long});
   const LeaseGuard second =
-      guarded(client, "second", {.ttl = 100s, .renew = false, .on_lost = [&](const auto&...) { told = true; }});
+      guarded(client, "second", {.ttl = 100s, .renew = false, .on_lost = [&](const auto&...) { loss = true; }});
   clock.advance(10s);
   EXPECT_TRUE(eventually([&] { return runs.load(); }));
   {
     const ShortMemory memory(ShortMemory::For::the_library, 1, 1min);
     clock.advance(100s);
-    EXPECT_TRUE(eventually([&] { return told.load(); }));
+    EXPECT_TRUE(eventually([&] { return loss.load(); }));
   }
   may_end = true;
 }

@@ -7,7 +7,7 @@
 #include <latch>
 #include <system_error>
 
-#include "keeper_support.hpp"
+#include "renewer_support.hpp"
 #include "support/sanitized.hpp"
 
 namespace redlease {
@@ -74,9 +74,9 @@ TEST_F(ShortResources, LossIsSignalledIfNoDescriptorIsLeft) {
   ::close(lowest_free);
   const rlimit none{static_cast<rlim_t>(lowest_free), usual.rlim_max};
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
-  Told told;
-  const LeaseGuard guard = guarded(client, key, {.ttl = 1s, .on_lost = told.recorder()});
-  EXPECT_TRUE(eventually([&] { return told.times == 1; }));
+  LossRecorder loss;
+  const LeaseGuard guard = guarded(client, key, {.ttl = 1s, .on_lost = loss.recorder()});
+  EXPECT_TRUE(eventually([&] { return loss.times == 1; }));
   EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
 }
 

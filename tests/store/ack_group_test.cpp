@@ -27,13 +27,13 @@ class ALeaseThatReplicasMustHave : public ScriptedStore {
 
 // After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
 TEST_F(ALeaseThatReplicasMustHave, MustBeWholeHoweverLongTheyTake) {
-  answer({one, ":19000\r\n", silence});
+  set_replies({one, ":19000\r\n", silence});
   EXPECT_EQ(renew().error.code, Errc::too_few_acks);
 }
 
 // The server's clock runs faster than ours, by less than the 1 % that is allowed for.
 TEST_F(ALeaseThatReplicasMustHave, IsWholeThoughTheServersClockIsSlewed) {
-  answer({one, ":9920\r\n", one});
+  set_replies({one, ":9920\r\n", one});
   proxy.on_next({});
   proxy.on_next({.down = {.withhold = true}});  // the connection for WAIT
   auto renewal = std::async(std::launch::async, [&] { return renew(); });
@@ -45,21 +45,21 @@ TEST_F(ALeaseThatReplicasMustHave, IsWholeThoughTheServersClockIsSlewed) {
 
 // The release may still be on its way.
 TEST_F(ALeaseThatReplicasMustHave, IsNotAskedForAgainWithATokenThatWasGivenBack) {
-  answer({granted, whole, closed, one});
+  set_replies({granted, whole, closed, one});
   EXPECT_EQ(std::get<Error>(acked.acquire(request, within(10s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
 // A wait goes on then.
 TEST_F(ALeaseThatReplicasMustHave, IsAskedForAgainIfItsNodeIsReplaced) {
-  answer({one, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
+  set_replies({one, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
-  answer({one, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
+  set_replies({one, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
 }
 
 TEST_F(ALeaseThatReplicasMustHave, RenewalIsUnknownIfAckConnectionBreaks) {
-  answer({one, whole, closed, one, whole, one});
+  set_replies({one, whole, closed, one, whole, one});
   EXPECT_EQ(renew().outcome, RenewOutcome::unknown);
   EXPECT_EQ(renew().outcome, RenewOutcome::renewed);
 }
@@ -121,11 +121,11 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
 
 TEST_F(GroupCommit, CallerWithShortTimeoutGivesLeaseBackDuringLongWait) {
   replication.stall();
-  auto patient = start_acquire("patient");
+  auto long_timeout = start_acquire("patient");
   EXPECT_EQ(std::get<Error>(start_acquire("hasty", 3s).get()).code, Errc::too_few_acks);
   EXPECT_FALSE(truth.exists("hasty"));
   replication.heal();
-  EXPECT_TRUE(std::holds_alternative<Granted>(patient.get()));
+  EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
 }
 
 // Leases near their deadlines have little time, for example after a pause of the replicas.

@@ -130,15 +130,15 @@ TEST_F(Acl, WithTheDocumentedRulesWaitersAreWokenAndTheAclLogStaysEmpty) {
 
 TEST_F(Acl, WithoutTheQueuesCommandsLeasesAreTakenKeptWaitedForAndGivenBack) {
   make_user(no_queue);
-  struct Told final : Observer {
+  struct PollingObserver final : Observer {
     std::atomic<int> times{0};
     std::string why;
     void unheard(const Event& event) noexcept override {
       if (times++ == 0) why = event.error->detail;
     }
   };
-  const auto told = std::make_shared<Told>();
-  Client limited(as_limited, {.observer = told});
+  const auto observer = std::make_shared<PollingObserver>();
+  Client limited(as_limited, {.observer = observer});
   for (int i = 0; i < 2; ++i) {
     Lease first = taken(limited, key);
     auto waiter = std::async(std::launch::async, [&] { return limited.acquire(key, {.wait = 30s}); });
@@ -147,8 +147,8 @@ TEST_F(Acl, WithoutTheQueuesCommandsLeasesAreTakenKeptWaitedForAndGivenBack) {
     EXPECT_EQ(first.release(), ReleaseOutcome::released);
     EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   }
-  EXPECT_EQ(told->times, 1);
-  EXPECT_TRUE(contains(told->why, "SUBSCRIBE") || contains(told->why, "ZADD")) << told->why;
+  EXPECT_EQ(observer->times, 1);
+  EXPECT_TRUE(contains(observer->why, "SUBSCRIBE") || contains(observer->why, "ZADD")) << observer->why;
 }
 
 TEST_F(Acl, WithoutClientTheNameIsNotSetAndAllElseWorks) {

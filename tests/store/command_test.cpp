@@ -1,4 +1,4 @@
-// What is sent for each script, and what its answers mean. There is no server and no connection: only bytes.
+// What is sent for each script, and what its replies mean. There is no server and no connection: only bytes.
 #include <gtest/gtest.h>
 
 #include <cstddef>
@@ -21,9 +21,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The same answer however the reply is split, and doubt wherever it breaks off.
+// The same reply however the reply is split, and doubt wherever it breaks off.
 template <class Decode, class IsRight, class IsDoubt>
-void expect_answer(Decode decode, const std::string& reply, IsRight is_right, IsDoubt is_doubt) {
+void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsDoubt is_doubt) {
   for (std::size_t split = 0; split <= reply.size(); ++split) {
     ReplyReader reader;
     reader.feed(std::string_view(reply).substr(0, split));
@@ -83,68 +83,68 @@ TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
     const Granted* grant = std::get_if<Granted>(&a.outcome);
     return grant != nullptr && grant->fence == FencingToken{1700000000000001} && a.server_time == 1700000000000002;
   };
-  expect_answer(decode_acquire, "$33\r\n1700000000000001 1700000000000002\r\n", granted, doubt);
+  expect_reply(decode_acquire, "$33\r\n1700000000000001 1700000000000002\r\n", granted, doubt);
   const auto busy = [](const AcquireReply& a) {
     const Busy* found = std::get_if<Busy>(&a.outcome);
-    return found != nullptr && found->remaining == 1500ms && found->holder == "host:1 job" && !a.place;
+    return found != nullptr && found->remaining == 1500ms && found->holder == "host:1 job" && !a.position;
   };
-  expect_answer(decode_acquire, "*3\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n", busy, doubt);
+  expect_reply(decode_acquire, "*3\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n", busy, doubt);
   const auto queued = [](const AcquireReply& a) {
-    return std::holds_alternative<Busy>(a.outcome) && a.place && a.place->ahead == 3 && a.place->heard &&
+    return std::holds_alternative<Busy>(a.outcome) && a.position && a.position->ahead == 3 && a.position->subscribed &&
            a.arrival == 1700000000000000 && a.server_time == 1700000000000002;
   };
-  expect_answer(decode_acquire,
-                "*7\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n$16\r\n1700000000000002\r\n:3\r\n"
-                "$16\r\n1700000000000000\r\n:1\r\n",
-                queued, doubt);
+  expect_reply(decode_acquire,
+               "*7\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n$16\r\n1700000000000002\r\n:3\r\n"
+               "$16\r\n1700000000000000\r\n:1\r\n",
+               queued, doubt);
   const auto too_late = [](const AcquireReply& a) {
     const Error* error = std::get_if<Error>(&a.outcome);
     return error != nullptr && error->code == Errc::timed_out && a.too_late && a.server_time == 1700000000000002;
   };
-  expect_answer(decode_acquire, "*2\r\n:-1\r\n$16\r\n1700000000000002\r\n", too_late, doubt);
+  expect_reply(decode_acquire, "*2\r\n:-1\r\n$16\r\n1700000000000002\r\n", too_late, doubt);
   const auto no_fence = [](const AcquireReply& a) { return std::holds_alternative<Error>(a.outcome) && !a.too_late; };
-  expect_answer(decode_acquire, "*1\r\n:-3\r\n", no_fence, doubt);
-  expect_answer(decode_acquire, "$4\r\nnope\r\n", doubt, doubt);
+  expect_reply(decode_acquire, "*1\r\n:-3\r\n", no_fence, doubt);
+  expect_reply(decode_acquire, "$4\r\nnope\r\n", doubt, doubt);
 }
 
 TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
-  expect_answer(
+  expect_reply(
       decode_renew, ":1\r\n", [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_renew, ":0\r\n", [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_renew, ":-1\r\n", [](const Renewal& r) { return r.cause == LossCause::taken; }, doubt);
   for (const std::string nonsense : {":2\r\n", ":-2\r\n", "+OK\r\n", "$-1\r\n", "*0\r\n", "*1\r\n:1\r\n"}) {
-    expect_answer(decode_renew, nonsense, doubt, doubt);
+    expect_reply(decode_renew, nonsense, doubt, doubt);
   }
 }
 
 TEST(Commands, AnAdoptionTellsTheFence) {
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
-  expect_answer(
+  expect_reply(
       decode_adopt, "*2\r\n:1\r\n$2\r\n17\r\n", [](const Renewal& r) { return r.fence == FencingToken{17}; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_adopt, "*1\r\n:0\r\n", [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_adopt, "*1\r\n:-3\r\n",
       [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, doubt);
-  expect_answer(decode_adopt, "*2\r\n:1\r\n$1\r\n0\r\n", doubt, doubt);
+  expect_reply(decode_adopt, "*2\r\n:1\r\n$1\r\n0\r\n", doubt, doubt);
 }
 
 TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   const auto release = [](Response& response) { return decode_release(response, ReleaseKind::release); };
   const auto doubt = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
-  expect_answer(
+  expect_reply(
       release, ":1\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
-  expect_answer(
+  expect_reply(
       release, ":2\r\n", [](const Released& r) { return r.unheard; }, doubt);
-  expect_answer(
+  expect_reply(
       release, ":3\r\n", [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
-  expect_answer(
+  expect_reply(
       release, ":-1\r\n", [](const Released& r) { return r.cause == LossCause::taken; }, doubt);
   const auto withdrawal = [](Response& response) { return decode_release(response, ReleaseKind::withdraw); };
-  expect_answer(
+  expect_reply(
       withdrawal, ":3\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
   // A second sending that finds nothing does not tell what the first one did.
   Response gone{.delivery = Delivery::replied, .resent = true};
@@ -154,23 +154,23 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
 
 TEST(Commands, ABreakTellsWhetherThereWasALeaseOrWhyItWasLeftAlone) {
   const auto doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
-  expect_answer(
+  expect_reply(
       decode_break, ":1\r\n", [](const Result<bool>& r) { return r.value(); }, doubt);
-  expect_answer(
+  expect_reply(
       decode_break, ":0\r\n", [](const Result<bool>& r) { return !r.value(); }, doubt);
-  expect_answer(
+  expect_reply(
       decode_break, "*2\r\n:-4\r\n:300\r\n", [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; },
       doubt);
 }
 
 TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
   const auto doubt = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
-  expect_answer(
+  expect_reply(
       decode_fenced_set, "*2\r\n:1\r\n$1\r\n7\r\n", [](const Result<Fenced>& r) { return r.value().accepted; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_fenced_set, "*2\r\n:0\r\n$1\r\n9\r\n",
       [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, doubt);
-  expect_answer(
+  expect_reply(
       decode_fenced_set, "*1\r\n:-4\r\n", [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; },
       doubt);
 }
@@ -180,7 +180,7 @@ TEST(Commands, InspectReadsTheHolderAndWhoWaits) {
   const std::string reply =
       "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$7\r\n1000000\r\n$7\r\n5000000\r\n$10\r\n h:1 a job\r\n:1\r\n"
       "*2\r\n$24\r\nt 30000 60000 0 - h:2 me\r\n$7\r\n3000000\r\n";
-  expect_answer(
+  expect_reply(
       decode_inspect, reply,
       [](const Result<LeaseInfo>& r) {
         const LeaseInfo& info = r.value();
@@ -225,8 +225,8 @@ TEST(QueueTexts, AnEntryIsReadAsItWasWrittenAndAGrantOnlyForItsKey) {
   std::string entry = "old";
   QueueEntry::write(entry, "t",
                     {.key = "k", .token = {}, .ttl = 30s, .floor = FencingToken{5}, .holder = "h:1", .label = "a b"},
-                    60s, "inbox");
-  EXPECT_EQ(entry, "t 30000 60000 5 inbox h:1 a b");
+                    60s, "channel");
+  EXPECT_EQ(entry, "t 30000 60000 5 channel h:1 a b");
   EXPECT_EQ(QueueEntry::holder(entry), "h:1 a b");
   EXPECT_EQ(QueueEntry::holder("t 30000 60000 5 - h:1 "), "h:1");
   EXPECT_EQ(QueueEntry::holder(""), "");

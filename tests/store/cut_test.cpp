@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-// Where the connection ends: once so many bytes of the request have reached the server, or so many of the answer the
+// Where the connection ends: once so many bytes of the request have reached the server, or so many of the reply the
 // client.
 struct Cut {
   enum Side { up, down } side;
@@ -213,7 +213,7 @@ TEST_P(CutConnection, ARenewalIsNeverToldAgainstTheTruth) {
   Lease lease = lease_of(cut_off.try_acquire(key, options));
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   const Size whole = measure([&] { lease.renew(); });
-  std::array<int, 4> told{};
+  std::array<int, 4> outcomes{};
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
@@ -223,7 +223,7 @@ TEST_P(CutConnection, ARenewalIsNeverToldAgainstTheTruth) {
       cut_newest_at(cut);
       const RenewOutcome outcome = lease.renew();
       ASSERT_TRUE(proxy.settled());
-      ++told[static_cast<std::size_t>(outcome)];
+      ++outcomes[static_cast<std::size_t>(outcome)];
       const bool longer = truth.pttl(key) > 40'000;
       const auto where = std::string(to_string(outcome)) + text(cut) + ": " + lease.last_error().detail;
       ASSERT_NE(outcome, RenewOutcome::lost) << where;
@@ -240,9 +240,9 @@ TEST_P(CutConnection, ARenewalIsNeverToldAgainstTheTruth) {
       }
     }
   }
-  EXPECT_GT(told[static_cast<std::size_t>(RenewOutcome::renewed)], 0);
-  EXPECT_GT(told[static_cast<std::size_t>(RenewOutcome::unknown)], 0);
-  EXPECT_GT(told[static_cast<std::size_t>(RenewOutcome::unavailable)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(RenewOutcome::renewed)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(RenewOutcome::unknown)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(RenewOutcome::unavailable)], 0);
 }
 
 TEST_P(CutConnection, AReleaseIsNeverToldAgainstTheTruth) {
@@ -252,7 +252,7 @@ TEST_P(CutConnection, AReleaseIsNeverToldAgainstTheTruth) {
   of = name();
   lease = lease_of(cut_off.try_acquire(of, options));
   const Size whole = measure([&] { lease.release(); });
-  std::array<int, 4> told{};
+  std::array<int, 4> outcomes{};
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
@@ -262,7 +262,7 @@ TEST_P(CutConnection, AReleaseIsNeverToldAgainstTheTruth) {
       cut_newest_at(cut);
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
-      ++told[static_cast<std::size_t>(outcome)];
+      ++outcomes[static_cast<std::size_t>(outcome)];
       const bool there = truth.exists(of);
       const auto where = std::string(to_string(outcome)) + text(cut) + ": " + lease.last_error().detail;
       EXPECT_FALSE(lease.held()) << where;
@@ -281,9 +281,9 @@ TEST_P(CutConnection, AReleaseIsNeverToldAgainstTheTruth) {
       truth.del(of);
     }
   }
-  EXPECT_GT(told[static_cast<std::size_t>(ReleaseOutcome::released)], 0);
-  EXPECT_GT(told[static_cast<std::size_t>(ReleaseOutcome::unknown)], 0);
-  EXPECT_GT(told[static_cast<std::size_t>(ReleaseOutcome::unavailable)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(ReleaseOutcome::released)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(ReleaseOutcome::unknown)], 0);
+  EXPECT_GT(outcomes[static_cast<std::size_t>(ReleaseOutcome::unavailable)], 0);
 }
 
 }  // namespace

@@ -20,12 +20,12 @@ TEST_F(MemoryWait, AStopOrADeadlineThatCrossesAGrantLosesNothing) {
   int acquired = 0, not_acquired = 0;
   std::minstd_rand random(7);
   for (int i = 0; i < 600; ++i) {
-    Lease lease = taken(client, key, patient());
-    // Every other one ends by its deadline, whose last question is put 20 ms before it.
+    Lease lease = taken(client, key, long_wait());
+    // Every other one ends by its deadline, whose last request is sent 20 ms before it.
     const bool by_stop = i % 2 == 0;
     const Deadline start = LeaseClock::now();
     std::jthread waiter([&](const std::stop_token& stop) {
-      const AcquireResult result = client.acquire(key, patient(by_stop ? forever : 22ms), stop);
+      const AcquireResult result = client.acquire(key, long_wait(by_stop ? forever : 22ms), stop);
       EXPECT_NE(result.outcome(), AcquireOutcome::unknown);
       ++(result.outcome() == AcquireOutcome::acquired ? acquired : not_acquired);
     });
@@ -45,13 +45,13 @@ TEST_F(MemoryWait, AStopOrADeadlineThatCrossesAGrantLosesNothing) {
 }
 
 TEST_F(MemoryWait, NothingRemainsOfAThousandThatLeaveAtOnce) {
-  Lease lease = taken(client, key, patient());
+  Lease lease = taken(client, key, long_wait());
   std::stop_source source;
   std::atomic<int> acquired{0}, unknown{0};
   std::vector<std::jthread> crew;
   for (int i = 0; i < 1'000; ++i) {
     crew.emplace_back([&] {
-      const AcquireResult result = client.acquire(key, patient(), source.get_token());
+      const AcquireResult result = client.acquire(key, long_wait(), source.get_token());
       acquired += result.outcome() == AcquireOutcome::acquired;
       unknown += result.outcome() == AcquireOutcome::unknown;
     });
@@ -75,13 +75,13 @@ TEST_F(MemoryWait, TwoHundredTakeTurns) {
   for (std::size_t i = 0; i < crew_size; ++i) {
     crew.emplace_back([&, i] {
       for (int turn = 0; turn < turns; ++turn) {
-        const Lease lease = lease_of(client.acquire(key, patient()));
+        const Lease lease = lease_of(client.acquire(key, long_wait()));
         EXPECT_EQ(++inside, 1) << "two holders at once";
         // All others wait: whoever is served twice before another once was let in out of turn.
         EXPECT_TRUE(wait_for_waiters(working - 1));
         ++acquired[i];
-        const auto [least, most] = std::ranges::minmax(acquired);
-        unfair += most - least > 1;
+        const auto [minimum, maximum] = std::ranges::minmax(acquired);
+        unfair += maximum - minimum > 1;
         if (turn + 1 == turns) --working;
         --inside;
       }
@@ -113,8 +113,8 @@ TEST_F(MemoryWait, TwoHundredInACrowdExcludeEachOther) {
           });
         }
         AcquireResult result =
-            kind == 0 ? client.try_acquire(key, patient())
-                      : client.acquire(key, patient(kind == 1 ? Millis(random() % 60) : forever), source.get_token());
+            kind == 0 ? client.try_acquire(key, long_wait())
+                      : client.acquire(key, long_wait(kind == 1 ? Millis(random() % 60) : forever), source.get_token());
         EXPECT_NE(result.outcome(), AcquireOutcome::unknown);
         EXPECT_TRUE(kind != 3 || result.outcome() == AcquireOutcome::acquired);
         const auto lease = std::move(result).lease();

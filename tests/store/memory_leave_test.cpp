@@ -22,7 +22,7 @@ TEST_F(MemoryQueue, LeavingGivesTheTurnToTheNext) {
   EXPECT_EQ(first->leave({}).outcome, ReleaseOutcome::released) << "a grant that crossed";
   EXPECT_EQ(first->leave({}).outcome, ReleaseOutcome::not_held);
   EXPECT_TRUE(granted(*third));
-  EXPECT_EQ(third->leave({}).outcome, ReleaseOutcome::released) << "heard, and not wanted";
+  EXPECT_EQ(third->leave({}).outcome, ReleaseOutcome::released) << "received, and not wanted";
   EXPECT_EQ(fourth->leave({.deadline = Deadline::min(), .stop = {}}).outcome, ReleaseOutcome::released)
       << "whatever the limits";
   EXPECT_EQ(session()->leave({}).outcome, ReleaseOutcome::not_held) << "never asked";
@@ -34,7 +34,7 @@ TEST_F(MemoryQueue, ASeatThatGoesLeavesNothingBehindButALeaseThatWasTaken) {
   second.reset();
   EXPECT_EQ(info().waiters, 2U);
   release();
-  first.reset();  // granted and not heard
+  first.reset();  // granted and not received
   EXPECT_TRUE(granted(*third));
   const std::string token = third->token().str();
   third.reset();
@@ -44,25 +44,25 @@ TEST_F(MemoryQueue, ASeatThatGoesLeavesNothingBehindButALeaseThatWasTaken) {
 }
 
 TEST_F(MemoryQueue, TheLastQuestionLeavesIt) {
-  for (const Ask how : {Ask::last, Ask::once}) {
+  for (const QueueMode how : {QueueMode::last, QueueMode::once}) {
     const auto one = queued();
     EXPECT_TRUE(std::holds_alternative<Busy>(ask(*one, how)));
     EXPECT_EQ(info().waiters, 0U);
   }
   const auto one = queued();
   release();
-  EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, Ask::last)));
+  EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, QueueMode::last)));
 }
 
 TEST_F(MemoryQueue, AWaiterThatNoFenceIsLeftForIsPassedByAndToldWhy) {
   const auto hopeless = queued({}, 1min, FencingToken{highest}), next = queued();
   release();
   EXPECT_TRUE(granted(*next));
-  EXPECT_EQ(heard(*hopeless)->fence, FencingToken{}) << "a hint";
+  EXPECT_EQ(receive(*hopeless)->fence, FencingToken{}) << "a hint";
   for (int i = 0; i < 2; ++i) {
-    const auto answer = ask(*hopeless);
-    ASSERT_TRUE(std::holds_alternative<Error>(answer));
-    EXPECT_EQ(std::get<Error>(answer).code, Errc::server_error);
+    const auto reply = ask(*hopeless);
+    ASSERT_TRUE(std::holds_alternative<Error>(reply));
+    EXPECT_EQ(std::get<Error>(reply).code, Errc::server_error);
   }
   EXPECT_EQ(hopeless->leave({}).outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(release(*next).outcome, ReleaseOutcome::released);
@@ -80,9 +80,10 @@ TEST_F(MemoryQueue, ObeysItsLimits) {
   source.request_stop();
   const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};
   const auto one = session();
-  EXPECT_EQ(std::get<Error>(one->request(Ask::queue, 3s, stopped).outcome).code, Errc::cancelled);
-  EXPECT_EQ(std::get<Error>(one->request(Ask::queue, 3s, {.deadline = deadline_in(-1ms), .stop = {}}).outcome).code,
-            Errc::timed_out);
+  EXPECT_EQ(std::get<Error>(one->request(QueueMode::queue, 3s, stopped).outcome).code, Errc::cancelled);
+  EXPECT_EQ(
+      std::get<Error>(one->request(QueueMode::queue, 3s, {.deadline = deadline_in(-1ms), .stop = {}}).outcome).code,
+      Errc::timed_out);
   EXPECT_EQ(info().waiters, 0U);
 }
 

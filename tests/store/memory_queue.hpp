@@ -36,18 +36,20 @@ class MemoryQueue : public testing::Test {
     EXPECT_TRUE(ahead_of(*one));
     return one;
   }
-  static Acquisition ask(BlockingWaiter& one, Ask how = Ask::queue) { return one.request(how, 3s, {}).outcome; }
-  static std::optional<std::size_t> ahead_of(BlockingWaiter& one, Ask how = Ask::queue) {
-    const auto place = one.request(how, 3s, {}).place;
-    return place ? std::optional(place->ahead) : std::nullopt;
+  static Acquisition ask(BlockingWaiter& one, QueueMode how = QueueMode::queue) {
+    return one.request(how, 3s, {}).outcome;
+  }
+  static std::optional<std::size_t> ahead_of(BlockingWaiter& one, QueueMode how = QueueMode::queue) {
+    const auto position = one.request(how, 3s, {}).position;
+    return position ? std::optional(position->ahead) : std::nullopt;
   }
   static bool acquires(BlockingWaiter& one) { return std::holds_alternative<Granted>(ask(one)); }
-  // What is there to be heard at once.
-  static std::optional<detail::Notification> heard(BlockingWaiter& one) {
+  // What is there to be received at once.
+  static std::optional<detail::Notification> receive(BlockingWaiter& one) {
     return one.listen({.deadline = LeaseClock::now(), .stop = {}});
   }
   static bool granted(BlockingWaiter& one) {
-    const auto grant = heard(one);
+    const auto grant = receive(one);
     return grant && grant->fence != FencingToken{};
   }
 

@@ -15,10 +15,10 @@ TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
   release();
   const auto one = session();
   EXPECT_TRUE(one->subscribed_at_once());
-  const auto answer = ask(*one);
-  ASSERT_TRUE(std::holds_alternative<Granted>(answer));
-  EXPECT_EQ(std::get<Granted>(answer).counted_from, clock.now());
-  EXPECT_EQ(info().fence, std::get<Granted>(answer).fence);
+  const auto reply = ask(*one);
+  ASSERT_TRUE(std::holds_alternative<Granted>(reply));
+  EXPECT_EQ(std::get<Granted>(reply).counted_from, clock.now());
+  EXPECT_EQ(info().fence, std::get<Granted>(reply).fence);
   EXPECT_EQ(info().waiters, 0U);
   EXPECT_EQ(one->doubt().refused_after, Deadline::min());
 }
@@ -26,17 +26,17 @@ TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
 TEST_F(MemoryQueue, TellsThePlaceInIt) {
   const auto first = queued(), second = session();
   clock.advance(20s + 300ns);
-  const auto reply = second->request(Ask::queue, 3s, {});
+  const auto reply = second->request(QueueMode::queue, 3s, {});
   const auto& busy = std::get<Busy>(reply.outcome);
-  const auto& place = reply.place.value();
+  const auto& position = reply.position.value();
   EXPECT_EQ(busy.holder, "h:2");
   EXPECT_EQ(busy.remaining, 40s);
-  EXPECT_EQ(place.remaining, 40s);
-  EXPECT_EQ(place.ahead, 1U);
-  EXPECT_TRUE(place.heard);
-  EXPECT_FALSE(place.foreign);
-  EXPECT_EQ(place.sent, clock.now());
-  EXPECT_EQ(place.server_time, std::chrono::microseconds(1h + 20s).count());
+  EXPECT_EQ(position.remaining, 40s);
+  EXPECT_EQ(position.ahead, 1U);
+  EXPECT_TRUE(position.subscribed);
+  EXPECT_FALSE(position.foreign);
+  EXPECT_EQ(position.sent, clock.now());
+  EXPECT_EQ(position.server_time, std::chrono::microseconds(1h + 20s).count());
 }
 
 TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
@@ -49,16 +49,16 @@ TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
   FencingToken last = info().fence;
   std::string holder = "another";
   for (std::size_t i = 0; i < sessions.size(); ++i) {
-    for (const auto& one : sessions) EXPECT_FALSE(heard(*one));
+    for (const auto& one : sessions) EXPECT_FALSE(receive(*one));
     clock.advance(10s);
     EXPECT_EQ(release(holder).outcome, ReleaseOutcome::released);
-    for (std::size_t j = i + 1; j < sessions.size(); ++j) EXPECT_FALSE(heard(*sessions[j])) << i << " " << j;
-    const auto grant = heard(*sessions[i]);
+    for (std::size_t j = i + 1; j < sessions.size(); ++j) EXPECT_FALSE(receive(*sessions[j])) << i << " " << j;
+    const auto grant = receive(*sessions[i]);
     ASSERT_TRUE(grant);
     EXPECT_GT(grant->fence, last);
     EXPECT_EQ(grant->fence, info().fence);
     EXPECT_EQ(std::chrono::microseconds(grant->server_time), clock.now().time_since_epoch());
-    EXPECT_FALSE(heard(*sessions[i])) << "told once";
+    EXPECT_FALSE(receive(*sessions[i])) << "told once";
     last = grant->fence;
     holder = sessions[i]->token().str();
   }
@@ -70,7 +70,7 @@ TEST_F(MemoryQueue, TheNextHasItByItsOwnTermsAndName) {
   const FencingToken floor{std::uint64_t{1} << 52};
   const auto one = queued("nightly", 5s, floor);
   release();
-  EXPECT_EQ(heard(*one)->fence, FencingToken{(std::uint64_t{1} << 52) + 1});
+  EXPECT_EQ(receive(*one)->fence, FencingToken{(std::uint64_t{1} << 52) + 1});
   EXPECT_EQ(info().remaining, 5s);
   EXPECT_EQ(info().label, "nightly");
   EXPECT_EQ(info().holder, "h:1");
@@ -91,7 +91,7 @@ TEST_F(MemoryQueue, ATryDoesNotOvertakeIt) {
 TEST_F(MemoryQueue, NorDoesOneThatAsksOnceOrAFencedValue) {
   const auto one = queued(), two = queued();
   clock.advance(1min);
-  EXPECT_TRUE(std::holds_alternative<Busy>(ask(*session(), Ask::once)));
+  EXPECT_TRUE(std::holds_alternative<Busy>(ask(*session(), QueueMode::once)));
   EXPECT_TRUE(granted(*one));
   clock.advance(1min);
   EXPECT_EQ(store.fenced_set(key, "v", FencingToken{1}, {}).error().code, Errc::not_a_lease);
@@ -108,7 +108,7 @@ TEST_F(MemoryQueue, BreakingHandsOverToo) {
 TEST_F(MemoryQueue, AfterExpiryAnyonesQuestionServesTheFirst) {
   const auto first = queued(), second = queued(), third = queued();
   clock.advance(1min);
-  EXPECT_EQ(ahead_of(*second), 0U) << "its question is another's turn";
+  EXPECT_EQ(ahead_of(*second), 0U) << "its request is another's turn";
   EXPECT_TRUE(granted(*first));
   clock.advance(1min);
   EXPECT_TRUE(acquires(*second));
@@ -122,12 +122,12 @@ TEST_F(MemoryQueue, AskingFindsAGrantThatWasNotHeardAndMakesItWhole) {
   release();
   const FencingToken fence = info().fence;
   clock.advance(50s);
-  const auto answer = ask(*one);
-  ASSERT_TRUE(std::holds_alternative<Granted>(answer));
-  EXPECT_EQ(std::get<Granted>(answer).fence, fence);
-  EXPECT_EQ(std::get<Granted>(answer).counted_from, clock.now());
+  const auto reply = ask(*one);
+  ASSERT_TRUE(std::holds_alternative<Granted>(reply));
+  EXPECT_EQ(std::get<Granted>(reply).fence, fence);
+  EXPECT_EQ(std::get<Granted>(reply).counted_from, clock.now());
   EXPECT_EQ(info().remaining, 1min);
-  EXPECT_FALSE(heard(*one));
+  EXPECT_FALSE(receive(*one));
 }
 
 TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
@@ -140,7 +140,7 @@ TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
       clock.advance(1min);
     }
     EXPECT_EQ(ahead_of(*last), 0U) << "the next has it";
-    EXPECT_EQ(heard(*slow)->fence, FencingToken{}) << "a hint";
+    EXPECT_EQ(receive(*slow)->fence, FencingToken{}) << "a hint";
     EXPECT_EQ(ahead_of(*slow), 0U);
     EXPECT_EQ(ahead_of(*last), 1U);
     EXPECT_TRUE(granted(*next));
@@ -153,9 +153,9 @@ TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
 
 TEST_F(MemoryQueue, AReservedTurnIsOneToo) {
   const auto one = session();
-  EXPECT_TRUE(ahead_of(*one, Ask::reserve));
+  EXPECT_TRUE(ahead_of(*one, QueueMode::reserve));
   release();
-  EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, Ask::reserve)));
+  EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, QueueMode::reserve)));
 }
 
 TEST_F(MemoryQueue, InspectShowsWhoWaits) {

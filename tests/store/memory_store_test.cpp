@@ -18,7 +18,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-class MemoryWorld {
+class MemoryEnv {
  public:
   LeaseStore& store() { return store_; }
   std::string key() { return "key-" + std::to_string(++keys_); }
@@ -33,7 +33,7 @@ class MemoryWorld {
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, MemoryWorld);
+INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, MemoryEnv);
 
 namespace {
 

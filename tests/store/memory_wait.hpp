@@ -8,7 +8,7 @@ namespace redlease::testing_support {
 
 inline const LeaseKey key("k");
 // Nobody loses a lease because the machine is busy.
-inline LeaseOptions patient(Millis wait = forever, Millis ttl = 10min) { return {.ttl = ttl, .wait = wait}; }
+inline LeaseOptions long_wait(Millis wait = forever, Millis ttl = 10min) { return {.ttl = ttl, .wait = wait}; }
 
 class MemoryWait : public testing::Test {
  protected:

@@ -19,13 +19,13 @@ namespace {
 using namespace testing_support;
 
 TEST_F(MemoryWait, FiftyAreServedInTheOrderTheyCame) {
-  Lease lease = taken(client, key, patient());
+  Lease lease = taken(client, key, long_wait());
   std::vector<std::size_t> served;  // guarded by the lease
   std::vector<FencingToken> fences;
   std::vector<std::jthread> crew;
   for (std::size_t i = 0; i < 50; ++i) {
     crew.emplace_back([&, i] {
-      const Lease mine = lease_of(client.acquire(key, patient()));
+      const Lease mine = lease_of(client.acquire(key, long_wait()));
       served.push_back(i);
       fences.push_back(*mine.fencing_token());
     });
@@ -42,10 +42,10 @@ TEST_F(MemoryWait, FiftyAreServedInTheOrderTheyCame) {
 TEST_F(MemoryWait, AReleaseOrABreakIsHeardAtOnce) {
   for (const bool broken : {false, true}) {
     const Millis best = best_of_three(300ms, [&] {
-      Lease lease = taken(client, key, patient());
+      Lease lease = taken(client, key, long_wait());
       Deadline got{};
       std::jthread waiter([&] {
-        const Lease next = lease_of(client.acquire(key, patient()));
+        const Lease next = lease_of(client.acquire(key, long_wait()));
         got = LeaseClock::now();
       });
       EXPECT_TRUE(wait_for_waiters(1));
@@ -62,7 +62,7 @@ TEST_F(MemoryWait, AnExpiryIsFoundSoonAfterIt) {
   const Millis best = best_of_three(300ms, [&] {
     const Deadline end = LeaseClock::now() + 200ms;  // read first: the machine may pause this thread
     taken(client, key, {.ttl = 200ms}).abandon();
-    const Lease lease = lease_of(client.acquire(key, patient()));
+    const Lease lease = lease_of(client.acquire(key, long_wait()));
     EXPECT_GE(LeaseClock::now(), end);
     return std::chrono::ceil<Millis>(LeaseClock::now() - end);
   });
@@ -70,10 +70,10 @@ TEST_F(MemoryWait, AnExpiryIsFoundSoonAfterIt) {
 }
 
 TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
-  const Lease lease = taken(client, key, patient());
+  const Lease lease = taken(client, key, long_wait());
   const Millis best = best_of_three(260ms, [&] {
     const Stopwatch watch;
-    EXPECT_GT(busy_of(client.acquire(key, patient(200ms))).remaining, 5min);
+    EXPECT_GT(busy_of(client.acquire(key, long_wait(200ms))).remaining, 5min);
     EXPECT_GE(watch.elapsed_ms(), 170ms);
     EXPECT_EQ(info().waiters, 0U);
     return watch.elapsed_ms();
@@ -83,11 +83,11 @@ TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
 }
 
 TEST_F(MemoryWait, StopRequestEndsTheWait) {
-  const Lease lease = taken(client, key, patient());
+  const Lease lease = taken(client, key, long_wait());
   const Millis best = best_of_three(300ms, [&] {
     Deadline back{};
     std::jthread waiter([&](const std::stop_token& stop) {
-      EXPECT_EQ(error_of(client.acquire(key, patient(), stop)).code, Errc::cancelled);
+      EXPECT_EQ(error_of(client.acquire(key, long_wait(), stop)).code, Errc::cancelled);
       back = LeaseClock::now();
     });
     EXPECT_TRUE(wait_for_waiters(1));
@@ -101,10 +101,10 @@ TEST_F(MemoryWait, StopRequestEndsTheWait) {
 }
 
 TEST_F(MemoryWait, EachIsGrantedByItsOwnTerms) {
-  Lease lease = taken(client, key, patient());
+  Lease lease = taken(client, key, long_wait());
   constexpr std::uint64_t floor = std::uint64_t{1} << 51;
   std::jthread waiter([&] {
-    LeaseOptions options = patient(forever, 20min);
+    LeaseOptions options = long_wait(forever, 20min);
     options.fence_floor = FencingToken{floor};
     options.label = "nightly";
     const Lease next = lease_of(client.acquire(key, options));
@@ -120,12 +120,12 @@ TEST_F(MemoryWait, EachIsGrantedByItsOwnTerms) {
 
 TEST(SharedMemoryWait, ClientsOfOneNameShareTheQueue) {
   Client one("memory:queue"), other("memory:queue"), stranger("memory:another");
-  Lease lease = taken(one, key, patient());
+  Lease lease = taken(one, key, long_wait());
   std::vector<int> served;
   std::vector<std::jthread> crew;
   for (int i = 0; i < 6; ++i) {
     crew.emplace_back([&, i] {
-      const Lease mine = lease_of((i % 2 == 0 ? one : other).acquire(key, patient()));
+      const Lease mine = lease_of((i % 2 == 0 ? one : other).acquire(key, long_wait()));
       served.push_back(i);
     });
     ASSERT_TRUE(eventually([&] { return one.inspect(key).value().waiters == static_cast<std::size_t>(i) + 1; }));

@@ -17,14 +17,14 @@ using namespace testing_support;
 class AnAcquire : public ScriptedStore {};
 
 TEST_F(AnAcquire, ThatCameTooLateIsSentOnceMore) {
-  answer({"*2\r\n:-1\r\n" + bulk(server_time), granted});
+  set_replies({"*2\r\n:-1\r\n" + bulk(server_time), granted});
   EXPECT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   EXPECT_EQ(scripts(), 2);
 }
 
 TEST_F(AnAcquire, MayBeExecutedForAsLongAsTheServersClockIsUncertain) {
   proxy.delay(150ms);
-  answer({granted, closed});
+  set_replies({granted, closed});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   const Limits limits = within(5s);
   EXPECT_GE(std::get<Doubtful>(store.acquire(request, limits)).doubt.refused_after, limits.deadline + 300ms);
@@ -44,25 +44,25 @@ TEST(AnUnansweredRequest, IsRefusedOnceTheServersClockHasReachedTheLimitThoughIt
 class Retry : public ScriptedStore {};
 
 TEST_F(Retry, RenewalTriesThreeConnectionsAtMost) {
-  answer({closed});
+  set_replies({closed});
   EXPECT_EQ(store.renew("key", "token", 30s, within(20s)).outcome, RenewOutcome::unknown);
   EXPECT_EQ(scripts(), 3);
 }
 
 TEST_F(Retry, AcquireAndBreakInDoubtAreNotResent) {
-  answer({closed});
+  set_replies({closed});
   EXPECT_TRUE(std::holds_alternative<Doubtful>(store.acquire(request, within(10s))));
   EXPECT_EQ(store.break_lease("key", within(10s)).error().code, Errc::unknown_outcome);
   EXPECT_EQ(scripts(), 2);
 }
 
 TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
-  answer({closed, "-LOADING wait\r\n"});
+  set_replies({closed, "-LOADING wait\r\n"});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
-  answer({"-NOSCRIPT none\r\n", closed, one});
+  set_replies({"-NOSCRIPT none\r\n", closed, one});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
@@ -106,14 +106,14 @@ TEST_F(ADoubt, ThatIsDroppedIsWithdrawnBehindItsRequest) {
 }
 
 TEST_F(ADoubt, IsOverOnlyWhenTheServerWouldRefuseItsRequest) {
-  answer({zero});
+  set_replies({zero});
   const Deadline refused_after = doubt.refused_after = deadline_in(300ms);
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::not_held);
   EXPECT_GE(LeaseClock::now(), refused_after);
 }
 
 TEST_F(ADoubt, ThatCannotBeOverInTimeIsToldAtOnce) {
-  answer({zero});
+  set_replies({zero});
   doubt.refused_after = deadline_in(1h);
   const Limits limits = within(20s);
   EXPECT_EQ(withdraw(limits), ReleaseOutcome::unknown);
@@ -121,7 +121,7 @@ TEST_F(ADoubt, ThatCannotBeOverInTimeIsToldAtOnce) {
 }
 
 TEST_F(ADoubt, SecondWithdrawalLeavesSilentConnection) {
-  answer({one});
+  set_replies({one});
   proxy.withhold_requests();
   ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(within(500ms))));
   EXPECT_EQ(withdraw(within(500ms)), ReleaseOutcome::unknown);
@@ -129,7 +129,7 @@ TEST_F(ADoubt, SecondWithdrawalLeavesSilentConnection) {
 }
 
 TEST_F(ADoubt, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
-  answer({closed, granted, one});
+  set_replies({closed, granted, one});
   const Limits first = within(1h);
   ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(first)));
   ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
@@ -141,7 +141,7 @@ class AWaiter : public ScriptedStore {
  protected:
   template <class Outcome>
   bool gets(const Limits& limits) {
-    return std::holds_alternative<Outcome>(waiter.request(Ask::once, 10s, limits).outcome);
+    return std::holds_alternative<Outcome>(waiter.request(QueueMode::once, 10s, limits).outcome);
   }
   Notification notification() {
     EXPECT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
@@ -151,7 +151,7 @@ class AWaiter : public ScriptedStore {
 };
 
 TEST_F(AWaiter, AsksOnAnotherConnectionOnceItsOwnIsClosed) {
-  answer({silence, granted});
+  set_replies({silence, granted});
   ASSERT_TRUE(gets<Doubtful>(within(300ms)));
   ASSERT_TRUE(eventually([&] { return scripts() == 1; }));
   proxy.cut_all();
@@ -167,7 +167,7 @@ TEST_F(AWaiter, WaiterFollowsUnansweredRequestOncePerConnection) {
 }
 
 TEST_F(AWaiter, RemembersTheLatestTimeOfItsLostRequests) {
-  answer({closed});
+  set_replies({closed});
   const Limits longer = within(1h);
   ASSERT_TRUE(gets<Doubtful>(longer));
   ASSERT_TRUE(gets<Doubtful>(within(10s)));
@@ -182,11 +182,11 @@ TEST_F(AWaiter, LeavesBehindItsUnansweredRequest) {
 }
 
 TEST_F(AWaiter, ThatGoesAwayInTheQueueLeavesItsInboxToNobody) {
-  answer({"*7\r\n:0\r\n:1000\r\n" + bulk("") + bulk(server_time) + zero + bulk(server_time) + one});
+  set_replies({"*7\r\n:0\r\n:1000\r\n" + bulk("") + bulk(server_time) + zero + bulk(server_time) + one});
   {
     BlockingWaiter gone(store, request);
     ASSERT_EQ(gone.subscribe(within(10s)), Subscribed::yes);
-    ASSERT_TRUE(gone.request(Ask::queue, 10s, within(10s)).place);
+    ASSERT_TRUE(gone.request(QueueMode::queue, 10s, within(10s)).position);
   }
   const BlockingWaiter next(store, request);
   EXPECT_FALSE(next.subscribed_at_once()) << "the former waiter may still be granted the lease there";

@@ -61,8 +61,8 @@ TEST_P(PoolOfAClient, AStopEndsTheWaitForAConnection) {
 }
 
 TEST_P(PoolOfAClient, ConnectionsThatTheServerClosedAreReplacedBeforeAnythingIsWritten) {
-  Client patient(url, {.name = "patient"});
-  Lease lease = taken(patient, key);
+  Client long_timeout(url, {.name = "patient"});
+  Lease lease = taken(long_timeout, key);
   for (int i = 0; i < 5; ++i) {
     for (const RawReply& reply : {truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"})}) {
       EXPECT_GE(reply.integer, 1);
@@ -74,8 +74,8 @@ TEST_P(PoolOfAClient, ConnectionsThatTheServerClosedAreReplacedBeforeAnythingIsW
 
 TEST_P(PoolOfAClient, AnIdleTimeOutOfTheServerIsNotNoticed) {
   truth.config_set("timeout", "1");
-  Client patient(url);
-  Lease lease = taken(patient, key);
+  Client long_timeout(url);
+  Lease lease = taken(long_timeout, key);
   RawClient watcher(server.url());
   const bool closed = eventually(
       [&] {
@@ -83,7 +83,7 @@ TEST_P(PoolOfAClient, AnIdleTimeOutOfTheServerIsNotNoticed) {
       },
       10s);
   const RenewOutcome renewed = lease.renew();
-  const AcquireResult another = patient.try_acquire(key + "2");
+  const AcquireResult another = long_timeout.try_acquire(key + "2");
   RawClient(server.url()).config_set("timeout", "0");
   EXPECT_TRUE(closed);
   EXPECT_EQ(renewed, RenewOutcome::renewed) << lease.last_error().detail;
@@ -126,7 +126,7 @@ TEST_P(PoolOfAClient, ConnectionsThatOweAReplyAreKeptWithinTheBoundAndNotForEver
   }
   EXPECT_EQ(proxy.connections(), 5U);
   EXPECT_TRUE(eventually([&] { return !proxy.stats(0).open; }));
-  EXPECT_TRUE(proxy.stats(1).open) << "closed while it owed a reply";
+  EXPECT_TRUE(proxy.stats(1).open) << "closed while a reply was pending";
   proxy.heal();
   EXPECT_TRUE(eventually([&] {
     if (!doubtful.ping().has_value()) return false;

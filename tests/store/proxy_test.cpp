@@ -63,12 +63,12 @@ TEST_F(Proxy, RequestsThroughItStillEndAtAKnownTime) {
 }
 
 TEST_F(Proxy, WaitersBehindItTakeTheirTurnsByAskingAndTheObserverIsTold) {
-  struct Told final : Observer {
+  struct PollingObserver final : Observer {
     std::promise<std::string> why;
     void unheard(const Event& event) noexcept override { why.set_value(event.error->detail); }  // once for a Client
   };
-  const auto told = std::make_shared<Told>();
-  Client client(proxy.url(), {.observer = told});
+  const auto observer = std::make_shared<PollingObserver>();
+  Client client(proxy.url(), {.observer = observer});
   Lease first = taken(client, key);
   std::vector<std::future<ReleaseOutcome>> waiters;
   for (int i = 0; i < 3; ++i) {
@@ -77,7 +77,7 @@ TEST_F(Proxy, WaitersBehindItTakeTheirTurnsByAskingAndTheObserverIsTold) {
       return lease.release();
     }));
   }
-  auto why = told->why.get_future();
+  auto why = observer->why.get_future();
   ASSERT_EQ(why.wait_for(20s), std::future_status::ready);
   EXPECT_TRUE(contains(why.get(), "SUBSCRIBE"));
   EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 3; }, 20s)) << "they did not queue";
@@ -104,7 +104,7 @@ TEST_F(Proxy, ThatClosesOnAUserIsToldAtOnceWithTheCommand) {
 
 TEST_F(Proxy, AServerThatClosedOnceIsNoSuchProxy) {
   proxy.on_new({});
-  for (const std::uint64_t answered : {0U, 5U}) {  // before its first answer, and in the middle of the second
+  for (const std::uint64_t answered : {0U, 5U}) {  // before its first reply, and in the middle of the second
     const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
     Client client(proxy.url(), {.name = name});

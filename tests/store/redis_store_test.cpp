@@ -17,16 +17,16 @@ RedisServer& shared_server() {
   return server;
 }
 
-struct UnixWorld : RealTimeWorld<RedisStore> {
-  UnixWorld() : RealTimeWorld(parse_endpoint(shared_server().unix_url())) {}
+struct UnixEnv : RealTimeEnv<RedisStore> {
+  UnixEnv() : RealTimeEnv(parse_endpoint(shared_server().unix_url())) {}
 };
-struct TcpWorld : RealTimeWorld<RedisStore> {
-  TcpWorld() : RealTimeWorld(parse_endpoint(shared_server().url())) {}
+struct TcpEnv : RealTimeEnv<RedisStore> {
+  TcpEnv() : RealTimeEnv(parse_endpoint(shared_server().url())) {}
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(RedisByUnixSocket, LeaseStoreSuite, UnixWorld);
-INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, LeaseStoreSuite, TcpWorld);
+INSTANTIATE_TYPED_TEST_SUITE_P(RedisByUnixSocket, LeaseStoreSuite, UnixEnv);
+INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, LeaseStoreSuite, TcpEnv);
 
 }  // namespace redlease

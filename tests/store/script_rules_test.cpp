@@ -14,11 +14,11 @@ class ScriptRules : public QueueTest {
     QueueTest::TearDown();
   }
 
-  std::string answer(const Script& of, std::vector<std::string> arguments) {
+  std::string reply_of(const Script& of, std::vector<std::string> arguments) {
     return to_string(script(of, std::move(arguments)));
   }
   // The same by a user who may not use this command.
-  std::string answer_without(const std::string& command, const Script& of, const std::vector<std::string>& arguments) {
+  std::string reply_without(const std::string& command, const Script& of, const std::vector<std::string>& arguments) {
     truth.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "&*", "+@all", "-" + command});
     RawClient limited(server.url());
     limited.auth("limited", "any");
@@ -50,24 +50,24 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
 
 TEST_F(ScriptRules, AFenceThatCannotGrowIsNotGranted) {
   const std::string highest = std::to_string((std::uint64_t{1} << 53) - 2);
-  EXPECT_EQ(answer(Scripts::acquire, {"t", "60000", "0", highest, "host:1 ", retention}), "[-3]");
+  EXPECT_EQ(reply_of(Scripts::acquire, {"t", "60000", "0", highest, "host:1 ", retention}), "[-3]");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsFenceIsStored) {
-  const std::string refused = answer_without("set", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
+  const std::string refused = reply_without("set", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, SET,") && refused.ends_with(meta + "]")) << refused;
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsKeyIsWritten) {
   const std::string no_time = "0";  // which SET refuses
-  const std::string refused = answer(Scripts::acquire, {"t", no_time, "0", "0", "host:1 ", retention});
+  const std::string refused = reply_of(Scripts::acquire, {"t", no_time, "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, SET,")) << refused;
 }
 
 TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
-  const std::string refused = answer_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
+  const std::string refused = reply_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, GET,") && refused.ends_with(key + "]")) << refused;
 }
 
@@ -80,10 +80,10 @@ TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
 
 TEST_F(ScriptRules, NobodyStandsInAQueueThatCannotExpire) {
   hold();
-  const RawAsk w{.token = "w"};
-  const std::string refused = answer_without(
+  const RawAcquire w{.token = "w"};
+  const std::string refused = reply_without(
       "pexpire", Scripts::acquire,
-      {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, w.inbox});
+      {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, w.subscription});
   EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
   EXPECT_TRUE(members().empty());
 }
@@ -98,31 +98,32 @@ TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
 
 TEST_F(ScriptRules, AReleaseTellsThatTheNextHolderMayNotKnow) {
   hold();
-  plant(RawAsk{.token = "w", .inbox = "inbox"}.member(), seconds_ago(0));
-  EXPECT_EQ(answer_without("pubsub", Scripts::release, {"holder", retention}), "2");
+  plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
+  EXPECT_EQ(reply_without("pubsub", Scripts::release, {"holder", retention}), "2");
   EXPECT_EQ(holder(), "w");
 }
 
 TEST_F(ScriptRules, WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserved) {
   RawClient listener(server.url());
-  listener.command({"SUBSCRIBE", "redlease:inbox:inbox"});
-  plant(RawAsk{.token = "w", .inbox = "inbox", .life = "20000"}.member(), seconds_ago(0));
-  const std::string busy = answer_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
+  listener.command({"SUBSCRIBE", "redlease:inbox:channel"});
+  plant(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
+  const std::string busy = reply_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(busy.starts_with("[0, 10000, ")) << busy;
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
 TEST_F(ScriptRules, AWaiterWhoseTurnIsToBeReservedStandsWithoutItsInbox) {
   hold();
-  const RawAsk heard{.token = "w", .inbox = "inbox"};
-  ask(heard);
-  script(Scripts::acquire, {"w", "30000", "0", "0", "host:1 w", retention, "q", heard.member(), "0", heard.life, "-"});
-  EXPECT_EQ(members(), Tokens{RawAsk{.token = "w"}.member()});
+  const RawAcquire subscribed{.token = "w", .subscription = "channel"};
+  ask(subscribed);
+  script(Scripts::acquire,
+         {"w", "30000", "0", "0", "host:1 w", retention, "q", subscribed.member(), "0", subscribed.life, "-"});
+  EXPECT_EQ(members(), Tokens{RawAcquire{.token = "w"}.member()});
 }
 
 TEST_F(ScriptRules, NoSignOfLifeIsLeftOfAWaiterThatIsServed) {
   hold();
-  plant(RawAsk{.token = "w"}.member(), seconds_ago(100));
+  plant(RawAcquire{.token = "w"}.member(), seconds_ago(100));
   truth.command({"HSET", seen, "w", std::to_string(server_now() / 1000 + 30'000)});
   truth.command({"PEXPIRE", seen, "60000"});
   ASSERT_EQ(release(), ReleaseOutcome::released);
@@ -132,9 +133,9 @@ TEST_F(ScriptRules, NoSignOfLifeIsLeftOfAWaiterThatIsServed) {
 
 TEST_F(ScriptRules, ARenewalNeverShortens) {
   hold("holder", 60s);
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000", retention}), "1");
   EXPECT_GT(truth.pttl(key), 30'000);
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000", retention}), "1");
   EXPECT_GT(truth.pttl(key), 90'000);
 }
 
@@ -143,60 +144,60 @@ TEST_F(ScriptRules, ARenewalAlwaysWrites) {
   hold("holder", 60s);
   const auto changes = [&] { return std::stoll(truth.info("rdb_changes_since_last_save")); };
   const auto before = changes();
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "1000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000", retention}), "1");
   EXPECT_EQ(changes(), before + 1);
 }
 
 TEST_F(ScriptRules, ARefusedRenewalIsNoRenewal) {
   hold("holder", 60s);
-  const std::string refused = answer_without("pexpire", Scripts::renew, {"holder", "120000", retention});
+  const std::string refused = reply_without("pexpire", Scripts::renew, {"holder", "120000", retention});
   EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
 }
 
 TEST_F(ScriptRules, OnlyTheHolderRenews) {
-  EXPECT_EQ(answer(Scripts::renew, {"holder", "120000", retention}), "0");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000", retention}), "0");
   hold("holder", 60s);
-  EXPECT_EQ(answer(Scripts::renew, {"other", "120000", retention}), "-1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"other", "120000", retention}), "-1");
   EXPECT_LE(truth.pttl(key), 60'000);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderAdopts) {
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
   const std::string fence = std::to_string(hold("holder", 60s));
-  EXPECT_EQ(answer(Scripts::adopt, {"other", "120000", retention}), "[-1]");
+  EXPECT_EQ(reply_of(Scripts::adopt, {"other", "120000", retention}), "[-1]");
   EXPECT_LE(truth.pttl(key), 60'000);
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[1, " + fence + "]");
+  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[1, " + fence + "]");
 }
 
 TEST_F(ScriptRules, WhoAdoptsALeaseWhoseFenceWasLostGetsANewOne) {
   const std::uint64_t lost = hold();
   truth.del(meta);
-  ASSERT_TRUE(answer(Scripts::adopt, {"holder", "120000", retention}).starts_with("[1, "));
+  ASSERT_TRUE(reply_of(Scripts::adopt, {"holder", "120000", retention}).starts_with("[1, "));
   EXPECT_GT(fence(), lost);
 }
 
 TEST_F(ScriptRules, NobodyAdoptsWhatWasGivenBack) {
   hold();
-  ASSERT_EQ(answer(Scripts::release, {"holder", retention, "", "60000"}), "1");
+  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "60000"}), "1");
   ASSERT_EQ(holder(), "holder") << "until its min_hold is over";
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
-  EXPECT_EQ(answer(Scripts::release, {"holder", retention, "", "0"}), "3");
+  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, "", "0"}), "3");
   EXPECT_EQ(holder(), "holder");
 }
 
 TEST_F(ScriptRules, AServerWithoutMemoryRemembersWhatWasGivenBack) {
   hold();
   truth.config_set("maxmemory", "1");
-  const std::string released = answer(Scripts::release, {"holder", retention, "", "60000"});
+  const std::string released = reply_of(Scripts::release, {"holder", retention, "", "60000"});
   truth.config_set("maxmemory", "0");
   EXPECT_EQ(released, "1");
-  EXPECT_EQ(answer(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
 }
 
 TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
   const std::string fence = std::to_string(hold());
   truth.command({"SET", meta, fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
-  ASSERT_EQ(answer(Scripts::release, {"holder", retention, "", "60000"}), "1");
+  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "60000"}), "1");
   EXPECT_EQ(holder(), "holder");
   EXPECT_LE(truth.pttl(key), 20'000);
 }
@@ -215,54 +216,54 @@ TEST_F(ScriptRules, TouchingChangesNothing) {
 }
 
 TEST_F(ScriptRules, OnlyTheHolderReleases) {
-  EXPECT_EQ(answer(Scripts::release, {"holder", retention}), "0");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention}), "0");
   hold();
-  EXPECT_EQ(answer(Scripts::release, {"other", retention}), "-1");
+  EXPECT_EQ(reply_of(Scripts::release, {"other", retention}), "-1");
   EXPECT_EQ(holder(), "holder");
-  EXPECT_EQ(answer(Scripts::release, {"holder", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention}), "1");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, OnlyTheHolderFrees) {
-  EXPECT_EQ(answer(Scripts::free, {"holder"}), "0");
+  EXPECT_EQ(reply_of(Scripts::free, {"holder"}), "0");
   hold();
-  EXPECT_EQ(answer(Scripts::free, {"other"}), "-1");
+  EXPECT_EQ(reply_of(Scripts::free, {"other"}), "-1");
   EXPECT_EQ(holder(), "holder");
-  EXPECT_EQ(answer(Scripts::free, {"holder"}), "1");
+  EXPECT_EQ(reply_of(Scripts::free, {"holder"}), "1");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ABreakLeavesWhatIsNoLease) {
   truth.set(key, std::string(300, 'x'));
-  EXPECT_EQ(answer(Scripts::break_lease, {retention}), "[-4, 300]");
+  EXPECT_EQ(reply_of(Scripts::break_lease, {retention}), "[-4, 300]");
   EXPECT_TRUE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ABreakTellsThatTheNextHolderMayNotKnow) {
   hold();
-  plant(RawAsk{.token = "w", .inbox = "inbox"}.member(), seconds_ago(0));
-  EXPECT_EQ(answer_without("pubsub", Scripts::break_lease, {retention}), "2");
+  plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
+  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {retention}), "2");
 }
 
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
-  EXPECT_EQ(answer(Scripts::fenced_set, {"7", "new"}), "[1, 7]");
-  EXPECT_EQ(answer(Scripts::fenced_set, {"6", "old"}), "[0, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new"}), "[1, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old"}), "[0, 7]");
   EXPECT_EQ(truth.command({"HGET", key, "value"}).text, "new");
   truth.command({"HDEL", key, "fence"});
-  EXPECT_EQ(answer(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "a hash of somebody else";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "a hash of somebody else";
   truth.command({"HSET", key, "fence", "high"});
-  EXPECT_EQ(answer(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "and this is no number";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "and this is no number";
 }
 
 // The scripts of a quorum, at one of its servers.
 class QuorumScripts : public ScriptRules {
  protected:
   std::string acquire(const std::string& token, const std::string& not_after = "0", const std::string& time = "0") {
-    return answer(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time, retention});
+    return reply_of(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time, retention});
   }
   std::string renew(const std::string& token, std::uint64_t fence, int seconds_left = 10) {
-    return answer(Scripts::quorum_renew,
-                  {token, "60000", std::to_string(fence), seconds_ago(-seconds_left), "host:1 ", "0", "0", retention});
+    return reply_of(Scripts::quorum_renew, {token, "60000", std::to_string(fence), seconds_ago(-seconds_left),
+                                            "host:1 ", "0", "0", retention});
   }
 };
 
@@ -272,7 +273,7 @@ TEST_F(QuorumScripts, GrantNothingTooLate) {
 }
 
 TEST_F(QuorumScripts, GrantNothingToATokenThatWasGivenBack) {
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "1", "0", retention}), "0");
+  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "1", "0", retention}), "0");
   EXPECT_EQ(acquire("t"), "[0, 0, , ]");
   EXPECT_FALSE(truth.exists(key));
 }
@@ -292,7 +293,7 @@ TEST_F(QuorumScripts, GrantOneLeaseWithTheFenceOfACommonTime) {
 
 TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {
   const auto raise = [&](const std::string& token, std::uint64_t to) {
-    return answer(Scripts::quorum_raise, {token, std::to_string(to)});
+    return reply_of(Scripts::quorum_raise, {token, std::to_string(to)});
   };
   EXPECT_EQ(raise("t", 7), "[0]");
   acquire("t");
@@ -306,9 +307,9 @@ TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {
 
 TEST_F(QuorumScripts, ReleaseOnlyTheHolders) {
   acquire("t");
-  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0", retention}), "-1");
+  EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "-1");
   EXPECT_EQ(holder(), "t");
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "0", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "0", "0", retention}), "1");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -316,7 +317,7 @@ TEST_F(QuorumScripts, TellThoseWhoWaitHowManyTheyAre) {
   acquire("t");
   RawClient waiter(server.url());
   waiter.command({"SUBSCRIBE", "redlease:inbox:free:" + key});
-  EXPECT_EQ(answer(Scripts::quorum_release, {"t", "0", "1", retention}), "2");
+  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "0", "1", retention}), "2");
   EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:inbox:free:" + key + ", 1]");
 }
 
@@ -334,7 +335,7 @@ TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
   EXPECT_TRUE(renew("t", 7, -1).starts_with("[0, ")) << "too late";
   acquire("t");
   const std::uint64_t first = fence();
-  EXPECT_EQ(answer(Scripts::quorum_break, {retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::quorum_break, {retention}), "1");
   EXPECT_EQ(renew("t", first), "0") << "broken";
   acquire("other");
   truth.del(key);
@@ -346,7 +347,7 @@ TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
 TEST_F(QuorumScripts, PutALeaseBackBehindAGrantThatTheCallerKnows) {
   acquire("other");
   const std::uint64_t known = fence();
-  EXPECT_EQ(answer(Scripts::quorum_release, {"other", "0", "0", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "1");
   EXPECT_TRUE(renew("t", 7).ends_with(", " + std::to_string(known) + "]"));
   EXPECT_EQ(renew("t", known), "2");
   EXPECT_EQ(holder(), "t");

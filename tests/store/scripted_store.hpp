@@ -28,7 +28,7 @@ class ScriptedStore : public ::testing::Test {
   }
 
   // The replies to the next scripts and WAITs, in order; the last of them to all that follow.
-  void answer(std::vector<std::string> replies) {
+  void set_replies(std::vector<std::string> replies) {
     const std::lock_guard lock(mutex);
     scripted = std::move(replies);
   }

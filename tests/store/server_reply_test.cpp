@@ -13,12 +13,12 @@ using Command = ScriptedServer::Command;
 const std::string time_reply = "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
 const std::string granted_reply = "$20\r\n123 1700000000000000\r\n";  // to an acquire
 
-// Answers the handshake, and `answer` to whatever script it is asked for.
-ScriptedServer::Script answering(std::string answer) {
-  return [answer = std::move(answer)](const Command& command) -> std::string {
+// Answers the handshake, and `reply` to whatever script it is asked for.
+ScriptedServer::Script answering(std::string reply) {
+  return [reply = std::move(reply)](const Command& command) -> std::string {
     if (command[0] == "TIME") return time_reply;
     if (command[0] == "CLIENT") return "+OK\r\n";
-    return answer;
+    return reply;
   };
 }
 

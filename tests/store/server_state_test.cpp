@@ -1,4 +1,4 @@
-// Servers in trouble: what each state proves, and that it passes.
+// Failing servers: what each state proves, and that it passes.
 #include <filesystem>
 #include <future>
 #include <thread>

@@ -24,7 +24,7 @@ class SlowLink : public QueueFaults {
     bool busy = false;
     for (int run = 0; run < 5 && !busy; ++run) {
       const Deadline begun = LeaseClock::now();
-      const AcquireResult result = far.acquire(key, patient_for(30s, 800ms));
+      const AcquireResult result = far.acquire(key, wait_options(30s, 800ms));
       busy = result.outcome() == AcquireOutcome::busy && since(begun) <= 800ms;
       EXPECT_GE(since(begun), 800ms - 20ms - 8 * each_way) << "it gave up too early";
     }
@@ -61,7 +61,7 @@ TEST_F(SlowLink, AWaitThatIsStoppedIsToldCancelled) {
     Deadline stopped{}, back{};
     {
       const std::jthread waiter([&] {
-        result = far.acquire(key, patient_for(30s, 60s), source.get_token());
+        result = far.acquire(key, wait_options(30s, 60s), source.get_token());
         back = LeaseClock::now();
       });
       ASSERT_TRUE(await_queued(1));
@@ -76,7 +76,7 @@ TEST_F(SlowLink, AWaitThatIsStoppedIsToldCancelled) {
   expect_no_queue();
 }
 
-// A release, a wake-up and the questions of all who wait: all over one connection.
+// A release, a wake-up and the requests of all who wait: all over one connection.
 TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
   std::atomic<int> granted{0}, unconfirmed{0}, failed{0};
   {
@@ -86,7 +86,7 @@ TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
     for (int i = 0; i < 60; ++i) {
       crew.emplace_back([&] {
         while (LeaseClock::now() < end) {
-          auto lease = client.acquire(key, patient_for(3s, 20s)).lease();
+          auto lease = client.acquire(key, wait_options(3s, 20s)).lease();
           if (!lease) {
             ++failed;
             continue;
@@ -107,8 +107,8 @@ TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
 TEST_F(SlowLink, ManyWaitersOnOneConnectionAreAllToldBusyAtTheirDeadline) {
   held_by_another();
   constexpr int waiters = 40;
-  int most = 0;
-  for (int run = 0; run < 5 && most < waiters; ++run) {
+  int maximum = 0;
+  for (int run = 0; run < 5 && maximum < waiters; ++run) {
     std::atomic<int> busy{0};
     {
       Client client(url_over(15ms), {.max_connections = 1});
@@ -116,14 +116,14 @@ TEST_F(SlowLink, ManyWaitersOnOneConnectionAreAllToldBusyAtTheirDeadline) {
       for (int i = 0; i < waiters; ++i) {
         crew.emplace_back([&] {
           const Deadline begun = LeaseClock::now();
-          const AcquireResult result = client.acquire(key, patient_for(30s, 1'200ms));
+          const AcquireResult result = client.acquire(key, wait_options(30s, 1'200ms));
           if (result.outcome() == AcquireOutcome::busy && since(begun) <= 1'300ms) ++busy;
         });
       }
     }
-    most = std::max<int>(most, busy);
+    maximum = std::max<int>(maximum, busy);
   }
-  EXPECT_EQ(most, waiters);
+  EXPECT_EQ(maximum, waiters);
   expect_no_queue();
 }
 

@@ -1,8 +1,8 @@
 #pragma once
-// What every LeaseStore owes its callers, as tests that run against any of them. Write a World as
+// What every LeaseStore guarantees its callers, as tests that run against any of them. Write an Env as
 // store_suite_fixture.hpp asks for it, and in namespace redlease:
 //
-//   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, World);
+//   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, Env);
 #include "store_suite_acquire.hpp"
 #include "store_suite_keep.hpp"
 #include "store_suite_min_hold.hpp"

@@ -10,9 +10,9 @@
 namespace redlease {
 
 TYPED_TEST_P(LeaseStoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
-  const Deadline before = this->world.now();
+  const Deadline before = this->env.now();
   const auto acquisition = this->acquire("a");
-  const Deadline after = this->world.now();
+  const Deadline after = this->env.now();
   EXPECT_GT(this->granted(acquisition), FencingToken{0});
   ASSERT_TRUE(std::holds_alternative<Granted>(acquisition));
   EXPECT_GE(std::get<Granted>(acquisition).counted_from, before);
@@ -51,7 +51,7 @@ TYPED_TEST_P(LeaseStoreSuite, AcquiringAgainNeverShortens) {
 
 TYPED_TEST_P(LeaseStoreSuite, AnExpiredTokenThatComesBackIsANewGrant) {
   const FencingToken first = this->grant("a", this->brief);
-  this->world.advance(this->past_brief);
+  this->env.advance(this->past_brief);
   EXPECT_GT(this->grant("a"), first);
 }
 
@@ -80,7 +80,7 @@ TYPED_TEST_P(LeaseStoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
     this->expect_released("a");
     const FencingToken after_release = this->grant("b", this->brief);
     EXPECT_GT(after_release, after_break);
-    this->world.advance(this->past_brief);
+    this->env.advance(this->past_brief);
     last = this->grant("c");
     EXPECT_GT(last, after_release);
     EXPECT_TRUE(this->store.break_lease(this->key, {}).value());
@@ -155,7 +155,7 @@ TYPED_TEST_P(LeaseStoreSuite, NamesOfAnyBytesAreDistinct) {
 
 TYPED_TEST_P(LeaseStoreSuite, TheBoundsOfTheTtlWork) {
   this->grant("a", Millis{10});
-  this->world.advance(Millis{50});
+  this->env.advance(Millis{50});
   EXPECT_FALSE(this->inspect().held);
   const Millis day = 24 * this->hour;
   this->grant("b", day);
@@ -181,7 +181,7 @@ TYPED_TEST_P(LeaseStoreSuite, NothingIsDoneOnceStopIsAskedOrTheDeadlinePast) {
     EXPECT_EQ(released.error.code, code);
     EXPECT_EQ(this->refused(this->store.inspect(this->key, limits)), code);
     EXPECT_EQ(this->refused(this->store.break_lease(this->key, limits)), code);
-    EXPECT_EQ(this->refused(this->store.fenced_set(this->world.key(), "v", FencingToken{1}, limits)), code);
+    EXPECT_EQ(this->refused(this->store.fenced_set(this->env.key(), "v", FencingToken{1}, limits)), code);
     EXPECT_EQ(this->refused(this->store.ping(limits)), code);
   }
   EXPECT_TRUE(this->busy("b"));

@@ -1,7 +1,7 @@
 #pragma once
-// What the tests of store_suite.hpp stand on. A World brings the store:
+// What the tests of store_suite.hpp stand on. An Env brings the store:
 //
-//   struct World {
+//   struct Env {
 //     LeaseStore& store();
 //     std::string key();       // a name that nobody has used yet
 //     void advance(Millis);    // time passes: moves a fake clock, or sleeps
@@ -27,12 +27,12 @@
 
 namespace redlease {
 
-// A World of a store with real servers.
+// An Env of a store with real servers.
 template <class Store>
-class RealTimeWorld {
+class RealTimeEnv {
  public:
   template <class... Arguments>
-  explicit RealTimeWorld(Arguments... arguments) : store_(std::move(arguments)...) {}
+  explicit RealTimeEnv(Arguments... arguments) : store_(std::move(arguments)...) {}
   LeaseStore& store() { return store_; }
   std::string key() {
     static int keys = 0;
@@ -45,7 +45,7 @@ class RealTimeWorld {
   Store store_;
 };
 
-template <class World>
+template <class Env>
 class LeaseStoreSuite : public ::testing::Test {
  protected:
   static constexpr Millis hour{3'600'000};
@@ -53,7 +53,7 @@ class LeaseStoreSuite : public ::testing::Test {
   static constexpr Millis brief{50};
   static constexpr Millis past_brief{120};
   static constexpr std::string_view holder = "host:17";
-  static constexpr bool fenced_values = !requires { World::fenced_values; };
+  static constexpr bool fenced_values = !requires { Env::fenced_values; };
 
   AcquireRequest request(std::string_view token, Millis ttl = hour) {
     return {.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = holder, .label = {}};
@@ -114,9 +114,9 @@ class LeaseStoreSuite : public ::testing::Test {
     EXPECT_EQ(released.cause, std::nullopt);
   }
 
-  World world;
-  LeaseStore& store{world.store()};
-  std::string key{world.key()};
+  Env env;
+  LeaseStore& store{env.store()};
+  std::string key{env.key()};
 };
 
 TYPED_TEST_SUITE_P(LeaseStoreSuite);

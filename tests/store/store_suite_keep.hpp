@@ -7,9 +7,9 @@ namespace redlease {
 TYPED_TEST_P(LeaseStoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
   this->grant("a", this->minute);
   for (int i = 0; i < 10; ++i) {
-    const Deadline before = this->world.now();
+    const Deadline before = this->env.now();
     const Renewal renewal = this->renew("a", this->hour);
-    const Deadline after = this->world.now();
+    const Deadline after = this->env.now();
     ASSERT_EQ(to_string(renewal.outcome), "renewed") << renewal.error.detail;
     EXPECT_GE(renewal.counted_from, before);
     EXPECT_LE(renewal.counted_from, after);
@@ -37,7 +37,7 @@ TYPED_TEST_P(LeaseStoreSuite, RenewalNeverCreatesAndTellsGoneFromTaken) {
 
 TYPED_TEST_P(LeaseStoreSuite, ALateRenewalDoesNotRevive) {
   this->grant("a", this->brief);
-  this->world.advance(this->past_brief);
+  this->env.advance(this->past_brief);
   this->expect_lost(this->renew("a"), LossCause::gone);
   this->grant("b");
   this->expect_lost(this->renew("a"), LossCause::taken);
@@ -65,7 +65,7 @@ TYPED_TEST_P(LeaseStoreSuite, AReleaseTellsGoneFromTaken) {
   this->expect_released("a");
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("a", this->brief);
-  this->world.advance(this->past_brief);
+  this->env.advance(this->past_brief);
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("b");
   this->expect_not_held(this->release("a"), LossCause::taken);
@@ -73,12 +73,12 @@ TYPED_TEST_P(LeaseStoreSuite, AReleaseTellsGoneFromTaken) {
 
 TYPED_TEST_P(LeaseStoreSuite, AdoptAnswersTheFenceOfTheGrant) {
   const FencingToken fence = this->grant("a", this->minute);
-  const Deadline before = this->world.now();
+  const Deadline before = this->env.now();
   const Renewal adopted = this->store.adopt(this->key, "a", this->hour, {});
   ASSERT_EQ(to_string(adopted.outcome), "renewed") << adopted.error.detail;
   EXPECT_EQ(adopted.fence, fence);
   EXPECT_GE(adopted.counted_from, before);
-  EXPECT_LE(adopted.counted_from, this->world.now());
+  EXPECT_LE(adopted.counted_from, this->env.now());
   EXPECT_GT(this->remaining(), this->hour - this->minute);
   EXPECT_EQ(this->renew("a").fence, std::nullopt) << "adopt only";
 }
@@ -95,7 +95,7 @@ TYPED_TEST_P(LeaseStoreSuite, InspectShowsTheHolder) {
   auto request = this->request("a");
   request.label = "nightly run";
   const FencingToken fence = this->granted(this->store.acquire(request, {}));
-  this->world.advance(Millis{20});
+  this->env.advance(Millis{20});
   const LeaseInfo info = this->inspect();
   EXPECT_TRUE(info.held);
   EXPECT_EQ(info.holder, this->holder);
@@ -125,7 +125,7 @@ TYPED_TEST_P(LeaseStoreSuite, InspectOfAFreeKeyShowsNobody) {
   this->expect_released("a");
   expect_nobody(first);
   const FencingToken second = this->grant("b", this->brief);
-  this->world.advance(this->past_brief);
+  this->env.advance(this->past_brief);
   expect_nobody(second);
 }
 

@@ -24,18 +24,18 @@ TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItStaysBusyForWhatIsLeft) {
 }
 
 TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItIsFreeWhenItsMinimumIsOver) {
-  const Deadline before = this->world.now();
+  const Deadline before = this->env.now();
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->past_brief);
-  while (this->inspect().held) this->world.advance(Millis{1});
-  EXPECT_GE(this->world.now() - before, this->past_brief);
+  while (this->inspect().held) this->env.advance(Millis{1});
+  EXPECT_GE(this->env.now() - before, this->past_brief);
   EXPECT_GT(this->grant("b"), fence);
   EXPECT_FALSE(this->inspect().given_back);
 }
 
 TYPED_TEST_P(LeaseStoreSuite, GivenBackLateItIsFreeAtOnce) {
   this->grant("a", this->hour);
-  this->world.advance(this->past_brief);
+  this->env.advance(this->past_brief);
   this->expect_released_after("a", this->brief);
   EXPECT_FALSE(this->inspect().held);
   this->grant("b");
@@ -44,7 +44,7 @@ TYPED_TEST_P(LeaseStoreSuite, GivenBackLateItIsFreeAtOnce) {
 
 TYPED_TEST_P(LeaseStoreSuite, TheMinimumCountsFromTheGrantAlsoBeyondTheTtl) {
   this->grant("a", this->minute);
-  this->world.advance(this->brief);
+  this->env.advance(this->brief);
   this->expect_released_after("a", this->hour);
   EXPECT_LE(this->remaining(), this->hour - this->brief + Millis{1});
   EXPECT_GT(this->remaining(), this->hour - this->minute);

@@ -7,9 +7,9 @@ namespace redlease {
 TYPED_TEST_P(LeaseStoreSuite, AFencedValueRefusesOlderFences) {
   if (!this->fenced_values) return this->expect_no_fenced_values();
   const auto set = [&](std::uint64_t fence) {
-    const auto answer = this->store.fenced_set(this->key, "value", FencingToken{fence}, {});
-    EXPECT_TRUE(answer.has_value()) << answer.error().detail;
-    return std::pair(answer.value().accepted, static_cast<std::uint64_t>(answer.value().highest_seen));
+    const auto reply = this->store.fenced_set(this->key, "value", FencingToken{fence}, {});
+    EXPECT_TRUE(reply.has_value()) << reply.error().detail;
+    return std::pair(reply.value().accepted, static_cast<std::uint64_t>(reply.value().highest_seen));
   };
   constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
   EXPECT_EQ(set(17), std::pair(true, std::uint64_t{17}));
@@ -28,7 +28,7 @@ TYPED_TEST_P(LeaseStoreSuite, FencedValuesAndLeasesDoNotMix) {
   EXPECT_EQ(this->refused(this->store.fenced_set(this->key, "v", FencingToken{9}, {})), Errc::not_a_lease);
   EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
 
-  this->key = this->world.key();
+  this->key = this->env.key();
   ASSERT_TRUE(this->store.fenced_set(this->key, "v", FencingToken{9}, {}).value().accepted);
   EXPECT_EQ(this->refused(this->acquire("a")), Errc::not_a_lease);
   for (const auto& renewal : {this->renew("a"), this->store.adopt(this->key, "a", this->hour, {})}) {

@@ -6,6 +6,8 @@
 
 namespace redlease::testing_support {
 
+using detail::QueueMode;
+
 // The steps of one waiter at a built-in store, as blocking calls. The store and the request's texts must outlive it.
 class BlockingWaiter {
  public:
@@ -22,7 +24,7 @@ class BlockingWaiter {
   const Doubt& doubt() const noexcept { return doubt_; }
   bool subscribed_at_once() const noexcept { return subscribed_at_once_; }
 
-  detail::WaitReply request(Ask how, Millis lifetime, const Limits& limits) {
+  detail::WaitReply request(QueueMode how, Millis lifetime, const Limits& limits) {
     return backend_.loop().run([&] { return backend_.request(*waiter_, how, lifetime, limits); });
   }
   detail::Subscribed subscribe(const Limits& limits) {

@@ -18,13 +18,13 @@ class Dice {
   std::uint64_t one_of(std::uint64_t n) noexcept { return roll() % n; }  ///< 0 to n - 1
   bool one_in(std::uint64_t n) noexcept { return one_of(n) == 0; }
   bool chance(unsigned percent) noexcept { return one_of(100) < percent; }
-  /// 0 to `most`, in its unit.
+  /// 0 to `maximum`, in its unit.
   template <class Duration>
-  Duration up_to(Duration most) noexcept {
-    return Duration(one_of(static_cast<std::uint64_t>(most.count()) + 1));
+  Duration up_to(Duration maximum) noexcept {
+    return Duration(one_of(static_cast<std::uint64_t>(maximum.count()) + 1));
   }
-  /// 0 to `most`, to the nanosecond.
-  LeaseClock::duration span(LeaseClock::duration most) noexcept { return up_to(most); }
+  /// 0 to `maximum`, to the nanosecond.
+  LeaseClock::duration span(LeaseClock::duration maximum) noexcept { return up_to(maximum); }
 
  private:
   std::uint64_t state_;

@@ -25,8 +25,8 @@ struct MonitorLine {
 /// Throws std::runtime_error for a line that is none of MONITOR's.
 MonitorLine parse_monitor_line(std::string line);
 
-/// What a server is told, by whom and in which order. For one thread. AUTH and other administration is not shown by the
-/// server.
+/// What a server receives, from whom and in which order. For one thread. AUTH and other administration is not shown by
+/// the server.
 class Monitor {
  public:
   explicit Monitor(const ServerAddress&, const std::string& password = "");

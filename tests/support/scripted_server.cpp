@@ -44,7 +44,7 @@ void ScriptedServer::serve(Peer& peer) {
       while (const auto request = peer.gone ? std::nullopt : peer.reader.next()) {
         Command command;
         for (const RawReply& element : request->elements) command.push_back(element.text);
-        answer(peer, command);
+        reply(peer, command);
       }
     } catch (const std::runtime_error&) {
       peer.gone = true;  // does not speak RESP, or has left
@@ -52,10 +52,10 @@ void ScriptedServer::serve(Peer& peer) {
   }
 }
 
-void ScriptedServer::answer(Peer& peer, const Command& command) {
+void ScriptedServer::reply(Peer& peer, const Command& command) {
   commands_.push_back(command);
-  const std::string answer = script_(command);
-  std::string_view bytes = answer;
+  const std::string reply = script_(command);
+  std::string_view bytes = reply;
   if (bytes.ends_with(hang_up)) {
     peer.gone = true;
     bytes.remove_suffix(hang_up.size());

@@ -11,14 +11,14 @@
 
 namespace redlease::inline v0 {
 
-/// At the end of an answer: close the connection behind it.
+/// At the end of a reply: close the connection behind it.
 inline constexpr std::string_view hang_up{"\0hang up", 8};
 
 /// A server in this process that says what a test wants said. Thread-safe.
 class ScriptedServer {
  public:
   using Command = std::vector<std::string>;
-  /// The raw bytes to send; empty: no answer. Called on the server's thread, so it must not ask the server.
+  /// The raw bytes to send; empty: no reply. Called on the server's thread, so it must not ask the server.
   using Script = std::function<std::string(const Command&)>;
 
   explicit ScriptedServer(Script);
@@ -41,7 +41,7 @@ class ScriptedServer {
   };
   void handle();
   void serve(Peer&);
-  void answer(Peer&, const Command&);
+  void reply(Peer&, const Command&);
 
   const Script script_;
   ServerAddress address_;

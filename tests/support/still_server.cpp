@@ -97,7 +97,7 @@ void StillServer::send() {
   frame_.clear();
 }
 
-Response& StillServer::answer() {
+Response& StillServer::response() {
   for (; !scripts_.front(); scripts_.pop_front()) {
     if (const Reply& reply = connection_.receive(); reply.is_error()) throw std::runtime_error(reply.text);
   }
@@ -109,7 +109,7 @@ Response& StillServer::answer() {
   return response_;
 }
 
-std::vector<std::string> StillServer::heard() {
+std::vector<std::string> StillServer::published() {
   for (std::vector<std::string> messages;;) {
     const Reply& message = listener_.receive();
     if (message.items.at(1).text == marks) return messages;

@@ -25,14 +25,14 @@ class StillServer {
 
   // What send() sends.
   void move_clock(std::int64_t micros);                       ///< to this time, forward or back
-  void add(std::initializer_list<std::string_view> command);  ///< must succeed; its answer is skipped
+  void add(std::initializer_list<std::string_view> command);  ///< must succeed; its reply is skipped
   /// Write one script to it. `not_after`: the server time that `deadline` stands for; 0: none.
   detail::Encoder& script(std::int64_t not_after = 0);
-  void mark();  ///< ends a group of published messages: see heard()
+  void mark();  ///< ends a group of published messages: see published()
   void send();
 
-  detail::Response& answer();        ///< of the next script; valid until the next call
-  std::vector<std::string> heard();  ///< what was published up to the next mark
+  detail::Response& response();          ///< of the next script; valid until the next call
+  std::vector<std::string> published();  ///< what was published up to the next mark
 
  private:
   struct Socket {
@@ -45,7 +45,7 @@ class StillServer {
   Socket connection_, listener_;
   std::int64_t clock_{0};
   std::string frame_;
-  std::deque<bool> scripts_;  // of all commands without an answer, which are scripts
+  std::deque<bool> scripts_;  // of all commands without a reply, which are scripts
   detail::ConnectionState state_;
   detail::Encoder encoder_{frame_, state_};
   detail::Response response_;

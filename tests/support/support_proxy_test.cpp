@@ -227,11 +227,11 @@ TEST(FaultProxyOverTcp, WithoutFreeDescriptorsWaitsAndTakesNoProcessorTime) {
   const RedisServer server;
   const FaultProxy proxy(server.url());
   const ServerAddress front(proxy.url());
-  std::string answer(reply.size(), '\0');
+  std::string received(reply.size(), '\0');
   // Start the proxy's thread while descriptors are free: UndefinedBehaviorSanitizer needs one to inspect a new thread.
   const TestFd first = connect_to(front);
   send_all(first, request);
-  ASSERT_EQ(::recv(first.get(), answer.data(), answer.size(), MSG_WAITALL), static_cast<ssize_t>(reply.size()));
+  ASSERT_EQ(::recv(first.get(), received.data(), received.size(), MSG_WAITALL), static_cast<ssize_t>(reply.size()));
   rlimit usual{};
   ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &usual), 0);
   const int lowest = TestFd(::dup(0)).get();
@@ -244,8 +244,8 @@ TEST(FaultProxyOverTcp, WithoutFreeDescriptorsWaitsAndTakesNoProcessorTime) {
   ::setrlimit(RLIMIT_NOFILE, &usual);
   EXPECT_LT(used, CLOCKS_PER_SEC / 20);
   send_all(client, request);
-  EXPECT_EQ(::recv(client.get(), answer.data(), answer.size(), MSG_WAITALL), static_cast<ssize_t>(reply.size()));
-  EXPECT_EQ(answer, reply);
+  EXPECT_EQ(::recv(client.get(), received.data(), received.size(), MSG_WAITALL), static_cast<ssize_t>(reply.size()));
+  EXPECT_EQ(received, reply);
 }
 
 }  // namespace

@@ -119,9 +119,9 @@ TEST_F(ToolAcquire, WhoeverSaysThatBusyIsNoFailureIsNotToldOfIt) {
   const auto silent = run({"acquire", "nightly", "--busy-exit", "0"});
   EXPECT_EQ(silent.exit, 0);
   EXPECT_EQ(silent.err, "");
-  const auto told = run({"acquire", "nightly", "--busy-exit", "3"});
-  EXPECT_EQ(told.exit, 3);
-  EXPECT_NE(told.err.find("nightly is held by another"), std::string::npos) << told.err;
+  const auto reported = run({"acquire", "nightly", "--busy-exit", "3"});
+  EXPECT_EQ(reported.exit, 3);
+  EXPECT_NE(reported.err.find("nightly is held by another"), std::string::npos) << reported.err;
 }
 
 TEST_F(ToolAcquire, HelpThatNobodyCouldReadIsNoSuccess) {
@@ -253,7 +253,7 @@ TEST_F(ToolAcquire, AnAnswerThatDoesNotComeLeavesItUnknownAndNothingBehind) {
   FaultProxy proxy(server_.unix_url());
   // A renewal would be asked again: that is as good twice.
   for (const Words& arguments : {Words{"acquire", "nightly"}, Words{"release", "held", "--token", token}}) {
-    // The whole introduction (SETNAME and TIME), and one byte of the answer, or two or three: the time has fewer digits
+    // The whole introduction (SETNAME and TIME), and one byte of the reply, or two or three: the time has fewer digits
     // now and then.
     proxy.on_next({.down = {.cut_after = 39}});
     Words all = arguments;
@@ -276,7 +276,7 @@ TEST_F(ToolAcquire, ARenewalThatCannotBePrintedStands) {
 }
 
 TEST_F(ToolAcquire, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
-  const std::vector<std::vector<std::string>> flawed{
+  const std::vector<std::vector<std::string>> invalid{
       {"acquire"},
       {"acquire", ""},
       {"acquire", "nightly", "--ttl", "30"},
@@ -296,7 +296,7 @@ TEST_F(ToolAcquire, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
       {"acquire", "run", "--", "command"},
       {},
   };
-  for (const auto& arguments : flawed) {
+  for (const auto& arguments : invalid) {
     const auto result = run(arguments);
     EXPECT_EQ(result.exit, 64) << ::testing::PrintToString(arguments) << result.err;
     EXPECT_TRUE(result.err.starts_with("redlease: ")) << result.err;

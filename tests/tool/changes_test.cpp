@@ -13,7 +13,7 @@ LeaseInfo held(const std::string& holder, std::uint64_t fence, Millis remaining)
   return held_by(holder, fence, Millis(5), remaining);
 }
 
-std::string told(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed = Millis(1'000)) {
+std::string summarize(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed = Millis(1'000)) {
   std::string out;
   for (const Change& change : changes(before, now, elapsed)) {
     out += std::string(name_of(change.kind)) + " " + change.holder->holder;
@@ -27,57 +27,57 @@ const LeaseInfo free_key{};
 
 TEST(Changes, WhatIsThereAtFirstIsHeldAndWhatComesLaterAcquired) {
   const auto a = held("a:1", 7, Millis(30'000));
-  EXPECT_EQ(told(nullptr, a), "held a:1; ");
-  EXPECT_EQ(told(&free_key, a), "acquired a:1; ");
-  EXPECT_EQ(told(nullptr, free_key), "");
-  EXPECT_EQ(told(&free_key, free_key), "");
+  EXPECT_EQ(summarize(nullptr, a), "held a:1; ");
+  EXPECT_EQ(summarize(&free_key, a), "acquired a:1; ");
+  EXPECT_EQ(summarize(nullptr, free_key), "");
+  EXPECT_EQ(summarize(&free_key, free_key), "");
 }
 
 TEST(Changes, ARenewalIsNone) {
   const auto before = held("a:1", 7, Millis(10)), now = held("a:1", 7, Millis(30'000));
-  EXPECT_EQ(told(&before, now), "");
+  EXPECT_EQ(summarize(&before, now), "");
 }
 
 TEST(Changes, WhatEndsBeforeItsTimeWasReleasedElseItExpired) {
   const auto a = held("a:1", 7, Millis(1'001));
-  EXPECT_EQ(told(&a, free_key), "released a:1; ");
-  EXPECT_EQ(told(&a, free_key, Millis(1'001)), "expired a:1; ");
+  EXPECT_EQ(summarize(&a, free_key), "released a:1; ");
+  EXPECT_EQ(summarize(&a, free_key, Millis(1'001)), "expired a:1; ");
 }
 
 TEST(Changes, WhatStaysBusyForItsMinimumWasReleasedBeforeAndDoesNotExpire) {
   const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(30'000));
   auto given_back = a;
   given_back.given_back = true;
-  EXPECT_EQ(told(&a, given_back), "released a:1; ");
-  EXPECT_EQ(told(&given_back, given_back), "");
-  EXPECT_EQ(told(&given_back, free_key, Millis(30'000)), "");
-  EXPECT_EQ(told(&given_back, b), "acquired b:2; ");
-  EXPECT_EQ(told(&free_key, given_back), "released a:1; ") << "a short job came between two looks";
-  EXPECT_EQ(told(nullptr, given_back), "");
+  EXPECT_EQ(summarize(&a, given_back), "released a:1; ");
+  EXPECT_EQ(summarize(&given_back, given_back), "");
+  EXPECT_EQ(summarize(&given_back, free_key, Millis(30'000)), "");
+  EXPECT_EQ(summarize(&given_back, b), "acquired b:2; ");
+  EXPECT_EQ(summarize(&free_key, given_back), "released a:1; ") << "a short job came between two looks";
+  EXPECT_EQ(summarize(nullptr, given_back), "");
 }
 
 TEST(Changes, AnotherGrantIsAHandOverUnlessTheTimeOfTheFirstWasOver) {
   const auto a = held("a:1", 7, Millis(1'001)), b = held("b:2", 8, Millis(30'000)), again = held("a:1", 9, Millis(5));
-  EXPECT_EQ(told(&a, b), "handed_over b:2 from a:1; ");
-  EXPECT_EQ(told(&a, again), "handed_over a:1 from a:1; ");
-  EXPECT_EQ(told(&a, b, Millis(2'000)), "expired a:1; acquired b:2; ");
+  EXPECT_EQ(summarize(&a, b), "handed_over b:2 from a:1; ");
+  EXPECT_EQ(summarize(&a, again), "handed_over a:1 from a:1; ");
+  EXPECT_EQ(summarize(&a, b, Millis(2'000)), "expired a:1; acquired b:2; ");
 }
 
 TEST(Changes, AForeignHolderIsOneAsLongAsItStays) {
   LeaseInfo foreign = held_by_another(Millis(30'000));
-  EXPECT_EQ(told(&foreign, foreign), "");
+  EXPECT_EQ(summarize(&foreign, foreign), "");
   const auto a = held("a:1", 7, Millis(30'000));
-  EXPECT_EQ(told(&a, foreign), "handed_over  from a:1; ");
+  EXPECT_EQ(summarize(&a, foreign), "handed_over  from a:1; ");
   foreign.remaining.reset();
-  EXPECT_EQ(told(&foreign, free_key, Millis(100'000'000)), "released ; ");
+  EXPECT_EQ(summarize(&foreign, free_key, Millis(100'000'000)), "released ; ");
 }
 
 TEST(Changes, AnotherNumberOfWaitersIsTold) {
   auto a = held("a:1", 7, Millis(30'000)), more = a;
   more.waiters = 2;
-  EXPECT_EQ(told(&a, more), "waiting a:1; ");
-  EXPECT_EQ(told(&more, a), "waiting a:1; ");
-  EXPECT_EQ(told(nullptr, more), "held a:1; waiting a:1; ");
+  EXPECT_EQ(summarize(&a, more), "waiting a:1; ");
+  EXPECT_EQ(summarize(&more, a), "waiting a:1; ");
+  EXPECT_EQ(summarize(nullptr, more), "held a:1; waiting a:1; ");
 }
 
 }  // namespace

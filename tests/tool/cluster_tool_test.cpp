@@ -84,18 +84,18 @@ TEST(DoctorCluster, AGoodOneIsCalledGoodButForItsOneHost) {
 TEST(DoctorCluster, WhatIsTheSameAtAllNodesIsToldOnce) {
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory", "100mb");
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory-policy", "allkeys-lru");
-  const auto told = run_tool({"doctor", "--server-only"}, {.url = cluster().url()}, Millis(120'000));
-  EXPECT_EQ(told.exit, 2) << told.err;
+  const auto reported = run_tool({"doctor", "--server-only"}, {.url = cluster().url()}, Millis(120'000));
+  EXPECT_EQ(reported.exit, 2) << reported.err;
   const auto count = [&](const std::string& part) {
     int times = 0;
-    for (auto at = told.out.find(part); at != told.out.npos; at = told.out.find(part, at + 1)) ++times;
+    for (auto at = reported.out.find(part); at != reported.out.npos; at = reported.out.find(part, at + 1)) ++times;
     return times;
   };
-  EXPECT_EQ(count("durability.persistence "), 1) << told.out;
-  EXPECT_EQ(count("memory.policy "), 1) << told.out;
-  EXPECT_EQ(count("topology.product"), 0) << told.out;
-  const auto second = told.out.find("\nredis://" + name_of(1) + "/0\n");
-  EXPECT_LT(second, told.out.find("memory.policy ")) << told.out;
+  EXPECT_EQ(count("durability.persistence "), 1) << reported.out;
+  EXPECT_EQ(count("memory.policy "), 1) << reported.out;
+  EXPECT_EQ(count("topology.product"), 0) << reported.out;
+  const auto second = reported.out.find("\nredis://" + name_of(1) + "/0\n");
+  EXPECT_LT(second, reported.out.find("memory.policy ")) << reported.out;
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory", "0");
 }
 
@@ -143,7 +143,7 @@ TEST(DoctorCluster, SettingsThatMakeAFailoverCostlyAreFound) {
   expect_found(examined, "cluster.failover", "warn", "the ttl is 2.0 s");
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient node(cluster().node(i).unix_url());
-    EXPECT_EQ(do_as_told(examined, "cluster.coverage", node, cluster().url()), 1);
+    EXPECT_EQ(apply_advice(examined, "cluster.coverage", node, cluster().url()), 1);
   }
   EXPECT_EQ(examine(cluster().url()).status("cluster.coverage"), "ok");
 }

@@ -47,18 +47,18 @@ void expect_found(const Examined& examined, const std::string& id, const std::st
   }
 }
 
-int do_as_told(const Examined& examined, const std::string& id, RawClient& server, const std::string& url) {
+int apply_advice(const Examined& examined, const std::string& id, RawClient& server, const std::string& url) {
   std::istringstream mend(examined.finding(id).at("mend").get<std::string>());
   int done = 0;
   std::string text, command;
   while (std::getline(mend, text, '`') && std::getline(mend, command, '`')) {
-    Words told = words(command);
+    Words reported = words(command);
     ++done;
-    if (told.at(0) == "redlease") {
-      const std::string typed = "REDLEASE_URL='" + url + "' '" REDLEASE_TOOL "'" + command.substr(told[0].size());
+    if (reported.at(0) == "redlease") {
+      const std::string typed = "REDLEASE_URL='" + url + "' '" REDLEASE_TOOL "'" + command.substr(reported[0].size());
       EXPECT_EQ(std::system(typed.c_str()), 0) << typed;
     } else {
-      const RawReply reply = server.command(told);
+      const RawReply reply = server.command(reported);
       EXPECT_NE(reply.kind, RawReply::Kind::error) << command << ": " << reply.text;
     }
   }

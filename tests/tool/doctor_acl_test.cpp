@@ -58,7 +58,7 @@ TEST_P(DoctorAcl, ARuleThatIsMissingIsNamedAndGrantingItMends) {
       EXPECT_EQ(before.status(rule), "ok") << before.finding(rule);
     }
   }
-  EXPECT_EQ(do_as_told(before, missing.check, raw, url), 1) << before.finding(missing.check);
+  EXPECT_EQ(apply_advice(before, missing.check, raw, url), 1) << before.finding(missing.check);
   const Examined after = examine(url, {"--prefix", "billing:"});
   EXPECT_EQ(after.status(missing.check), "ok") << after.finding(missing.check);
   EXPECT_EQ(after.json.at("summary").at("refused_commands"), 0) << after.json;
@@ -84,7 +84,7 @@ TEST_F(DoctorUsers, OneWhoMayNotTouchTheKeysIsToldOfTheKeysAlone) {
   EXPECT_EQ(before.status("acl.queue"), "unknown");
   EXPECT_EQ(before.status("acl.fenced_set"), "unknown");
   EXPECT_EQ(before.status("lease.cycle"), "unknown");
-  EXPECT_EQ(do_as_told(before, "acl.lease", raw_, url_), 1);
+  EXPECT_EQ(apply_advice(before, "acl.lease", raw_, url_), 1);
   const Examined after = examine(url_, {"--prefix", "a*[b]:"});
   for (const auto* check : {"acl.lease", "acl.queue", "acl.fenced_set", "lease.cycle", "lease.handover"}) {
     EXPECT_EQ(after.status(check), "ok") << after.finding(check);

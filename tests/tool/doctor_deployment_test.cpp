@@ -18,7 +18,7 @@ struct Bad {
   Words options;    ///< of the doctor
   std::string check, status, found;
   Prepare half_mended{};  ///< what is told in words alone
-  int told{1};            ///< how many commands are suggested
+  int reported{1};        ///< how many commands are suggested
 };
 
 Prepare nothing() {
@@ -199,7 +199,7 @@ TEST_P(DoctorDeployment, IsFoundNamedAndMendedAsTold) {
   // A server that refuses to write the scratch keys is not accused of keeping them.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
   if (bad.half_mended) bad.half_mended(server, raw);
-  EXPECT_EQ(do_as_told(before, bad.check, raw, url), bad.told);
+  EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.reported);
   expect_mended(url, bad.check, bad.options);
 }
 

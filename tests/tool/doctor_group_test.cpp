@@ -25,7 +25,7 @@ class PlayedPrimary {
   std::string url() const { return "redis+cluster://" + host(); }
 
  private:
-  std::string answer(const Command& command) const {
+  std::string response(const Command& command) const {
     if (command[0] == "ASKING") return "-NOPERM this user has no permissions\r\n";
     if (command[0] != "CLUSTER") return "-ERR no such thing here\r\n";
     if (command[1] == "INFO") return text("cluster_state:" + state_ + "\r\n");
@@ -35,7 +35,7 @@ class PlayedPrimary {
   }
 
   const std::string state_, replicas_;
-  ScriptedServer server_{[this](const Command& command) { return answer(command); }};
+  ScriptedServer server_{[this](const Command& command) { return response(command); }};
 };
 
 const std::string elsewhere = "a 10.0.0.1:7001@1 slave id 0 0 1 connected\n",
@@ -77,14 +77,14 @@ TEST(DoctorPlayedCluster, ANodeOfTheUrlThatKnowsNoSlotsIsNamed) {
 }
 
 TEST(DoctorPlayedCluster, ANodeThatDoesNotTellTheSlotsIsAnErrorThatSaysWhy) {
-  const std::vector<std::tuple<std::string, int, std::string>> answers{
+  const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-NOPERM this user has no permissions\r\n", 77, "allow +cluster|slots"},
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "answered CLUSTER SLOTS with LOADING"},
       {"+OK\r\n", 69, "did not answer CLUSTER SLOTS with slots"},
       {"", 69, "did not answer within the limit"}};
-  for (const auto& [answer, exit, said] : answers) {
+  for (const auto& [response, exit, said] : replies) {
     const ScriptedServer node(
-        [reply = answer](const Command& command) { return command[0] == "CLUSTER" ? reply : "+OK\r\n"; });
+        [reply = response](const Command& command) { return command[0] == "CLUSTER" ? reply : "+OK\r\n"; });
     const auto result =
         run_tool({"doctor", "--limit", "1s"}, {.url = "redis+cluster://127.0.0.1:" + std::to_string(node.port())});
     EXPECT_EQ(result.exit, exit) << result.err;
@@ -100,7 +100,7 @@ class PlayedSentinel {
   std::string host() const { return "127.0.0.1:" + std::to_string(server_.port()); }
 
  private:
-  std::string answer(const Command& command) const {
+  std::string response(const Command& command) const {
     if (command[0] != "SENTINEL") return "+OK\r\n";
     if (command[1] == "GET-MASTER-ADDR-BY-NAME") return list({text("127.0.0.1"), text(primary_)});
     if (command[1] == "CKQUORUM") return quorum_;
@@ -112,7 +112,7 @@ class PlayedSentinel {
   }
 
   const std::string primary_, quorum_;
-  ScriptedServer server_{[this](const Command& command) { return answer(command); }};
+  ScriptedServer server_{[this](const Command& command) { return response(command); }};
 };
 
 TEST(DoctorPlayedSentinels, AnEvenNumberAndOneWithoutAMajorityAreWarnedOf) {

@@ -82,7 +82,7 @@ TEST_P(DoctorQuorumThatForgets, WithoutAQuarantineIsAFailure) {
   expect_found(before, "quorum.persistence", "fail", "appendfsync always");
   for (std::size_t i = 0; i < 3; ++i) {
     RawClient raw(servers[i].unix_url());
-    EXPECT_EQ(do_as_told(before, "quorum.persistence", raw, servers[i].unix_url()), 3);
+    EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, servers[i].unix_url()), 3);
   }
   expect_mended(servers.url(), "quorum.persistence", options);
 }
@@ -114,7 +114,7 @@ TEST(DoctorQuorum, AServerThatRefusesInfoHasNoVote) {
   const Examined before = examine(url);
   expect_found(before, "quorum.info", "warn", "INFO was refused (NOPERM)");
   expect_found(before, "quorum.majority", "ok", "2 of 3 servers grant leases now");
-  EXPECT_EQ(do_as_told(before, "quorum.info", raw, url), 1);
+  EXPECT_EQ(apply_advice(before, "quorum.info", raw, url), 1);
   expect_mended(url, "quorum.info");
 }
 
@@ -128,7 +128,7 @@ TEST(DoctorQuorum, SettingsThatAServerDoesNotTellAreUnknown) {
   const Words options{"--quarantine", "0"};
   const Examined before = examine(url, options);
   expect_found(before, "quorum.persistence", "unknown", "CONFIG was refused (NOPERM)");
-  EXPECT_EQ(do_as_told(before, "quorum.persistence", raw, url), 1);
+  EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, url), 1);
   expect_mended(url, "quorum.persistence", options);
 }
 

@@ -121,13 +121,13 @@ TEST_F(Doctor, RefusesAScratchKeyThatIsInUse) {
 }
 
 TEST_F(Doctor, FlawedArgumentsAreAUsageError) {
-  for (const Words& flawed : std::vector<Words>{{"--ttl", "0"},
-                                                {"--ttl", "30"},
-                                                {"--op-timeout", "20s"},
-                                                {"--scratch-key", "xlease:meta"},
-                                                {"--node", "http://x"},
-                                                {"extra"}}) {
-    EXPECT_EQ(run(flawed).exit, 64) << ::testing::PrintToString(flawed);
+  for (const Words& invalid : std::vector<Words>{{"--ttl", "0"},
+                                                 {"--ttl", "30"},
+                                                 {"--op-timeout", "20s"},
+                                                 {"--scratch-key", "xlease:meta"},
+                                                 {"--node", "http://x"},
+                                                 {"extra"}}) {
+    EXPECT_EQ(run(invalid).exit, 64) << ::testing::PrintToString(invalid);
   }
   EXPECT_EQ(raw_.keys(), Words{});
 }

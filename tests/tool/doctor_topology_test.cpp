@@ -42,7 +42,7 @@ TEST_F(DoctorReplication, AReplicaAtTheUrlIsAFailureThatNamesItsPrimary) {
   expect_found(before, "topology.role", "fail", "127.0.0.1:" + std::to_string(primary_.port()));
   expect_nothing_else(before, "topology.role");
   EXPECT_EQ(examine(primary_.unix_url()).status("topology.role"), "ok");
-  EXPECT_EQ(do_as_told(before, "topology.role", raw, replica_.unix_url()), 1);
+  EXPECT_EQ(apply_advice(before, "topology.role", raw, replica_.unix_url()), 1);
   expect_mended(replica_.unix_url(), "topology.role");
 }
 
@@ -59,7 +59,7 @@ TEST_F(DoctorReplication, APrimaryThatNeedsNoneOfItsReplicasIsWarnedOf) {
   RawClient raw(primary_.unix_url());
   const Examined before = examine(primary_.unix_url());
   expect_found(before, "replication.replicas", "warn", "min-replicas-to-write is 0");
-  EXPECT_EQ(do_as_told(before, "replication.replicas", raw, primary_.unix_url()), 2);
+  EXPECT_EQ(apply_advice(before, "replication.replicas", raw, primary_.unix_url()), 2);
   expect_mended(primary_.unix_url(), "replication.replicas");
 }
 
@@ -220,12 +220,12 @@ TEST(DoctorProducts, AClockThatRunsAtAnotherRateIsFoundAndIsWellWhenItDoesNot) {
 }
 
 TEST(DoctorProducts, AnswersThatAreNoneAreUnknownAndExit3) {
-  for (const auto* answer : {":7\r\n", "*1\r\n+x\r\n", "$-1\r\n"}) {
-    ScriptedServer server([answer](const ScriptedServer::Command&) { return answer; });
+  for (const auto* reply : {":7\r\n", "*1\r\n+x\r\n", "$-1\r\n"}) {
+    ScriptedServer server([reply](const ScriptedServer::Command&) { return reply; });
     const Examined examined = examine(server.url());
-    EXPECT_EQ(examined.exit, 3) << answer << examined.json;
+    EXPECT_EQ(examined.exit, 3) << reply << examined.json;
     for (const Json& check : examined.json.at("checks")) {
-      EXPECT_EQ(check.at("status"), "unknown") << answer << check;
+      EXPECT_EQ(check.at("status"), "unknown") << reply << check;
     }
   }
 }

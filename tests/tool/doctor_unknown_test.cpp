@@ -1,4 +1,4 @@
-// What matters and could not be asked: a deployment is not called clean for want of answers.
+// What matters and could not be asked: a deployment is not called clean for want of replies.
 #include "tool/doctor.hpp"
 #include "tool/terminal.hpp"
 
@@ -33,8 +33,8 @@ TEST_F(DoctorInTheDark, AUserWhoMayLeaseAndNoMoreGetsNoCleanBill) {
                  {"topology.product", "topology.mode", "topology.role", "memory.policy", "durability.persistence"});
   EXPECT_EQ(examined.status("lease.cycle"), "ok");
   // In one go, what it says to be granted.
-  const auto told = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
-  EXPECT_NE(told.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << told;
+  const auto reported = run_tool({"doctor", "--server-only"}, {.url = url_}).out;
+  EXPECT_NE(reported.find("`ACL SETUSER limited +config|get +info +scan`"), std::string::npos) << reported;
   raw_.command({"ACL", "SETUSER", "limited", "+config|get", "+info", "+scan"});
   const Examined granted = examine(url_, {"--accept", young});
   EXPECT_EQ(granted.exit, 0) << granted.json;
@@ -50,7 +50,7 @@ TEST_F(DoctorInTheDark, AServerWhoseWritesArePausedGetsNoCleanBill) {
   const Examined paused = examine(server_.unix_url(), {"--accept", young});
   expect_unknown(paused, {"lease.cycle"});
   expect_found(paused, "lease.cycle", "unknown", "CLIENT PAUSE");
-  EXPECT_EQ(do_as_told(paused, "lease.cycle", raw_, server_.unix_url()), 1);
+  EXPECT_EQ(apply_advice(paused, "lease.cycle", raw_, server_.unix_url()), 1);
   EXPECT_EQ(examine(server_.unix_url(), {"--accept", young}).exit, 0);
 }
 

@@ -26,42 +26,43 @@ void expect_error(const ToolResult& result, int exit, const std::string& code) {
 
 TEST(ExitCode, TheNamesAreThoseInTheDocs) {
   std::ifstream page(REDLEASE_SOURCE_DIR "/docs/errors.md");
-  std::set<std::string> told, named;
+  std::set<std::string> reported, named;
   const std::regex row("^\\| `([a-z_]+)` \\|.*");
   std::smatch name;
   for (std::string line; std::getline(page, line);) {
-    if (std::regex_match(line, name, row)) told.insert(name[1]);
+    if (std::regex_match(line, name, row)) reported.insert(name[1]);
   }
   for (int code = 1; cli::code_name({code, category()}) != "unknown_error"; ++code) {
     named.insert(cli::code_name({code, category()}));
   }
-  EXPECT_EQ(named, told);
+  EXPECT_EQ(named, reported);
 }
 
 TEST(ExitCode, SaysWhatTheServerAnswered) {
-  const std::vector<std::tuple<std::string, int, std::string>> answers{
+  const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "not_ready"},
       {"no reply at all\r\n", 69, "bad_reply"},
       {std::string(hang_up), 69, "connection_closed"},
       {"-WRONGTYPE another kind\r\n", 65, "not_a_lease"},
       {"-ERR unknown command\r\n", 65, "unsupported"},
       {"-NOAUTH Authentication required.\r\n", 77, "denied"}};
-  for (const auto& [answer, exit, code] : answers) {
-    const ScriptedServer server([reply = answer](const ScriptedServer::Command&) { return reply; });
+  for (const auto& [response, exit, code] : replies) {
+    const ScriptedServer server([reply = response](const ScriptedServer::Command&) { return reply; });
     expect_error(run_tool({"show", "nightly", "--json"}, {.url = server.url()}), exit, code);
   }
 }
 
 TEST(ExitCode, OfLsSaysTheSame) {
-  const std::vector<std::tuple<std::string, int, std::string>> answers{
+  const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "not_ready"},
       {"-ERR command SCAN is not allowed\r\n", 65, "unsupported"},
       {"-NOPERM this user has no permissions\r\n", 77, "denied"},
       {"-ODD indeed\r\n", 69, "server_error"},
       {":1\r\n", 69, "bad_reply"}};
-  for (const auto& [answer, exit, code] : answers) {
-    const ScriptedServer server(
-        [reply = answer](const ScriptedServer::Command& command) { return command[0] == "SCAN" ? reply : "+OK\r\n"; });
+  for (const auto& [response, exit, code] : replies) {
+    const ScriptedServer server([reply = response](const ScriptedServer::Command& command) {
+      return command[0] == "SCAN" ? reply : "+OK\r\n";
+    });
     expect_error(run_tool({"ls", "--json"}, {.url = server.url()}), exit, code);
   }
 }

@@ -52,12 +52,12 @@ TEST(Flags, StandForEveryMemberThatTheLibrarysErrorsName) {
 
 TEST(Flags, StandForEveryLeaseOptionThatCanHaveAFlaw) {
   const std::string all = text_of(sources / "base/options.cpp");
-  const auto begin = all.find("flaw(const LeaseOptions&"), end = all.find("flaw(const ClientOptions&");
+  const auto begin = all.find("validate(const LeaseOptions&"), end = all.find("validate(const ClientOptions&");
   ASSERT_LT(begin, end);
   const std::string text = all.substr(begin, end - begin);
-  const std::regex flaw(R"re(return "(\w+) )re");
+  const std::regex message(R"re(return "(\w+) )re");
   int found = 0;
-  for (std::sregex_iterator it(text.begin(), text.end(), flaw), none; it != none; ++it, ++found) {
+  for (std::sregex_iterator it(text.begin(), text.end(), message), none; it != none; ++it, ++found) {
     EXPECT_TRUE(with_flags("LeaseOptions::" + (*it)[1].str()).starts_with("--")) << (*it)[1];
   }
   EXPECT_GE(found, 7);

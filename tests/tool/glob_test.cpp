@@ -16,9 +16,9 @@ TEST(Glob, SaysOfRandomPatternsAndNamesWhatTheServerSays) {
   const RedisServer server;
   RawClient raw(server.unix_url());
   std::mt19937 random(7);
-  const auto word = [&](std::string_view letters, std::size_t most) {
+  const auto word = [&](std::string_view letters, std::size_t maximum) {
     std::string out;
-    for (std::size_t n = random() % (most + 1); n > 0; --n) out += letters[random() % letters.size()];
+    for (std::size_t n = random() % (maximum + 1); n > 0; --n) out += letters[random() % letters.size()];
     return out;
   };
   std::vector<std::string> names;

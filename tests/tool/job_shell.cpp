@@ -39,18 +39,18 @@ void open_terminal(const char* name) {
 
 void take_terminal(pid_t group) { ::tcsetpgrp(0, group); }
 
-[[noreturn]] void be_shell(pid_t job, int orders, int news) {
-  const auto tell = [news](const std::string& text) { (void)!::write(news, text.data(), text.size()); };
+[[noreturn]] void be_shell(pid_t job, int orders, int report_fd) {
+  const auto report = [report_fd](const std::string& text) { (void)!::write(report_fd, text.data(), text.size()); };
   for (;;) {
     int status = 0;
     if (::waitpid(job, &status, WUNTRACED) != job) ::_exit(1);
     if (WIFEXITED(status) || WIFSIGNALED(status)) {
-      tell(WIFEXITED(status) ? "exited " + std::to_string(WEXITSTATUS(status)) + " "
-                             : "killed " + std::to_string(WTERMSIG(status)) + " ");
+      report(WIFEXITED(status) ? "exited " + std::to_string(WEXITSTATUS(status)) + " "
+                               : "killed " + std::to_string(WTERMSIG(status)) + " ");
       ::pause();  // the session, and the terminal, last until the test has looked
     }
     take_terminal(::getpgrp());
-    tell("stopped " + std::to_string(WSTOPSIG(status)) + " ");
+    report("stopped " + std::to_string(WSTOPSIG(status)) + " ");
     char order = 0;
     if (::read(orders, &order, 1) != 1) ::_exit(0);
     if (order == order_fg) take_terminal(job);
@@ -64,11 +64,11 @@ JobShell::JobShell(const Job& job, Start start) {
   master_ = ::posix_openpt(O_RDWR | O_NOCTTY | O_CLOEXEC | O_NONBLOCK);
   if (master_ < 0 || ::grantpt(master_) != 0 || ::unlockpt(master_) != 0) throw_errno("posix_openpt");
   const std::string terminal = ::ptsname(master_);
-  int orders[2], news[2];
-  if (::pipe2(orders, O_CLOEXEC) != 0 || ::pipe2(news, O_CLOEXEC) != 0) throw_errno("pipe2");
+  int orders[2], report_fd[2];
+  if (::pipe2(orders, O_CLOEXEC) != 0 || ::pipe2(report_fd, O_CLOEXEC) != 0) throw_errno("pipe2");
   orders_ = orders[1];
-  news_ = news[0];
-  ::fcntl(news_, F_SETFL, O_NONBLOCK);
+  report_fd_ = report_fd[0];
+  ::fcntl(report_fd_, F_SETFL, O_NONBLOCK);
   std::vector<std::string> argv = job.argv, env = job.env;
   for (char** entry = environ; *entry != nullptr; ++entry) env.emplace_back(*entry);
   const auto argv_pointers = pointers(argv), env_pointers = pointers(env);
@@ -93,28 +93,28 @@ JobShell::JobShell(const Job& job, Start start) {
     }
     ::setpgid(child, child);
     if (start == Start::foreground) take_terminal(child);
-    (void)!::write(news[1], &child, sizeof child);
+    (void)!::write(report_fd[1], &child, sizeof child);
     ::close(orders[1]);
-    be_shell(child, orders[0], news[1]);
+    be_shell(child, orders[0], report_fd[1]);
   }
   ::close(orders[0]);
-  ::close(news[1]);
+  ::close(report_fd[1]);
   job_ = shell_;
   if (start == Start::leader) return;
-  ::fcntl(news_, F_SETFL, 0);
-  if (::read(news_, &job_, sizeof job_) != sizeof job_) throw std::runtime_error("no job");
-  ::fcntl(news_, F_SETFL, O_NONBLOCK);
+  ::fcntl(report_fd_, F_SETFL, 0);
+  if (::read(report_fd_, &job_, sizeof job_) != sizeof job_) throw std::runtime_error("no job");
+  ::fcntl(report_fd_, F_SETFL, O_NONBLOCK);
 }
 
 JobShell::~JobShell() {
-  const std::string all = told();
+  const std::string all = reports();
   if (shell_ > 0) {
     if (all.find("exited") == all.npos && all.find("killed") == all.npos) ::kill(job_, SIGKILL);  // not reaped yet
     ::kill(shell_, SIGKILL);
     while (::waitpid(shell_, nullptr, 0) < 0 && errno == EINTR) {
     }
   }
-  for (const int fd : {master_, orders_, news_}) ::close(fd);
+  for (const int fd : {master_, orders_, report_fd_}) ::close(fd);
 }
 
 int JobShell::hang_up() {
@@ -137,7 +137,7 @@ void JobShell::resize(unsigned short rows, unsigned short columns) const {
 }
 
 std::string JobShell::shown() { return shown_ += drained(master_); }
-std::string JobShell::told() { return told_ += drained(news_); }
+std::string JobShell::reports() { return reports_ += drained(report_fd_); }
 void JobShell::fg() const { (void)!::write(orders_, &order_fg, 1); }
 void JobShell::bg() const { (void)!::write(orders_, &order_bg, 1); }
 

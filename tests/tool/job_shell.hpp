@@ -32,7 +32,7 @@ class JobShell {
   /// What the terminal has shown so far.
   std::string shown();
   /// What the shell was told of its job so far: "stopped 20 exited 0".
-  std::string told();
+  std::string reports();
   void fg() const;
   void bg() const;
   /// The job's process group: the tool's process id.
@@ -44,9 +44,9 @@ class JobShell {
   pid_t in_front() const;
 
  private:
-  int master_{-1}, orders_{-1}, news_{-1};
+  int master_{-1}, orders_{-1}, report_fd_{-1};
   pid_t shell_{-1}, job_{-1};
-  std::string shown_, told_;
+  std::string shown_, reports_;
 };
 
 }  // namespace redlease::inline v0

@@ -19,7 +19,7 @@ inline std::int64_t wall_micros() {
   return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
 }
 
-/// Knows INFO, TIME and CONFIG GET active-replica, and nothing else; but scripts if it has an answer to them.
+/// Knows INFO, TIME and CONFIG GET active-replica, and nothing else; but scripts if it has a reply to them.
 class Played {
  public:
   explicit Played(std::string info, std::string scripts = "-ERR no such thing here\r\n")
@@ -30,7 +30,7 @@ class Played {
   std::atomic<double> rate{1};          ///< of its clock
 
  private:
-  std::string answer(const ScriptedServer::Command& command) const {
+  std::string reply(const ScriptedServer::Command& command) const {
     if (command[0] == "INFO") return text(info_);
     if (command[0] == "EVAL") return scripts_;
     if (command[0] == "TIME") {
@@ -45,7 +45,7 @@ class Played {
 
   const std::string info_, scripts_;
   const std::int64_t begun_{wall_micros()};
-  ScriptedServer server_{[this](const ScriptedServer::Command& command) { return answer(command); }};
+  ScriptedServer server_{[this](const ScriptedServer::Command& command) { return reply(command); }};
 };
 
 inline const std::string well = "redis_mode:standalone\r\nrole:master\r\nmaxmemory:0\r\n";

@@ -91,7 +91,7 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
   ASSERT_FALSE(token.empty());
   token.pop_back();
   const Tool waiter({"acquire", "nightly", "--ttl", "20s", "--wait", "20s"}, setup);
-  const auto one_answers = [&](const Words& command, const std::string& part) {
+  const auto one_replies = [&](const Words& command, const std::string& part) {
     return becomes([&] {
       for (std::size_t i = 0; i < servers.size(); ++i) {
         if (contains(RawClient(servers[i].unix_url()).command(command).text, part)) return true;
@@ -99,9 +99,9 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
       return false;
     });
   };
-  ASSERT_TRUE(one_answers({"CLIENT", "LIST"}, " sub=1 ")) << waiter.err();  // it listens at one of them
+  ASSERT_TRUE(one_replies({"CLIENT", "LIST"}, " sub=1 ")) << waiter.err();  // it listens at one of them
   EXPECT_EQ(run_tool({"release", "nightly", "--token", token}, setup).exit, 0);
-  EXPECT_TRUE(one_answers({"INFO", "commandstats"}, "cmdstat_publish:"));
+  EXPECT_TRUE(one_replies({"INFO", "commandstats"}, "cmdstat_publish:"));
 }
 
 TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {

@@ -4,7 +4,7 @@
 #include <random>
 
 #include "run_support.hpp"
-#include "service/keeper_support.hpp"
+#include "service/renewer_support.hpp"
 
 namespace redlease {
 namespace {

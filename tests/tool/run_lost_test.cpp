@@ -7,7 +7,7 @@
 
 #include "redlease/testing/fault_proxy.hpp"
 #include "run_support.hpp"
-#include "service/keeper_support.hpp"
+#include "service/renewer_support.hpp"
 #include "support/in_time.hpp"
 
 namespace redlease {
@@ -55,7 +55,7 @@ TEST_F(ToolRunLost, IsToldToStopAheadAndKilledBeforeTheServerCanGrantToAnother) 
     if (child_ == 0) return "no child";
     const Deadline end = cut_off();
     if (pid_in("told") == 0) return "never told";
-    const Deadline told = LeaseClock::now();
+    const Deadline signalled = LeaseClock::now();
     const Deadline died = death_of_child();
     const auto result = tool->wait();
     EXPECT_EQ(result.exit, 79);
@@ -65,7 +65,7 @@ TEST_F(ToolRunLost, IsToldToStopAheadAndKilledBeforeTheServerCanGrantToAnother) 
     // pttl rounds to a millisecond; the trap runs after the shell's sleep; the margin is the holder's safety.
     if (died > end + 1ms) return "died after the server's end, by " + in_ms(died - end);
     std::string fault = fault_of("death", died, end - margin - 20ms);
-    return fault.empty() ? fault_of("the word", told, end - margin - 20ms - grace, 100ms) : fault;
+    return fault.empty() ? fault_of("the word", signalled, end - margin - 20ms - grace, 100ms) : fault;
   });
 }
 

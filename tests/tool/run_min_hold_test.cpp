@@ -25,7 +25,7 @@ class ToolRunMinHold : public ToolRun {
     const std::string log = content("log");
     return static_cast<std::size_t>(std::count(log.begin(), log.end(), '\n'));
   }
-  Json tell(const Words& words) const {
+  Json run_json(const Words& words) const {
     Words all = words;
     all.emplace_back("--json");
     return Json::parse(run_tool(all, with({})).out);
@@ -47,7 +47,7 @@ TEST_F(ToolRunMinHold, AShortJobRunsOnceThoughTheOtherClockIsLate) {
 
 TEST_F(ToolRunMinHold, IsShownAndToldToWhoeverFindsItBusy) {
   EXPECT_EQ(cron("exit 0", {"--min-hold", "1m", "--label", "invoices"}).exit, 0);
-  for (const Json& lease : {tell({"show", "nightly"}), tell({"ls"}).at(0)}) {
+  for (const Json& lease : {run_json({"show", "nightly"}), run_json({"ls"}).at(0)}) {
     EXPECT_EQ(lease.at("held"), true);
     EXPECT_EQ(lease.at("given_back"), true);
     EXPECT_EQ(lease.at("label"), "invoices");
@@ -79,13 +79,13 @@ TEST_F(ToolRunMinHold, ACommandThatCannotBeRunLeavesTheWorkToOthersAtOnce) {
 
 TEST_F(ToolRunMinHold, AToolThatLacksDescriptorsLeavesTheWorkToOthersAtOnce) {
   unsigned failed = 0;
-  for (rlim_t most = 4; most <= 40; ++most) {
-    const auto few = [most] {
-      const rlimit limit{most, most};
+  for (rlim_t maximum = 4; maximum <= 40; ++maximum) {
+    const auto few = [maximum] {
+      const rlimit limit{maximum, maximum};
       ::setrlimit(RLIMIT_NOFILE, &limit);
     };
     const auto result = run({"true"}, {"--min-hold", "1m"}, {.before_exec = few});
-    EXPECT_EQ(raw_.exists("nightly"), result.exit == 0) << most << result.err;
+    EXPECT_EQ(raw_.exists("nightly"), result.exit == 0) << maximum << result.err;
     failed += result.exit == 0 ? 0 : 1;
     raw_.del("nightly");
   }

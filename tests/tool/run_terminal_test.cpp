@@ -26,8 +26,8 @@ class ToolRunTerminal : public ToolRun {
   static bool shows(JobShell& shell, const std::string& text) {
     return becomes([&] { return shell.shown().find(text) != std::string::npos; });
   }
-  static bool is_told(JobShell& shell, const std::string& text) {
-    return becomes([&] { return shell.told() == text; });
+  static bool has_reported(JobShell& shell, const std::string& text) {
+    return becomes([&] { return shell.reports() == text; });
   }
   // 'T' for one that is stopped.
   static char state(pid_t pid) {
@@ -45,7 +45,7 @@ TEST_F(ToolRunTerminal, TheCommandHasTheTerminalWhileItRunsAndTheToolsGroupHasIt
   EXPECT_EQ(shell.in_front(), child);
   shell.type("hello\n");
   EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-  EXPECT_TRUE(is_told(shell, "exited 5 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "exited 5 ")) << shell.reports();
   EXPECT_EQ(shell.in_front(), shell.job());
   EXPECT_FALSE(raw_.exists("nightly"));
 }
@@ -54,7 +54,7 @@ TEST_F(ToolRunTerminal, TheTerminalComesBackFromACommandThatCannotBeRun) {
   JobShell::Job missing = job("");
   missing.argv = {REDLEASE_TOOL, "run", "nightly", "--", "/nowhere"};
   JobShell shell(missing, JobShell::Start::foreground);
-  EXPECT_TRUE(is_told(shell, "exited 127 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "exited 127 ")) << shell.reports();
   EXPECT_EQ(shell.in_front(), shell.job());
 }
 
@@ -62,7 +62,7 @@ TEST_F(ToolRunTerminal, CtrlCEndsTheCommand) {
   JobShell shell(job("echo $$ > $D/pid; exec sleep 60"), JobShell::Start::foreground);
   ASSERT_GT(pid_in("pid"), 0);
   shell.type(ctrl_c);
-  EXPECT_TRUE(is_told(shell, "killed 2 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "killed 2 ")) << shell.reports();
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
@@ -72,7 +72,7 @@ TEST_F(ToolRunTerminal, CtrlCAlsoEndsTheScriptThatTheToolRunsIn) {
   JobShell shell(script, JobShell::Start::foreground);
   ASSERT_GT(pid_in("pid"), 0);
   shell.type(ctrl_c);
-  EXPECT_TRUE(is_told(shell, "killed 2 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "killed 2 ")) << shell.reports();
   EXPECT_FALSE(has("next"));
   EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
 }
@@ -82,7 +82,7 @@ TEST_F(ToolRunTerminal, ACommandThatExitsWith130EndsNoScript) {
   JobShell::Job script = job("exit 130");
   script.argv.insert(script.argv.begin(), {"/bin/sh", "-c", "\"$@\"; echo $? > $D/next; exit 3", "sh"});
   JobShell shell(script, JobShell::Start::foreground);
-  EXPECT_TRUE(is_told(shell, "exited 3 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();
   EXPECT_EQ(content("next"), "130\n");
 }
 
@@ -114,9 +114,9 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolAndCommandAndFgContinuesBoth) {
   ASSERT_GT(child, 0);
   for (int round = 0; round < 3; ++round) {
     shell.type(ctrl_z);
-    std::string told;
-    for (int i = 0; i <= round; ++i) told += "stopped 20 ";
-    ASSERT_TRUE(is_told(shell, told)) << shell.told();
+    std::string reports;
+    for (int i = 0; i <= round; ++i) reports += "stopped 20 ";
+    ASSERT_TRUE(has_reported(shell, reports)) << shell.reports();
     EXPECT_EQ(state(child), 'T');
     EXPECT_EQ(state(shell.job()), 'T');
     shell.fg();
@@ -124,7 +124,7 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolAndCommandAndFgContinuesBoth) {
   }
   shell.type("hello\n");
   EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-  EXPECT_TRUE(becomes([&] { return shell.told().ends_with("exited 0 "); })) << shell.told();
+  EXPECT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << shell.reports();
 }
 
 // As mutt does.
@@ -134,12 +134,12 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandAnswersWithASigstopToIt
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
   shell.type(ctrl_z);
-  ASSERT_TRUE(is_told(shell, "stopped 20 ")) << shell.told();
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   EXPECT_EQ(state(child), 'T');
   shell.fg();
   ASSERT_TRUE(becomes([&] { return shell.in_front() == child && state(child) != 'T'; }));
   shell.type("\n");
-  EXPECT_TRUE(is_told(shell, "stopped 20 exited 3 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "stopped 20 exited 3 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
@@ -150,12 +150,12 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
   ASSERT_TRUE(shows(shell, "1 held")) << shell.shown();
   const pid_t child = shell.in_front();
   shell.type(ctrl_z);
-  ASSERT_TRUE(is_told(shell, "stopped 20 ")) << shell.told();
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   EXPECT_TRUE(shows(shell, "\x1b[?25h\x1b[?1049l")) << shell.shown();
   shell.fg();
   ASSERT_TRUE(becomes([&] { return shell.in_front() == child && state(child) != 'T'; }));
   shell.type(ctrl_c);
-  EXPECT_TRUE(is_told(shell, "stopped 20 killed 2 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, CtrlZAlsoStopsWhatTimeoutRuns) {
@@ -164,12 +164,12 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsWhatTimeoutRuns) {
   const pid_t imported = pid_in("pid");
   ASSERT_GT(imported, 0);
   shell.type(ctrl_z);
-  ASSERT_TRUE(is_told(shell, "stopped 20 ")) << shell.told();
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   EXPECT_TRUE(becomes([&] { return state(imported) == 'T'; }));
   shell.fg();
   EXPECT_TRUE(becomes([&] { return state(imported) != 'T'; }));
   std::ofstream(file("go")) << "\n";
-  EXPECT_TRUE(is_told(shell, "stopped 20 exited 4 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "stopped 20 exited 4 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, AJobThatWasStoppedForLongerThanItsTtlIsKilledBeforeItRunsOn) {
@@ -178,10 +178,10 @@ TEST_F(ToolRunTerminal, AJobThatWasStoppedForLongerThanItsTtlIsKilledBeforeItRun
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
   shell.type(ctrl_z);
-  ASSERT_TRUE(is_told(shell, "stopped 20 ")) << shell.told();
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
   shell.fg();
-  EXPECT_TRUE(is_told(shell, "stopped 20 exited 79 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "stopped 20 exited 79 ")) << shell.reports();
   EXPECT_FALSE(has("ran"));
   EXPECT_TRUE(gone(child));
   EXPECT_EQ(shell.in_front(), shell.job());
@@ -194,20 +194,20 @@ TEST_F(ToolRunTerminal, InTheBackgroundItWorksUntilItReadsAndThenWaitsForFg) {
     JobShell shell(job("echo $$ > $D/pid; read x < $D/go; echo work; read x; echo \"got $x\""), start);
     const pid_t child = pid_in("pid");
     ASSERT_GT(child, 0);
-    std::string told;
+    std::string reports;
     if (start == JobShell::Start::foreground) {
       shell.type(ctrl_z);
-      ASSERT_TRUE(is_told(shell, told = "stopped 20 ")) << shell.told();
+      ASSERT_TRUE(has_reported(shell, reports = "stopped 20 ")) << shell.reports();
       shell.bg();
     }
     std::ofstream(file("go")) << "\n";
     EXPECT_TRUE(shows(shell, "work")) << shell.shown();
-    EXPECT_TRUE(is_told(shell, told + "stopped " + std::to_string(SIGTTIN) + " ")) << shell.told();
+    EXPECT_TRUE(has_reported(shell, reports + "stopped " + std::to_string(SIGTTIN) + " ")) << shell.reports();
     EXPECT_NE(shell.in_front(), child);
     shell.fg();
     shell.type("hello\n");
     EXPECT_TRUE(shows(shell, "got hello")) << shell.shown();
-    EXPECT_TRUE(becomes([&] { return shell.told().ends_with("exited 0 "); })) << shell.told();
+    EXPECT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << shell.reports();
   }
 }
 
@@ -225,11 +225,11 @@ TEST_F(ToolRunTerminal, InAPipelineTheTerminalStaysWithTheJobUntilTheCommandNeed
   shell.type("hello\n");
   EXPECT_TRUE(becomes([&] { return content("out") == "got hello\n"; })) << content("out");
   shell.type(ctrl_z);
-  ASSERT_TRUE(is_told(shell, "stopped 20 ")) << shell.told();
+  ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << shell.reports();
   shell.fg();
   ASSERT_TRUE(becomes([&] { return state(child) != 'T' && state(shell.job()) != 'T'; }));
   shell.type(ctrl_c);  // to the tool, which passes it on
-  EXPECT_TRUE(is_told(shell, "stopped 20 killed 2 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, WhereNoShellCouldContinueItCtrlZIsOfNoEffect) {
@@ -250,11 +250,11 @@ TEST_F(ToolRunTerminal, CtrlZAtAnyTimeLeavesAJobThatCanBeContinued) {
     ASSERT_TRUE(becomes([&] { return shell.in_front() != shell.job() || has("pid"); }));
     ::usleep(static_cast<useconds_t>(i * 50));
     shell.type(ctrl_z);
-    ASSERT_TRUE(is_told(shell, "stopped 20 ")) << i << shell.told();
+    ASSERT_TRUE(has_reported(shell, "stopped 20 ")) << i << shell.reports();
     shell.fg();
     ASSERT_GT(pid_in("pid"), 0);
     shell.type("\n");
-    ASSERT_TRUE(becomes([&] { return shell.told().ends_with("exited 0 "); })) << i << shell.told();
+    ASSERT_TRUE(becomes([&] { return shell.reports().ends_with("exited 0 "); })) << i << shell.reports();
   }
 }
 
@@ -272,7 +272,7 @@ TEST_F(ToolRunTerminal, ASigstopToACommandInTheBackgroundDoesNotStopTheTool) {
   }
   ::kill(child, SIGCONT);
   std::ofstream(file("go")) << "\n";
-  EXPECT_TRUE(is_told(shell, "exited 3 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, TheCommandHearsOfANewSize) {
@@ -281,7 +281,7 @@ TEST_F(ToolRunTerminal, TheCommandHearsOfANewSize) {
   ASSERT_GT(pid_in("pid"), 0);
   shell.resize(33, 111);
   EXPECT_TRUE(shows(shell, "33 111")) << shell.shown();
-  EXPECT_TRUE(is_told(shell, "exited 0 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "exited 0 ")) << shell.reports();
 }
 
 TEST_F(ToolRunTerminal, AWaitOnATerminalTellsForWhomAndCtrlCEndsIt) {
@@ -289,7 +289,7 @@ TEST_F(ToolRunTerminal, AWaitOnATerminalTellsForWhomAndCtrlCEndsIt) {
   JobShell shell(job("touch $D/ran", {"--wait", "forever"}), JobShell::Start::foreground);
   EXPECT_TRUE(shows(shell, "waiting for nightly: held by another")) << shell.shown();
   shell.type(ctrl_c);
-  EXPECT_TRUE(is_told(shell, "killed 2 ")) << shell.told();
+  EXPECT_TRUE(has_reported(shell, "killed 2 ")) << shell.reports();
   EXPECT_FALSE(has("ran"));
 }
 

@@ -163,8 +163,8 @@ TEST_F(ToolRun, ClosedDescriptorsStayClosedForTheCommandAndAreNoSocketForTheTool
 }
 
 TEST_F(ToolRun, SignalsAreIgnoredAsTheToolFoundThemAndNoneIsBlocked) {
-  const std::string tell = "grep -E '^Sig(Blk|Ign)' /proc/self/status";
-  const auto plain = run({"sh", "-c", tell});
+  const std::string print_env = "grep -E '^Sig(Blk|Ign)' /proc/self/status";
+  const auto plain = run({"sh", "-c", print_env});
   EXPECT_NE(plain.out.find("SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n"), std::string::npos) << plain.out;
   const auto odd = run({"grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"}, {}, {.before_exec = [] {
                          ::signal(SIGPIPE, SIG_IGN);
@@ -259,7 +259,7 @@ TEST_F(ToolRun, AnInterruptedWaitRunsNothing) {
 }
 
 TEST_F(ToolRun, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
-  const std::vector<Words> flawed{
+  const std::vector<Words> invalid{
       {"run"},
       {"run", "nightly"},
       {"run", "nightly", "--"},
@@ -272,7 +272,7 @@ TEST_F(ToolRun, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
       {"run", "nightly", "--busy-exit", "-1", "--", "true"},
       {"run", "", "--", "true"},
   };
-  for (const auto& arguments : flawed) {
+  for (const auto& arguments : invalid) {
     const auto result = run_tool(arguments, with({}));
     EXPECT_EQ(result.exit, 64) << ::testing::PrintToString(arguments) << result.err;
   }

@@ -71,9 +71,9 @@ TEST(ShellWord, ReachesACommandAsItIs) {
 TEST_F(Suggestion, ToBreakALeaseReachesTheServerThatWasExamined) {
   for (const std::string key : {"old", "it's \x1b[1m old", "-x"}) {
     set_everywhere("billing:" + key);
-    const auto told = run_tool({"doctor", "--server-only", "--prefix", "billing:"}, {.url = server_.unix_url()});
-    const std::string line = suggested(told.out, "break", '`');
-    ASSERT_NE(line, "") << told.out;
+    const auto reported = run_tool({"doctor", "--server-only", "--prefix", "billing:"}, {.url = server_.unix_url()});
+    const std::string line = suggested(reported.out, "break", '`');
+    ASSERT_NE(line, "") << reported.out;
     const Ran ran = paste(line, another_shell_);
     EXPECT_EQ(ran.exit, 0) << line << ran.out;
     EXPECT_FALSE(here_.exists("billing:" + key)) << line;
@@ -113,7 +113,7 @@ TEST_F(Suggestion, WhereAPasswordWasTypedAsksForItWithoutShowingIt) {
   JobShell shell({{"/bin/bash", "-c", pasted}}, JobShell::Start::foreground);
   EXPECT_TRUE(becomes([&] { return shell.shown().find("assword") != std::string::npos; })) << shell.shown();
   shell.type(secret + "\n");
-  EXPECT_TRUE(becomes([&] { return shell.told() == "exited 0 "; })) << shell.shown() << shell.told();
+  EXPECT_TRUE(becomes([&] { return shell.reports() == "exited 0 "; })) << shell.shown() << shell.reports();
   EXPECT_NE(shell.shown().find("free"), std::string::npos) << shell.shown();
   EXPECT_EQ(shell.shown().find("s3cret"), std::string::npos) << shell.shown();
 }
@@ -153,12 +153,12 @@ TEST(SuggestedServerShell, AlsoReachesAServerThatWantsACertificate) {
   const RedisServer server({"tls-port " + port, "tls-cert-file \"" + identity.cert_file + "\"",
                             "tls-key-file \"" + identity.key_file + "\"",
                             "tls-ca-cert-file \"" + identity.cert_file + "\"", "tls-auth-clients yes"});
-  const auto told = run_tool({"doctor", "--server-only", "--tls-ca", identity.cert_file, "--tls-cert",
-                              identity.cert_file, "--tls-key", identity.key_file, "--tls-name", "cache.example"},
-                             {.url = "rediss://127.0.0.1:" + port});
-  const auto begin = told.out.find("redis-cli -h ");
-  ASSERT_NE(begin, told.out.npos) << told.out << told.err;
-  const std::string line = told.out.substr(begin, told.out.find('`', begin) - begin);
+  const auto reported = run_tool({"doctor", "--server-only", "--tls-ca", identity.cert_file, "--tls-cert",
+                                  identity.cert_file, "--tls-key", identity.key_file, "--tls-name", "cache.example"},
+                                 {.url = "rediss://127.0.0.1:" + port});
+  const auto begin = reported.out.find("redis-cli -h ");
+  ASSERT_NE(begin, reported.out.npos) << reported.out << reported.err;
+  const std::string line = reported.out.substr(begin, reported.out.find('`', begin) - begin);
   EXPECT_EQ(paste(line + " PING", {}).out, "PONG\n") << line;
   EXPECT_TRUE(line.ends_with(" --sni cache.example")) << line;
 }
@@ -168,10 +168,10 @@ TEST_F(Suggestion, ToAcceptWhatIsUnknownKeepsTheOtherOptionsOfDoctor) {
   const std::string url = url_as_limited(server_);
   // The warnings that a young server and a busy machine give, and a part of what this user may not ask.
   const std::string accepted = "durability.restart,lease.latency,lease.handover,clock,topology";
-  const auto told = run_tool({"doctor", "--server-only", "--ttl", "20s", "--accept", accepted}, {.url = url});
-  EXPECT_EQ(told.exit, 3) << told.out;
-  const std::string line = suggested(told.out, "doctor", '`');
-  ASSERT_NE(line, "") << told.out;
+  const auto reported = run_tool({"doctor", "--server-only", "--ttl", "20s", "--accept", accepted}, {.url = url});
+  EXPECT_EQ(reported.exit, 3) << reported.out;
+  const std::string line = suggested(reported.out, "doctor", '`');
+  ASSERT_NE(line, "") << reported.out;
   const Ran ran = paste(line, {"REDLEASE_URL='" + url + "'"});
   EXPECT_EQ(ran.exit, 0) << line << ran.out;
   EXPECT_NE(ran.out.find("for leases of 20 s"), std::string::npos) << line << ran.out;

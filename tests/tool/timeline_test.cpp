@@ -25,12 +25,12 @@ LeaseInfo queued(LeaseInfo info, const std::vector<std::pair<std::string, int>>&
 }
 
 // "who[held 100-900 f7 x, waited 0+-100]; …": + began before, ~ goes on, x expired.
-std::string told(const KeyTimeline& key) {
+std::string summarize(const KeyTimeline& key) {
   std::string out;
-  for (const Lane& lane : key.lanes) {
-    out += lane.who + "[";
-    for (const Span& span : lane.spans) {
-      out += &span == &lane.spans.front() ? "" : ", ";
+  for (const Track& track : key.tracks) {
+    out += track.who + "[";
+    for (const Span& span : track.spans) {
+      out += &span == &track.spans.front() ? "" : ", ";
       out += std::string(span.held ? "held " : "waited ") + std::to_string(span.from.count()) +
              (span.began_before ? "+" : "") + "-" + std::to_string(span.to.count()) + (span.goes_on ? "~" : "");
       if (span.fence != FencingToken{}) out += " f" + std::to_string(static_cast<std::uint64_t>(span.fence));
@@ -48,7 +48,7 @@ std::string told(const KeyTimeline& key) {
 class TimelineOf : public ::testing::Test {
  protected:
   void see(int at, const std::optional<LeaseInfo>& info) { builder_.see("k", Millis(at), info); }
-  std::string ends(int length) const { return told(builder_.finish(Millis(length)).keys.at(0)); }
+  std::string ends(int length) const { return summarize(builder_.finish(Millis(length)).keys.at(0)); }
   TimelineBuilder builder_;
 };
 

@@ -82,10 +82,10 @@ TEST(ToolUsage, AnEmptyValueIsNotReplacedByTheNextWord) {
 }
 
 TEST(ToolErrors, AreOneLineOfJsonWhateverIsWrong) {
-  const std::map<std::string, std::string> flawed{{"REDLEASE_QUARANTINE", "60"}};
+  const std::map<std::string, std::string> invalid{{"REDLEASE_QUARANTINE", "60"}};
   const std::vector<std::pair<std::vector<std::string>, ToolSetup>> mistakes{
       {{"show", "nightly", "--json", "--quarantine", "60"}, {}},
-      {{"show", "nightly", "--json"}, {.env = flawed}},
+      {{"show", "nightly", "--json"}, {.env = invalid}},
       {{"watch", "--acks", "x", "--json"}, {}},
       {{"watch", "--json", "--prefix"}, {}},
       {{"watch", "--json", "--interval", "1ms"}, {}},

@@ -90,10 +90,10 @@ TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneAlsoWithNothingToSay) {
   EXPECT_EQ(result.exit, 0);
   EXPECT_EQ(result.err, "");
   const Lease mine = acquired("nightly");
-  const auto told =
+  const auto reported =
       run_tool({"watch", "--interval", "20ms"}, {.url = server_.unix_url(), .closed_output = true}, Millis(10'000));
-  EXPECT_EQ(told.exit, 0);
-  EXPECT_EQ(told.err, "");
+  EXPECT_EQ(reported.exit, 0);
+  EXPECT_EQ(reported.err, "");
 }
 
 TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneWhileTheServerDoesNotAnswer) {

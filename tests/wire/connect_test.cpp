@@ -112,8 +112,8 @@ TEST(Connect, AStopEndsItSoonAndBeforeItBegan) {
   already.request_stop();
   EXPECT_EQ(connect_error(hole.listener().url(), within(5s, already.get_token())).code, Errc::cancelled);
 
-  Millis least = forever;
-  for (int run = 0; run < 3 && least > 500ms; ++run) {
+  Millis minimum = forever;
+  for (int run = 0; run < 3 && minimum > 500ms; ++run) {
     std::stop_source source;
     Deadline asked{};
     std::jthread stopper([&] {
@@ -126,9 +126,9 @@ TEST(Connect, AStopEndsItSoonAndBeforeItBegan) {
     stopper.join();
     EXPECT_EQ(error.code, Errc::cancelled);
     EXPECT_TRUE(says(error, "nothing was sent")) << error.detail;
-    least = std::min(least, std::chrono::duration_cast<Millis>(ended - asked));
+    minimum = std::min(minimum, std::chrono::duration_cast<Millis>(ended - asked));
   }
-  EXPECT_IN_TIME(least, 500ms);
+  EXPECT_IN_TIME(minimum, 500ms);
 }
 
 TEST(Connect, ASignalEveryTwoMillisecondsNeitherShortensNorStretchesIt) {

@@ -52,8 +52,8 @@ TEST(Handshake, SendsAllInOneWriteAndEndsBehindTheLastAnswer) {
   const Endpoint to = server();
   Handshake handshake(to);
   EXPECT_EQ(next(handshake, 4), all({auth, select_3, name, ask_time}));
-  for (int i = 0; i < 3; ++i) EXPECT_FALSE(handshake.saw_reply(ok));
-  EXPECT_TRUE(handshake.saw_reply(ok)) << "tells the time";
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(handshake.on_reply(ok));
+  EXPECT_TRUE(handshake.on_reply(ok)) << "tells the time";
   EXPECT_EQ(next(handshake, 0), "");
   EXPECT_FALSE(handshake.refusal());
 }
@@ -63,7 +63,7 @@ TEST(Handshake, OneByOneEachWaitsForTheAnswerBefore) {
   Handshake handshake(to, false, Handshake::Pace::one_by_one);
   for (const std::string_view each : {ping, auth, select_3, name, ask_time}) {
     EXPECT_EQ(next(handshake, 1), each);
-    EXPECT_EQ(handshake.saw_reply(ok), each == ask_time);
+    EXPECT_EQ(handshake.on_reply(ok), each == ask_time);
   }
   EXPECT_EQ(next(handshake, 0), "");
 }
@@ -79,7 +79,7 @@ TEST(Handshake, ARefusedLoginOrDatabaseEndsItAndARefusedNameOrTimeDoesNot) {
   for (std::size_t refused = 0; refused < 4; ++refused) {
     Handshake handshake(to);
     (void)next(handshake, 4);
-    for (std::size_t i = 0; i < 4; ++i) handshake.saw_reply(i == refused ? error("NOPERM no") : ok);
+    for (std::size_t i = 0; i < 4; ++i) handshake.on_reply(i == refused ? error("NOPERM no") : ok);
     (void)next(handshake, 0);
     EXPECT_EQ(handshake.refusal().has_value(), refused < 2) << refused;
   }
@@ -89,10 +89,10 @@ TEST(Handshake, WhereNobodyAnswersAnythingButErrAPingTellsWhetherAnybodyIsLetIn)
   const Endpoint to = server("redis://h");
   Handshake handshake(to);
   (void)next(handshake, 2);
-  handshake.saw_reply(error("ERR max number of clients reached"));
-  handshake.saw_reply(error("ERR unknown command 'TIME'"));
+  handshake.on_reply(error("ERR max number of clients reached"));
+  handshake.on_reply(error("ERR unknown command 'TIME'"));
   EXPECT_EQ(next(handshake, 1), ping);
-  handshake.saw_reply(error("ERR no"));
+  handshake.on_reply(error("ERR no"));
   EXPECT_EQ(next(handshake, 0), "") << "one is enough";
 }
 
@@ -103,17 +103,17 @@ TEST(Handshake, ACloseIsBlamedOnACommandOnlyWhereOneWentAtATime) {
     Handshake handshake(to, false, Handshake::Pace::one_by_one);
     for (std::size_t i = 0; i < end; ++i) {
       (void)next(handshake, 1);
-      handshake.saw_reply(ok);
+      handshake.on_reply(ok);
     }
     (void)next(handshake, 1);
-    const Error came = handshake.saw_end(closed);
+    const Error came = handshake.on_closed(closed);
     EXPECT_EQ(handshake.closed_on_optional(), end >= 3) << steps[end];
     EXPECT_EQ(came.code, end == 1 || end == 2 ? Errc::unsupported : Errc::connection_closed) << came.detail;
   }
   Handshake together(to);
   (void)next(together, 4);
-  together.saw_reply(ok);
-  EXPECT_EQ(together.saw_end(closed).code, Errc::connection_closed);
+  together.on_reply(ok);
+  EXPECT_EQ(together.on_closed(closed).code, Errc::connection_closed);
   EXPECT_FALSE(together.closed_on_optional());
 }
 

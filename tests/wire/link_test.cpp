@@ -47,13 +47,13 @@ TEST_F(LinkTest, SlowConnectionIsKeptWhileRepliesCome) {
 
 TEST_F(LinkTest, StalledConnectionIsReplacedAndDrains) {
   FakePeer& old = open_peer();
-  const Call &patient = submit("a"), &overdue = stall();
+  const Call &long_timeout = submit("a"), &overdue = stall();
   submit("b");
   advance();
   submit("w", {.behind = overdue.connection});
   EXPECT_EQ(old.received, "a!w");
   respond(old, "+A\r\n+!\r\n");
-  EXPECT_EQ(patient.reply.text, "A");
+  EXPECT_EQ(long_timeout.reply.text, "A");
   EXPECT_FALSE(old.closed);
   respond(old, "+W\r\n");
   EXPECT_TRUE(old.closed);

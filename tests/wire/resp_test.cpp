@@ -77,7 +77,7 @@ TEST(ReplyReader, RefusesAHugeHeaderAtOnce) {
   ReplyReader reader;
   reader.feed("*2000000000\r\n");
   EXPECT_EQ(reader.next(), State::broken);
-  EXPECT_FALSE(reader.trouble().empty());
+  EXPECT_FALSE(reader.last_error().empty());
 }
 
 TEST(ReplyReader, CountsTheElementsOfNestedArraysTogether) {

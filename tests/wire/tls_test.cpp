@@ -162,15 +162,15 @@ TEST_F(Tls, NamesTheFileThatItCannotUse) {
 TEST_F(Tls, TellsAServerThatSpeaksNoTls) {
   const Listener listener;
   const std::string url = "rediss://127.0.0.1:" + std::to_string(listener.port());
-  for (const std::string_view answer : {"-ERR unknown command\r\n", ""}) {
+  for (const std::string_view reply : {"-ERR unknown command\r\n", ""}) {
     std::jthread plain([&] {
       const OwnedFd peer = listener.accept();
       char bytes[4096];
       (void)::recv(peer.get(), bytes, sizeof bytes, 0);
-      (void)::send(peer.get(), answer.data(), answer.size(), MSG_NOSIGNAL);
+      (void)::send(peer.get(), reply.data(), reply.size(), MSG_NOSIGNAL);
     });
     // One that merely closes may be restarting, so that a wait goes on; one that answers otherwise is no TLS server.
-    const std::string says = refusal(endpoint(url), answer.empty() ? Errc::connection_closed : Errc::tls_failed);
+    const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
     EXPECT_TRUE(has(says, "does not seem to speak TLS on this port") || has(says, "and does not seem to")) << says;
   }
 }

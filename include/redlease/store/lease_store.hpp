@@ -74,7 +74,7 @@ struct Released {
   ReleaseOutcome outcome{ReleaseOutcome::unavailable};  ///< what is proved
   std::optional<LossCause> cause{};                     ///< of not_held: gone or taken
   Error error{};                                        ///< of unknown and unavailable
-  bool unheard{false};                                  ///< released, and the next in the queue could not be told
+  bool unheard{false};                                  ///< released, and the next in the queue could not be notified
 };
 
 /// Where leases are kept. Derive from it to keep them elsewhere, or to wrap another store.

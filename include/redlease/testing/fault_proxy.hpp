@@ -67,7 +67,7 @@ class FaultProxy {
 
   // On the connections that are open now. New ones work.
   void cut_all();                       ///< closes them
-  void withhold_requests(bool = true);  ///< the server hears nothing more
+  void withhold_requests(bool = true);  ///< the server receives nothing more
   void withhold_replies(bool = true);   ///< the server acts on requests, and the client never learns of it
 
   /// Ends all faults but refuse(), on open connections and new ones. Delivers what was withheld.

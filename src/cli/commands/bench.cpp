@@ -88,8 +88,8 @@ class Bench {
   void ping(Latencies& latencies, Deadline end) {
     do {
       const Deadline before = LeaseClock::now();
-      const auto answer = client_.ping();
-      if (!answer.has_value()) throw failure(answer.error());
+      const auto reply = client_.ping();
+      if (!reply.has_value()) throw failure(reply.error());
       latencies.add(LeaseClock::now() - before);
     } while (!over(end));
   }
@@ -120,7 +120,7 @@ class Bench {
   void hand_over(Latencies& latencies, Deadline end) {
     std::atomic<Deadline> released{Deadline::max()};
     std::atomic<int> begun{0};  // hand-overs so far
-    std::optional<Failure> trouble;
+    std::optional<Failure> first_failure;
     Mutex mutex;
     std::stop_source enough;
     const std::stop_callback stopped(stop_, [&] { enough.request_stop(); });
@@ -128,15 +128,15 @@ class Bench {
     // A quorum has no queue that shows the other thread.
     std::atomic<bool> queue{!context_.on_quorum()};
     const auto waiting = [&] {
-      const Millis patience = std::max(to_be_seen, std::chrono::ceil<Millis>(trips_to_be_seen * trip_));
-      for (const Deadline seen = deadline_in(patience); queue; queue = LeaseClock::now() < seen) {
+      const Millis wait_timeout = std::max(to_be_seen, std::chrono::ceil<Millis>(trips_to_be_seen * trip_));
+      for (const Deadline seen = deadline_in(wait_timeout); queue; queue = LeaseClock::now() < seen) {
         const auto info = client_.inspect(key_);
         if (!info.has_value()) throw failure(info.error());
         if (info.value().waiters > 0) return true;
         if (done()) return false;
         std::this_thread::yield();
       }
-      // So much time is enough for it to ask, and to be told of the release.
+      // So much time is enough for it to ask, and to be notified of the release.
       return sleep_until(deadline_in(to_begin_waiting), enough.get_token()), !done();
     };
     const auto take_turns = [&] {
@@ -161,12 +161,12 @@ class Bench {
         enough.request_stop();
       } catch (const Failure& failure) {
         const MutexLock lock(mutex);
-        if (!trouble) trouble = failure;
+        if (!first_failure) first_failure = failure;
         enough.request_stop();
       }
     };
     { const std::jthread one(take_turns), other(take_turns); }
-    if (trouble) throw *std::move(trouble);
+    if (first_failure) throw *std::move(first_failure);
   }
 
   const Context& context_;
@@ -189,7 +189,7 @@ double per_second(const Figures& figures) {
   return seconds > 0 ? static_cast<double>(figures.cycle.count()) / seconds : 0;
 }
 
-void tell_json(const Figures& figures, const Context& context) {
+void print_figures_json(const Figures& figures, const Context& context) {
   Json out{{"server", context.server()}, {"ping", json_of(figures.ping)}, {"cycle", json_of(figures.cycle)}};
   out["cycle"]["per_second"] = per_second(figures);
   Json buckets = Json::array();
@@ -201,7 +201,7 @@ void tell_json(const Figures& figures, const Context& context) {
   Context::print_json(out);
 }
 
-void tell(const Figures& figures, const Context& context) {
+void print_figures(const Figures& figures, const Context& context) {
   const Screen screen(STDOUT_FILENO);
   const auto width = static_cast<std::size_t>(screen.columns());
   std::vector<std::vector<Cell>> rows;
@@ -242,9 +242,9 @@ int bench(const Context& context, Millis length) {
   if (signals.signal() != 0) throw interrupted(signals.signal(), "before all was measured");
   if (failure) throw Failure(*failure);
   if (context.json()) {
-    tell_json(figures, context);
+    print_figures_json(figures, context);
   } else {
-    tell(figures, context);
+    print_figures(figures, context);
   }
   return number(Exit::ok);
 }

@@ -153,7 +153,7 @@ int run(const Context& context, const RunInput& given) {
   ClientOptions base;
   base.observer = renewals;
   Client client = context.client(std::move(base));
-  auto result = acquire_and_tell(context, client, key, given.options, signals.token(), given.busy_exit);
+  auto result = acquire_and_report(context, client, key, given.options, signals.token(), given.busy_exit);
   const int signal = signals.end();
   auto lease = lease_or_explain(context, std::move(result), key, signal, given.busy_exit);
   if (!lease) return given.busy_exit;

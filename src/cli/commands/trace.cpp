@@ -35,9 +35,9 @@ Json json_of(const Timeline& timeline, const Caption& caption, const Context& co
   Json keys = Json::array();
   for (const KeyTimeline& key : timeline.keys) {
     Json spans = Json::array(), unseen = Json::array(), silent = Json::array();
-    for (const Lane& lane : key.lanes) {
-      for (const Span& span : lane.spans) {
-        Json one{{"who", lane.who}, {"what", span.held ? "held" : "waited"}};
+    for (const Track& track : key.tracks) {
+      for (const Span& span : track.spans) {
+        Json one{{"who", track.who}, {"what", span.held ? "held" : "waited"}};
         one["from_ms"] = span.from.count();
         one["to_ms"] = span.to.count();
         one["fence"] = static_cast<std::uint64_t>(span.fence);
@@ -72,7 +72,7 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
   Follower follower(context, client, given.keys, given.pattern);
   TimelineBuilder builder;
   std::set<std::string> seen;
-  bool troubled = false;
+  bool failing = false;
   const Deadline begun = LeaseClock::now(), end = deadline_after(begun, given.length);
   const auto time = [&](Deadline at) { return std::chrono::floor<Millis>(std::clamp(at, begun, end) - begun); };
   for (bool first = true; signals.signal() == 0; first = false) {
@@ -83,13 +83,13 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
         seen.insert(look.key);
         builder.see(look.key, time(look.at), look.info.value_or(LeaseInfo{}));
       }
-      if (troubled) context.remark(context.server() + " answers again");
-      troubled = false;
+      if (failing) context.remark(context.server() + " answers again");
+      failing = false;
     } catch (const Failure& failure) {
       if (signals.signal() != 0) break;
-      if (first || !may_pass(failure)) throw;
-      if (!troubled) context.remark(std::string(failure.what()) + "; trying again");
-      troubled = true;
+      if (first || !is_retryable(failure)) throw;
+      if (!failing) context.remark(std::string(failure.what()) + "; trying again");
+      failing = true;
       for (const std::string& key : seen) builder.see(key, time(LeaseClock::now()), std::nullopt);
     }
     const Deadline now = LeaseClock::now();

@@ -27,19 +27,19 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
   const Deadline end = deadline_in(limit);
   std::optional<Progress> progress(std::in_place, context, client, key);
   // Polls faster at first, for leases that end soon, and later once a second.
-  for (Millis pause = 50ms;; pause = std::min<Millis>(pause * 2, 1'000ms)) {
+  for (Millis backoff = 50ms;; backoff = std::min<Millis>(backoff * 2, 1'000ms)) {
     const auto info = client.inspect(key);
     // Also if the lease is free now: a script must not go on after Ctrl-C.
     if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key.str()));
     if (info.has_value() && !info.value().held) break;
-    if (!info.has_value() && !detail::may_pass(info.error())) throw failure(info.error());
+    if (!info.has_value() && !detail::is_retryable(info.error())) throw failure(info.error());
     const Deadline now = LeaseClock::now();
     if (now >= end) {
       progress.reset();
       if (!info.has_value()) throw failure(info.error());
       throw Failure(Exit::busy, "busy", wait_line("waited in vain", key, info.value(), this_process()));
     }
-    sleep_until(std::min(end, deadline_after(now, pause)), signals.token());
+    sleep_until(std::min(end, deadline_after(now, backoff)), signals.token());
   }
   if (context.json()) Context::print_json({{"key", key.str()}, {"held", false}});
   return number(Exit::ok);

@@ -73,12 +73,12 @@ int follow_leases(const Context& context, const WatchInput& given) {
         const bool table = Screen(STDOUT_FILENO).movable && !context.json();
         view = table ? table_view(context, given.pattern) : line_view(context);
       }
-      view->trouble({});
+      view->show_error({});
       known.see(std::move(looks), *view);
     } catch (const Failure& failure) {
       if (signals.signal() != 0) return 128 + signals.signal();
-      if (!view || !may_pass(failure)) throw;
-      view->trouble(failure.what());
+      if (!view || !is_retryable(failure)) throw;
+      view->show_error(failure.what());
     }
     // If a look takes long, pause for as long, to limit the load on the server.
     const Deadline now = LeaseClock::now();

@@ -18,7 +18,7 @@ namespace redlease::cli::doctor {
 namespace {
 
 using namespace std::chrono_literals;
-constexpr Millis patience{5'000};
+constexpr Millis node_query_timeout{5'000};
 constexpr Millis election_time{2'000};
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
@@ -53,12 +53,12 @@ Verdict refused(const Cluster& cluster, std::string_view command) {
 }
 
 Verdict nodes(Cluster& cluster) {
-  Names troubles, strangers;
+  Names errors, strangers;
   for (const NodeView& seed : cluster.seeds) {
     if (seed.error) {
-      troubles.push_back(user_message(*seed.error));
+      errors.push_back(user_message(*seed.error));
     } else if (seed.slots.empty()) {
-      troubles.push_back(seed.at.display + " knows no node that has slots");
+      errors.push_back(seed.at.display + " knows no node that has slots");
     } else if (!share_a_primary(seed, *cluster.map)) {
       strangers.push_back(seed.at.display);
     }
@@ -70,23 +70,23 @@ Verdict nodes(Cluster& cluster) {
         "clients that ask different nodes use different clusters: two holders",
         "name only nodes of one cluster; CLUSTER NODES lists them");
   }
-  if (troubles.empty()) return ok(fmt::format("{} of {} in the URL belong to the cluster", all, all));
-  return warn(fmt::format("{} of {} in the URL are of no use: {}", troubles.size(), all, fmt::join(troubles, "; ")),
-              troubles.size() + 1 == all ? "if the last one fails, programs that start find no cluster"
-                                         : "if the others fail as well, programs that start find no cluster",
+  if (errors.empty()) return ok(fmt::format("{} of {} in the URL belong to the cluster", all, all));
+  return warn(fmt::format("{} of {} in the URL are of no use: {}", errors.size(), all, fmt::join(errors, "; ")),
+              errors.size() + 1 == all ? "if the last one fails, programs that start find no cluster"
+                                       : "if the others fail as well, programs that start find no cluster",
               "bring them back, or name other nodes; two or three that run are enough");
 }
 
 Verdict state(Cluster& cluster) {
   Names bad;
-  bool told = false;
+  bool reported = false;
   for (const NodeView& node : cluster.primaries) {
     const auto state = node.info.find("cluster_state");
     if (state == node.info.end()) continue;
-    told = true;
+    reported = true;
     if (state->second != "ok") bad.push_back(node.at.display);
   }
-  if (!told) return refused(cluster, "INFO");
+  if (!reported) return refused(cluster, "INFO");
   if (bad.empty()) return ok("ok at every primary that was asked");
   return fail("not ok at " + listed(bad),
               "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or given back",
@@ -115,16 +115,16 @@ Verdict slots(Cluster& cluster) {
 
 Verdict moves(Cluster& cluster) {
   Names open;
-  bool told = false;
+  bool reported = false;
   for (const NodeView& node : cluster.primaries) {
     const KnownNode* const itself = node.itself();
     if (itself == nullptr) continue;
-    told = true;
+    reported = true;
     for (const std::string& slot : itself->open_slots) {
       open.push_back(fmt::format("{} at {}", slot.substr(0, slot.find('-')), node.at.display));
     }
   }
-  if (!told) return refused(cluster, "NODES");
+  if (!reported) return refused(cluster, "NODES");
   if (open.empty()) return ok("no slot is on its way to another node, as the primaries say that were asked");
   return warn("slots on their way to another node: " + listed(open),
               "until they are there, leases in them can be renewed and released, but not acquired",
@@ -177,12 +177,12 @@ std::size_t replicas_online(const std::map<std::string, std::string>& info) {
 
 Verdict replicas(Cluster& cluster) {
   Names without, fewer;
-  bool told = false;
+  bool reported = false;
   for (std::size_t i = 0; i < cluster.members.size(); ++i) {
     const NodeView& view = cluster.primaries[i];
     const KnownNode* const primary = view.itself();
     if (primary == nullptr) continue;
-    told = true;
+    reported = true;
     Names unfit;
     std::size_t all = 0;
     for (const KnownNode& node : view.nodes) {
@@ -199,7 +199,7 @@ Verdict replicas(Cluster& cluster) {
                                                     unfit.empty() ? "" : "; not " + listed(unfit));
     (able == 0 ? without : fewer).push_back(what);
   }
-  if (!told) return refused(cluster, "NODES");
+  if (!reported) return refused(cluster, "NODES");
   if (!without.empty()) {
     return warn("none that could take over from " + listed(without),
                 "if such a primary fails, no lease in its slots is granted or renewed until it is back",
@@ -216,31 +216,31 @@ Verdict hosts(Cluster& cluster) {
   if (cluster.primaries.empty()) return unknown("no primary is known");
   std::vector<Endpoint> all;
   for (const NodeView& node : cluster.primaries) all.push_back(node.at);
-  const auto [host, most] = most_on_one_host(all);
+  const auto [host, colocated] = largest_host_group(all);
   const std::string cure = "run the primaries on hosts of their own, and each replica on another host than its primary";
-  if (all.size() > 1 && 2 * most.size() >= all.size()) {
-    return warn(fmt::format("{} of {} primaries are on {}", most.size(), all.size(), host),
+  if (all.size() > 1 && 2 * colocated.size() >= all.size()) {
+    return warn(fmt::format("{} of {} primaries are on {}", colocated.size(), all.size(), host),
                 "if that host fails, no majority of the primaries is left, and no failover is possible", cure);
   }
   Names together;
-  bool told = false;
+  bool reported = false;
   for (const NodeView& node : cluster.primaries) {
     const KnownNode* const primary = node.itself();
     if (primary == nullptr) continue;
-    told = true;
+    reported = true;
     const auto its = [&](const KnownNode& other) { return other.primary == primary->id; };
     const auto here = [&](const KnownNode& other) { return !its(other) || other.host == primary->host; };
     if (std::ranges::any_of(node.nodes, its) && std::ranges::all_of(node.nodes, here)) {
       together.push_back(node.at.display);
     }
   }
-  if (!told) return refused(cluster, "NODES");
+  if (!reported) return refused(cluster, "NODES");
   if (together.empty()) return ok("no host has a majority of the primaries, or a primary and all its replicas");
   return warn("on one host with all their replicas: " + listed(together),
               "if that host fails, no replica can take over from them", cure);
 }
 
-// The setting at each primary that tells it.
+// The setting at each primary that reports it.
 std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) {
   std::map<std::string, Names> values;
   for (const Member& member : cluster.members) {
@@ -252,7 +252,7 @@ std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) 
 
 Verdict no_setting(Cluster& cluster) {
   const auto asked = std::ranges::find_if(cluster.members, [](const Member& member) { return member.exam != nullptr; });
-  Verdict verdict = unknown(asked == cluster.members.end() ? "no primary can be asked" : asked->exam->trouble());
+  Verdict verdict = unknown(asked == cluster.members.end() ? "no primary can be asked" : asked->exam->last_error());
   verdict.mend = fmt::format("`ACL SETUSER {} +config|get` at each node, to let this user ask", cluster.context.user());
   return verdict;
 }
@@ -294,7 +294,7 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
     throw Failure(Exit::usage, "usage",
                   "--scratch-key: on a cluster, a name without braces, since each primary needs one in its own slots");
   }
-  const Limits limits{deadline_in(std::min(cluster.context.timeout(patience), cluster.options.limit)), stop};
+  const Limits limits{deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
   std::vector<Endpoint> at;
   const Endpoint whole = context.endpoints().front();
   for (const Endpoint& seed : whole.cluster) at.push_back(context.node(seed)->endpoint());
@@ -318,7 +318,7 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
                                   options.scratch_is_free ? random_scratch_key() : options.scratch_key);
   }
   cluster.primaries =
-      ask_nodes(at, {deadline_in(std::min(cluster.context.timeout(patience), cluster.options.limit)), stop});
+      ask_nodes(at, {deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop});
   cluster.title = fmt::format("a cluster with {} {}", at.size(), at.size() == 1 ? "primary" : "primaries");
 }
 

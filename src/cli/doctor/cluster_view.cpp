@@ -16,12 +16,12 @@ namespace {
 
 Error refusal(const std::string& node, const Reply& reply) {
   if (!reply.is_error()) return {Errc::bad_reply, node + " did not answer CLUSTER SLOTS with slots"};
-  const std::string answer = fmt::format("{} answered CLUSTER SLOTS with {}", node, reply.text);
+  const std::string result = fmt::format("{} answered CLUSTER SLOTS with {}", node, reply.text);
   if (reply.first_word() == "NOPERM") {
-    return {Errc::denied, answer + ". The doctor finds the primaries by it: allow +cluster|slots"};
+    return {Errc::denied, result + ". The doctor finds the primaries by it: allow +cluster|slots"};
   }
-  if (reply.first_word() != "ERR") return {Errc::not_ready, answer};
-  return {Errc::unsupported, answer + ". If it is no cluster node, its URL begins with redis://"};
+  if (reply.first_word() != "ERR") return {Errc::not_ready, result};
+  return {Errc::unsupported, result + ". If it is no cluster node, its URL begins with redis://"};
 }
 
 NodeView ask(const Endpoint& at, const Limits& limits) {
@@ -93,12 +93,12 @@ const KnownNode* NodeView::itself() const {
 }
 
 std::vector<NodeView> ask_nodes(const std::vector<Endpoint>& nodes, const Limits& limits) {
-  std::vector<std::future<NodeView>> answers;
+  std::vector<std::future<NodeView>> results;
   for (const Endpoint& at : nodes) {
-    answers.push_back(std::async(std::launch::async, [&] { return ask(at, limits); }));
+    results.push_back(std::async(std::launch::async, [&] { return ask(at, limits); }));
   }
   std::vector<NodeView> views;
-  for (auto& answer : answers) views.push_back(answer.get());
+  for (auto& result : results) views.push_back(result.get());
   return views;
 }
 

@@ -25,7 +25,7 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes);
 /// What one node says about its cluster.
 struct NodeView {
   Endpoint at;
-  std::optional<Error> error{};  ///< why it does not tell the slots; the rest is empty then
+  std::optional<Error> error{};  ///< why it does not report the slots; the rest is empty then
   std::vector<SlotRange> slots{};
   std::vector<KnownNode> nodes{};             ///< empty: refused
   std::map<std::string, std::string> info{};  ///< CLUSTER INFO; empty: refused

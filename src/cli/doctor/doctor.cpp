@@ -152,11 +152,11 @@ void examine(Cluster& cluster, const StopOnSignal& signals) {
 }
 
 template <class... Examined>
-int tell_result(const Context& context, const Report& report, const Examined&... examined) {
+int print_result(const Context& context, const Report& report, const Examined&... examined) {
   if (context.json()) {
     Context::print_json(to_json(examined...));
   } else {
-    tell(examined...);
+    print_report(examined...);
   }
   return report.exit();
 }
@@ -164,7 +164,7 @@ int tell_result(const Context& context, const Report& report, const Examined&...
 int run(const Context& context, const DoctorOptions& options) {
   LeaseOptions lease{.ttl = options.ttl};
   if (options.op_timeout > Millis(0)) lease.op_timeout = options.op_timeout;
-  if (const auto wrong = flaw(lease))
+  if (const auto wrong = validate(lease))
     throw Failure(Exit::usage, "usage", with_flags("LeaseOptions::" + std::string(*wrong)));
   if (options.limit < Millis(1'000)) throw Failure(Exit::usage, "usage", "--limit must be at least 1s");
   for (const std::string& node : options.nodes) (void)parse_endpoint(node);
@@ -182,14 +182,14 @@ int run(const Context& context, const DoctorOptions& options) {
   const auto examined_together = [&](auto group) {
     examine(group, signals);
     end();
-    return tell_result(context, group.all(), static_cast<const Group&>(group));
+    return print_result(context, group.all(), static_cast<const Group&>(group));
   };
   if (context.on_quorum()) return examined_together(Quorum{{context, options}});
   if (context.on_cluster()) return examined_together(Cluster{{context, options}});
   Exam exam(context, options, signals.token());
   const Report report = examined(exam, signals, progress ? &*progress : nullptr);
   end();
-  return tell_result(context, report, report, exam);
+  return print_result(context, report, report, exam);
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ Verdict persistence(Exam& exam) {
   if (!on) {
     const auto save = exam.config("save");
     if (!save) {
-      return warn("no append-only file; whether snapshots are made is not known: " + exam.trouble(),
+      return warn("no append-only file; whether snapshots are made is not known: " + exam.last_error(),
                   std::string(forgets), mend);
     }
     if (save->empty()) return fail("none: no append-only file, no snapshots", std::string(forgets), mend);

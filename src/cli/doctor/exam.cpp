@@ -61,11 +61,11 @@ Exam::~Exam() {
 }
 
 Verdict Exam::unknown(const std::string& before) const {
-  Verdict verdict = doctor::unknown(before + trouble_.why);
-  verdict.rule = trouble_.rule;
-  if (!trouble_.rule.empty()) {
-    verdict.mend = fmt::format("`ACL SETUSER {} {}`, to let this user ask", context_.user(), trouble_.rule);
-  } else if (trouble_.hung_up) {
+  Verdict verdict = doctor::unknown(before + last_error_.why);
+  verdict.rule = last_error_.rule;
+  if (!last_error_.rule.empty()) {
+    verdict.mend = fmt::format("`ACL SETUSER {} {}`, to let this user ask", context_.user(), last_error_.rule);
+  } else if (last_error_.hung_up) {
     verdict.mend = "examine the server itself, not a proxy in front of it that passes only some commands";
   }
   return verdict;
@@ -78,23 +78,23 @@ Millis Exam::op_timeout() const {
 
 Millis Exam::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }
 
-Millis Exam::patience() const {
+Millis Exam::call_timeout() const {
   if (!first_time_) return context_.timeout(Millis(2'000));
   return context_.timeout(
       std::clamp(std::chrono::ceil<Millis>(first_time_->round_trip() * 8), Millis(2'000), Millis(10'000)));
 }
 
-Limits Exam::limits() const { return {std::min(deadline_in(patience()), end_), stop_}; }
+Limits Exam::limits() const { return {std::min(deadline_in(call_timeout()), end_), stop_}; }
 
-// A server that is silent again and again is not waited for at every question.
+// A server that is silent again and again is not waited for at every request.
 bool Exam::connect() {
   if (connection_.is_open()) return true;
   if (left() == Millis(0)) {
-    return set_trouble(fmt::format("the --limit of {} was over", show(options_.limit))), false;
+    return set_last_error(fmt::format("the --limit of {} was over", show(options_.limit))), false;
   }
-  if (silences_ >= enough_silences) return set_trouble("the server no longer answers"), false;
+  if (silences_ >= enough_silences) return set_last_error("the server no longer answers"), false;
   const auto opened = connection_.open(limits());
-  if (!opened.has_value()) return ++silences_, set_trouble(user_message(opened.error())), false;
+  if (!opened.has_value()) return ++silences_, set_last_error(user_message(opened.error())), false;
   return true;
 }
 
@@ -102,8 +102,8 @@ void Exam::count(const Reply& reply) {
   if (reply.is_error() && reply.first_word() == "NOPERM") ++refusals_;
 }
 
-std::vector<Answer> Exam::ask_all(const std::vector<Words>& commands) {
-  std::vector<Answer> answers(commands.size());
+std::vector<QueryResult> Exam::ask_all(const std::vector<Words>& commands) {
+  std::vector<QueryResult> results(commands.size());
   bool one_by_one = commands.size() == 1;
   for (std::size_t next = 0; next < commands.size();) {
     if (!connect()) break;
@@ -119,39 +119,39 @@ std::vector<Answer> Exam::ask_all(const std::vector<Words>& commands) {
       silences_ = 0;
       for (const Reply& reply : replies.value()) {
         count(reply);
-        answers[next++].reply = reply;
+        results[next++].reply = reply;
       }
     } else if (replies.error().code == Errc::timed_out || replies.error().code == Errc::cancelled) {
       ++silences_;
-      set_trouble("the server did not answer in time");
+      set_last_error("the server did not answer in time");
       break;
     } else if (!one_by_one) {
-      one_by_one = true;  // the answers to what stood before the offending command are lost with it
+      one_by_one = true;  // the replies to what stood before the offending command are lost with it
     } else {
-      set_trouble(fmt::format("the connection was closed in answer to {}", commands[next].front()));
-      trouble_.hung_up = true;
-      answers[next++].hung_up = true;
+      set_last_error(fmt::format("the connection was closed in answer to {}", commands[next].front()));
+      last_error_.hung_up = true;
+      results[next++].hung_up = true;
     }
   }
-  return answers;
+  return results;
 }
 
 std::optional<Reply> Exam::ask(Words words) { return ask_all({std::move(words)}).front().reply; }
 
-Answer Exam::ask_and_close(Words words) {
-  Answer answer = ask_all({std::move(words)}).front();
+QueryResult Exam::ask_and_close(Words words) {
+  QueryResult result = ask_all({std::move(words)}).front();
   connection_.close();
-  return answer;
+  return result;
 }
 
 std::optional<Reply> Exam::ask_for(Reply::Kind kind, Words words) {
   const std::string command = words.front();
   auto reply = ask(std::move(words));
   if (!reply || reply->kind == kind) return reply;
-  set_trouble(fmt::format("{} {}", command, mishap(*reply)));
+  set_last_error(fmt::format("{} {}", command, mishap(*reply)));
   if (reply->is_error() && reply->first_word() == "NOPERM") {
-    trouble_.rule = rule_for(command);
-    missing_rules_.insert(trouble_.rule);
+    last_error_.rule = rule_for(command);
+    missing_rules_.insert(last_error_.rule);
   }
   return std::nullopt;
 }

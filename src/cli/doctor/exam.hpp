@@ -50,12 +50,12 @@ struct TimeSample {
 using Words = std::vector<std::string>;
 
 /// What came of one command.
-struct Answer {
+struct QueryResult {
   std::optional<Reply> reply;  ///< an error reply too; nothing if none came
   bool hung_up{false};         ///< the connection was closed instead, as proxies do that do not know the command
 };
 
-/// The answers of one server, asked for once. What could not be learnt is nothing, and trouble() says why.
+/// The replies of one server, asked for once. What could not be learnt is nothing, and last_error() says why.
 class Exam {
  public:
   /// Throws Failure with the library's error if there is no server.
@@ -76,7 +76,7 @@ class Exam {
   Millis op_timeout() const;
   std::stop_token stop() const { return stop_; }
   /// The time limit of a call that may take several round trips: eight round trips, but at least 2 s and at most 10 s.
-  Millis patience() const;
+  Millis call_timeout() const;
   /// What is left of the time for the whole examination; 0 when it is over.
   Millis left() const;
   /// The whole name on the server, prefix included.
@@ -85,11 +85,11 @@ class Exam {
   /// The reply, an error reply too; nothing if none came.
   std::optional<Reply> ask(Words);
   /// The same for a command after which the connection is of no use.
-  Answer ask_and_close(Words);
+  QueryResult ask_and_close(Words);
   /// One answer for each command, in one round trip. The commands must bear being repeated: after a hang-up they are
   /// sent again, one by one, to find the one that it answered.
-  std::vector<Answer> ask_all(const std::vector<Words>&);
-  /// The reply if it is of that kind; else trouble() names what came instead.
+  std::vector<QueryResult> ask_all(const std::vector<Words>&);
+  /// The reply if it is of that kind; else last_error() names what came instead.
   std::optional<Reply> ask_for(Reply::Kind, Words);
 
   /// A field of INFO.
@@ -109,10 +109,10 @@ class Exam {
   /// Taken when the examination began.
   const std::optional<TimeSample>& first_time() const { return first_time_; }
 
-  const std::string& trouble() const { return trouble_.why; }
-  void set_trouble(std::string why) { trouble_ = {std::move(why), {}, {}}; }
-  /// An `unknown` verdict with trouble() as the reason, and the missing ACL rule if that is the cause. `before` is put
-  /// in front of the reason.
+  const std::string& last_error() const { return last_error_.why; }
+  void set_last_error(std::string why) { last_error_ = {std::move(why), {}, {}}; }
+  /// An `unknown` verdict with last_error() as the reason, and the missing ACL rule if that is the cause. `before` is
+  /// put in front of the reason.
   Verdict unknown(const std::string& before = {}) const;
   /// Of the ACL, for all that ask_for() was refused.
   const std::set<std::string>& missing_rules() const { return missing_rules_; }
@@ -132,7 +132,7 @@ class Exam {
   // What one check leaves to the next.
   std::string_view wrong_server;  ///< id of the check that found this server unfit for leases; empty: none did
   bool keys_refused{false};       ///< whatever is asked of them
-  bool scripts_silent{false};     ///< no answer comes to any
+  bool scripts_silent{false};     ///< no reply comes to any
   bool may_lease{false};          ///< no rule without which there are no leases is known to be missing
   bool may_queue{false};
   bool leased{false};                          ///< the scratch lease was had
@@ -146,7 +146,7 @@ class Exam {
   std::optional<Keys> keys;
 
  private:
-  struct Trouble {
+  struct QueryError {
     std::string why;
     std::string rule;  // of the ACL, if that is missing
     bool hung_up{false};
@@ -171,8 +171,8 @@ class Exam {
   bool asked_info_{false}, asked_config_{false};
   std::map<std::string, std::string> info_, config_;
   std::optional<TimeSample> first_time_;
-  std::optional<Trouble> no_info_, no_config_;
-  Trouble trouble_;
+  std::optional<QueryError> no_info_, no_config_;
+  QueryError last_error_;
   std::set<std::string> missing_rules_;
   std::size_t refusals_{0};
   bool wrote_scratch_{false};

@@ -31,33 +31,33 @@ void Exam::learn_info() {
     asked_info_ = true;
     if (const auto reply = ask_for(Reply::Kind::text, {"INFO"})) {
       info_ = info_fields(reply->text);
-      if (info_.empty()) set_trouble("INFO told nothing");
+      if (info_.empty()) set_last_error("INFO told nothing");
     }
-    if (info_.empty()) no_info_ = trouble_;
+    if (info_.empty()) no_info_ = last_error_;
   }
-  if (no_info_) trouble_ = *no_info_;
+  if (no_info_) last_error_ = *no_info_;
 }
 
 std::optional<std::string> Exam::info(const std::string& field) {
   learn_info();
   if (const auto found = info_.find(field); found != info_.end()) return found->second;
-  if (!no_info_) set_trouble(fmt::format("INFO does not tell {}", field));
+  if (!no_info_) set_last_error(fmt::format("INFO does not tell {}", field));
   return std::nullopt;
 }
 
 std::optional<std::string> Exam::fact(const std::string& field, const std::string& setting) {
   // INFO reports no append-only file while the server loads one.
   if (field == "aof_enabled" && info("loading") == "1") return config(setting);
-  if (auto told = info(field)) return told;
+  if (auto reported = info(field)) return reported;
   if (auto set = config(setting)) return set;
-  info(field);  // whose trouble is the one to tell: INFO tells more
+  info(field);  // whose error is the one to report: INFO reports more
   return std::nullopt;
 }
 
 std::optional<std::int64_t> Exam::number(const std::string& field) {
   const auto text = info(field);
   const auto value = to_integer(text);
-  if (text && !value) set_trouble(fmt::format("INFO tells {}, but no number", field));
+  if (text && !value) set_last_error(fmt::format("INFO tells {}, but no number", field));
   return value;
 }
 
@@ -85,16 +85,16 @@ std::optional<std::string> Exam::config(const std::string& name) {
       learn(*first);
       std::vector<Words> others;
       for (const std::string& setting : settings) others.push_back({"CONFIG", "GET", setting});
-      for (const Answer& answer : ask_all(others)) {
-        if (answer.reply) learn(*answer.reply);
+      for (const QueryResult& result : ask_all(others)) {
+        if (result.reply) learn(*result.reply);
       }
     } else {
-      no_config_ = trouble_;
+      no_config_ = last_error_;
     }
   }
   if (const auto found = config_.find(name); found != config_.end()) return found->second;
-  if (no_config_) return trouble_ = *no_config_, std::nullopt;
-  set_trouble(fmt::format("CONFIG GET does not tell {}", name));
+  if (no_config_) return last_error_ = *no_config_, std::nullopt;
+  set_last_error(fmt::format("CONFIG GET does not tell {}", name));
   return std::nullopt;
 }
 
@@ -111,7 +111,7 @@ std::optional<TimeSample> Exam::time() {
   const auto seconds = part(0), micros = part(1);
   constexpr std::int64_t far_future = 1LL << 40;  // what is beyond is no time
   if (!seconds || !micros || *seconds < 0 || *seconds > far_future || *micros < 0 || *micros >= 1'000'000) {
-    set_trouble("TIME told no time");
+    set_last_error("TIME told no time");
     return std::nullopt;
   }
   const auto here = std::chrono::duration_cast<std::chrono::microseconds>((wall_before + wall()) / 2);

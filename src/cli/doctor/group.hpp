@@ -33,7 +33,7 @@ struct Group {
 };
 
 /// For people: the findings about the group, then what is not well at its servers.
-void tell(const Group&);
+void print_report(const Group&);
 /// The document of docs/tool.md.
 Json to_json(const Group&);
 

@@ -19,7 +19,7 @@ std::optional<Identity> identity(const std::string& server, const std::map<std::
   return Identity{server, run_id->second, history->second, role->second != "master"};
 }
 
-Verdict independent(const std::vector<Identity>& nodes, const std::string& trouble) {
+Verdict independent(const std::vector<Identity>& nodes, const std::string& error) {
   constexpr std::string_view one_vote =
       "votes that are not independent are lost together: a majority may be no more than one server";
   for (std::size_t i = 0; i < nodes.size(); ++i) {
@@ -37,7 +37,7 @@ Verdict independent(const std::vector<Identity>& nodes, const std::string& troub
       }
     }
   }
-  if (!trouble.empty()) return unknown(trouble);
+  if (!error.empty()) return unknown(error);
   return ok(
       fmt::format("{} servers that do not replicate each other; whether they share a machine, a disk or a power "
                   "supply was not asked",
@@ -57,16 +57,17 @@ std::string host_of(const Endpoint& server) {
 
 }  // namespace
 
-Crowd most_on_one_host(const std::vector<Endpoint>& servers) {
+Crowd largest_host_group(const std::vector<Endpoint>& servers) {
   std::map<std::string, std::vector<std::string>> by_host;
   for (const Endpoint& server : servers) by_host[host_of(server)].push_back(server.display);
-  const auto& [host, most] = *std::ranges::max_element(by_host, {}, [](const auto& one) { return one.second.size(); });
-  return {host, most};
+  const auto& [host, colocated] =
+      *std::ranges::max_element(by_host, {}, [](const auto& one) { return one.second.size(); });
+  return {host, colocated};
 }
 
 namespace {
 
-std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, std::string& trouble) {
+std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, std::string& error) {
   Endpoint endpoint = parse_endpoint(url);
   endpoint.client_name = exam.endpoint().client_name;
   endpoint.tls = exam.endpoint().tls;
@@ -75,29 +76,29 @@ std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, s
     endpoint.password = exam.endpoint().password;
     endpoint.credential_cache = exam.endpoint().credential_cache;
   }
-  const Limits limits{deadline_in(std::min(exam.left(), exam.patience())), exam.stop()};
+  const Limits limits{deadline_in(std::min(exam.left(), exam.call_timeout())), exam.stop()};
   const auto encode = [](Encoder& out) { out.command({"INFO"}); };
   const auto replies = BlockingConnection(endpoint).call(encode, limits);
-  if (!replies.has_value()) return trouble = user_message(replies.error()), std::nullopt;
+  if (!replies.has_value()) return error = user_message(replies.error()), std::nullopt;
   const Reply& reply = replies.value().front();
   auto found = identity(endpoint.display, reply.kind == Reply::Kind::text ? info_fields(reply.text)
                                                                           : std::map<std::string, std::string>{});
-  if (!found) trouble = endpoint.display + " does not tell its run id";
+  if (!found) error = endpoint.display + " does not tell its run id";
   return found;
 }
 
 Verdict independence(Exam& exam) {
   std::vector<Identity> nodes;
-  std::string trouble;
+  std::string error;
   if (auto first = identity(exam.endpoint().display, exam.info())) {
     nodes.push_back(*std::move(first));
   } else {
-    trouble = "the first server does not tell its run id";
+    error = "the first server does not tell its run id";
   }
   for (const std::string& url : exam.options().nodes) {
-    if (auto node = ask_identity(exam, url, trouble)) nodes.push_back(*std::move(node));
+    if (auto node = ask_identity(exam, url, error)) nodes.push_back(*std::move(node));
   }
-  return independent(nodes, trouble);
+  return independent(nodes, error);
 }
 
 }  // namespace

@@ -15,17 +15,17 @@ struct Identity {
   bool replica;
 };
 
-/// Empty if INFO did not tell it.
+/// Empty if INFO did not report it.
 std::optional<Identity> identity(const std::string& server, const std::map<std::string, std::string>& info);
 
-/// Whether none of these servers is a replica, and each is there once. `trouble`: why some of them are not known.
-Verdict independent(const std::vector<Identity>&, const std::string& trouble);
+/// Whether none of these servers is a replica, and each is there once. `error`: why some of them are not known.
+Verdict independent(const std::vector<Identity>&, const std::string& error);
 
 /// The host that has the most of these servers, and their names. Unix sockets and loopback addresses are "this host".
 struct Crowd {
   std::string host;
   std::vector<std::string> servers;
 };
-Crowd most_on_one_host(const std::vector<Endpoint>&);
+Crowd largest_host_group(const std::vector<Endpoint>&);
 
 }  // namespace redlease::cli::doctor

@@ -16,7 +16,7 @@ namespace redlease::cli::doctor {
 using namespace detail;
 namespace {
 
-constexpr std::size_t most_keys = 100'000;
+constexpr std::size_t max_keys = 100'000;
 constexpr Millis longest_scan{5'000};
 constexpr std::size_t batch = 5'000;
 
@@ -34,11 +34,11 @@ std::optional<Exam::Keys> scan(Exam& exam) {
     if (!reply) return std::nullopt;
     if (reply->elements != 2 || reply->items[0].kind != Reply::Kind::text ||
         reply->items[1].kind != Reply::Kind::array) {
-      return exam.set_trouble("SCAN got a reply of the wrong type"), std::nullopt;
+      return exam.set_last_error("SCAN got a reply of the wrong type"), std::nullopt;
     }
     cursor = reply->items[0].text;
     for (std::size_t i = 0; i < reply->items[1].elements; ++i) seen.insert(std::move(reply->items[1].items[i].text));
-  } while (cursor != "0" && seen.size() < most_keys && LeaseClock::now() < end && !exam.stop().stop_requested());
+  } while (cursor != "0" && seen.size() < max_keys && LeaseClock::now() < end && !exam.stop().stop_requested());
   scanned.complete = cursor == "0";
   scanned.names.assign(seen.begin(), seen.end());
   std::sort(scanned.names.begin(), scanned.names.end());
@@ -52,9 +52,9 @@ std::optional<std::vector<Reply>> ask_each(Exam& exam, const std::string& comman
   for (std::size_t i = 0; i < keys.size(); i += batch) {
     std::vector<Words> commands;
     for (std::size_t k = i; k < std::min(i + batch, keys.size()); ++k) commands.push_back({command, keys[k]});
-    for (Answer& answer : exam.ask_all(commands)) {
-      if (!answer.reply) return std::nullopt;
-      replies.push_back(*std::move(answer.reply));
+    for (QueryResult& result : exam.ask_all(commands)) {
+      if (!result.reply) return std::nullopt;
+      replies.push_back(*std::move(result.reply));
     }
   }
   return replies;

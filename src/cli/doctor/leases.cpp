@@ -24,7 +24,7 @@ constexpr std::size_t renewals = 200;
 constexpr auto renewing = 2'000ms;  // at most
 
 LeaseOptions scratch_options(const Exam& exam) {
-  const Millis limit = std::clamp<Millis>(exam.left(), 100ms, exam.patience());
+  const Millis limit = std::clamp<Millis>(exam.left(), 100ms, exam.call_timeout());
   return {.ttl = std::max(scratch_ttl, limit * 3), .wait = limit, .op_timeout = limit, .label = "redlease doctor"};
 }
 
@@ -75,14 +75,14 @@ Verdict cycle(Exam& exam) {
   } while (exam.renewals.size() < renewals && LeaseClock::now() < end && !exam.stop().stop_requested());
   // Client::inspect takes no more than 1 s, which may be too short here.
   const auto seen =
-      RedisStore(exam.endpoint()).inspect(exam.scratch_key(), {deadline_in(exam.patience()), exam.stop()});
+      RedisStore(exam.endpoint()).inspect(exam.scratch_key(), {deadline_in(exam.call_timeout()), exam.stop()});
   if (!seen.has_value()) return failed("inspect", seen.error());
   if (held->release() != ReleaseOutcome::released) return failed("release", held->last_error());
   return ok(fmt::format("taken, renewed {}, looked at and given back",
                         counted(static_cast<std::int64_t>(exam.renewals.size()), "time")));
 }
 
-struct Unheard final : Observer {
+struct PollingObserver final : Observer {
   void unheard(const Event& event) noexcept override {
     const MutexLock lock(mutex);
     if (event.error != nullptr) why = user_message(*event.error);
@@ -94,8 +94,8 @@ struct Unheard final : Observer {
 Verdict handover(Exam& exam) {
   if (!exam.may_lease || exam.renewals.empty()) return unknown("not tried: see acl.lease and lease.cycle");
   if (!exam.may_queue) return unknown("not tried: see acl.queue");
-  const auto told = std::make_shared<Unheard>();
-  Client client = exam.client({.observer = told});
+  const auto observer = std::make_shared<PollingObserver>();
+  Client client = exam.client({.observer = observer});
   const LeaseKey key(exam.options().scratch_key);
   auto held = client.try_acquire(key, scratch_options(exam)).lease();
   if (!held) return unknown("the scratch lease was not to be had a second time");
@@ -119,9 +119,9 @@ Verdict handover(Exam& exam) {
   waiter.join();
   exam.expire_scratch();
   if (!acquired) return unknown("the waiter did not get it in time");
-  const MutexLock lock(told->mutex);
-  if (!told->why.empty()) {
-    return warn("the waiter could not be woken: " + told->why,
+  const MutexLock lock(observer->mutex);
+  if (!observer->why.empty()) {
+    return warn("the waiter could not be woken: " + observer->why,
                 "turns are kept until the waiter asks, up to several seconds; leases are as safe as ever",
                 "see acl.wake; a proxy that does not pass PUBLISH and SUBSCRIBE on has the same effect");
   }
@@ -165,7 +165,7 @@ Verdict scratch(Exam& exam) {
   if (exam.remove_scratch())
     return exam.leased ? ok("removed") : unknown("no lease was taken, and nothing is left of it");
   const Millis left = exam.scratch_remaining();
-  return warn("the scratch keys could not be removed: " + exam.trouble(), "they stay for a while, in nobody's way",
+  return warn("the scratch keys could not be removed: " + exam.last_error(), "they stay for a while, in nobody's way",
               left > 0ms ? fmt::format("nothing is to be done: they expire in {}", show(left))
                          : "nothing is to be done: they expire");
 }

@@ -19,8 +19,8 @@ using Kind = Reply::Kind;
 
 struct Rule {
   std::string_view rule;     ///< as ACL SETUSER wants it
-  std::string_view command;  ///< K, M, Q, W: the scratch lease's keys; C: an inbox of nobody's
-  Kind answer;               ///< where it is allowed
+  std::string_view command;  ///< K, M, Q, W: the scratch lease's keys; C: an unused channel
+  Kind result;               ///< where it is allowed
 };
 
 constexpr Rule eval_rule{"+eval", "EVAL return(1) 0", Kind::integer};
@@ -94,17 +94,17 @@ bool is_state(std::string_view word) {
   return std::find(states.begin(), states.end(), word) != states.end();
 }
 
-Allowed judged(const Rule& rule, const Answer& answer) {
-  const auto& reply = answer.reply;
-  if (!reply) return answer.hung_up ? Allowed::hung_up : Allowed::unknown;
+Allowed judged(const Rule& rule, const QueryResult& result) {
+  const auto& reply = result.reply;
+  if (!reply) return result.hung_up ? Allowed::hung_up : Allowed::unknown;
   if (reply->is_error()) {
     const auto word = reply->first_word();
     if (word == "NOPERM") return Allowed::no;
     if (is_state(word)) return Allowed::yes;
-    if (word == "ERR") return rule.answer == Kind::error && rule.rule == "+hset" ? Allowed::yes : Allowed::not_there;
+    if (word == "ERR") return rule.result == Kind::error && rule.rule == "+hset" ? Allowed::yes : Allowed::not_there;
     return Allowed::unknown;
   }
-  return reply->kind == rule.answer ? Allowed::yes : Allowed::unknown;
+  return reply->kind == rule.result ? Allowed::yes : Allowed::unknown;
 }
 
 struct Asked {
@@ -112,8 +112,8 @@ struct Asked {
   bool all() const { return !short_of_some() && hung_up.empty() && unknown.empty(); }
   bool short_of_some() const { return !refused.empty() || !not_there.empty(); }
 
-  void add(const Rule& rule, const Answer& answer) {
-    switch (judged(rule, answer)) {
+  void add(const Rule& rule, const QueryResult& result) {
+    switch (judged(rule, result)) {
       case Allowed::yes: return;
       case Allowed::no: return refused.emplace_back(rule.rule), void();
       case Allowed::not_there: return not_there.emplace_back(rule.rule), void();
@@ -127,9 +127,9 @@ struct Asked {
 Asked ask(Exam& exam, std::span<const Rule> rules) {
   std::vector<Words> commands;
   for (const Rule& rule : rules) commands.push_back(words_of(exam, rule.command));
-  const auto answers = exam.ask_all(commands);
+  const auto results = exam.ask_all(commands);
   Asked asked;
-  for (std::size_t i = 0; i < rules.size(); ++i) asked.add(rules[i], answers[i]);
+  for (std::size_t i = 0; i < rules.size(); ++i) asked.add(rules[i], results[i]);
   return asked;
 }
 
@@ -185,7 +185,7 @@ Verdict lease(Exam& exam) {
   return judged(exam, asked, Status::fail, risk);
 }
 
-// The answers to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
+// The replies to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
 bool in_vain(const Exam& exam) { return exam.keys_refused || exam.scripts_silent; }
 Verdict see_lease() { return unknown("not tried: see acl.lease"); }
 

@@ -50,7 +50,7 @@ Verdict info(Quorum& quorum) {
   Names silent, rules;
   for (Member& member : quorum.members) {
     if (!member.exam || member.exam->info("run_id")) continue;
-    silent.push_back(fmt::format("{} ({})", member.context->server(), member.exam->trouble()));
+    silent.push_back(fmt::format("{} ({})", member.context->server(), member.exam->last_error()));
     rules.push_back(fmt::format("`ACL SETUSER {} +info`", member.context->user()));
     member.grants = member.grants && quorum.context.quarantine() == 0ms;
   }
@@ -67,12 +67,12 @@ Verdict info(Quorum& quorum) {
 Verdict independence(Quorum& quorum) {
   std::vector<Identity> known;
   std::map<std::string, std::vector<Member*>> by_run;
-  std::string trouble;
+  std::string last_error;
   for (Member& member : quorum.members) {
     if (!member.exam) continue;
     auto one = identity(member.context->server(), member.exam->info());
     if (!one) {
-      trouble = member.context->server() + " does not tell its run id";
+      last_error = member.context->server() + " does not tell its run id";
       continue;
     }
     if (one->replica) member.grants = false;
@@ -82,7 +82,7 @@ Verdict independence(Quorum& quorum) {
   for (const auto& [run, members] : by_run) {
     for (Member* const member : members) member->grants = member->grants && members.size() == 1;
   }
-  Verdict verdict = independent(known, trouble);
+  Verdict verdict = independent(known, last_error);
   if (verdict.status == Status::ok) verdict.found = "no two URLs lead to one server, and none replicates another";
   return verdict;
 }
@@ -90,15 +90,16 @@ Verdict independence(Quorum& quorum) {
 Verdict hosts(Quorum& quorum) {
   std::vector<Endpoint> servers;
   for (const Member& member : quorum.members) servers.push_back(member.context->endpoint());
-  const auto [host, most] = most_on_one_host(servers);
-  if (most.size() == 1) return ok("every server has an address of its own");
+  const auto [host, colocated] = largest_host_group(servers);
+  if (colocated.size() == 1) return ok("every server has an address of its own");
   const std::size_t may_fail = quorum.members.size() - quorum.majority();
-  const std::string which = most.size() < quorum.members.size() ? ": " + listed(most) : "";
-  return warn(fmt::format("{} of {} are on {}{}", most.size(), quorum.members.size(), host, which),
-              most.size() > may_fail ? "if that host fails, no lease is granted or renewed"
-                                     : fmt::format("if that host fails, {} of the {} servers that may fail are gone",
-                                                   most.size(), may_fail),
-              "run each server on a host of its own, with its own disk and power supply");
+  const std::string which = colocated.size() < quorum.members.size() ? ": " + listed(colocated) : "";
+  return warn(
+      fmt::format("{} of {} are on {}{}", colocated.size(), quorum.members.size(), host, which),
+      colocated.size() > may_fail
+          ? "if that host fails, no lease is granted or renewed"
+          : fmt::format("if that host fails, {} of the {} servers that may fail are gone", colocated.size(), may_fail),
+      "run each server on a host of its own, with its own disk and power supply");
 }
 
 Verdict persistence(Quorum& quorum) {
@@ -179,13 +180,13 @@ Verdict clocks(Quorum& quorum) {
   if (clocks.size() < 2) return unknown("fewer than two servers tell their time");
   const auto [slow, fast] = std::ranges::minmax_element(clocks, {}, &Clock::time);
   const auto ahead = [&, first = slow->time](const Clock& clock) { return Millis((clock.time - first) / 1'000); };
-  const std::string most = show(ahead(*fast));
-  if (ahead(*fast) - Millis((slow->error + fast->error) / 1'000) <= 1'000ms) return ok("at most " + most + " apart");
+  const std::string spread = show(ahead(*fast));
+  if (ahead(*fast) - Millis((slow->error + fast->error) / 1'000) <= 1'000ms) return ok("at most " + spread + " apart");
   Names each;
   for (const Clock& clock : clocks) {
     if (&clock != &*slow) each.push_back(fmt::format("{} by {}", clock.server, show(ahead(clock))));
   }
-  const std::string found = fmt::format("{} apart: ahead of {} are {}", most, slow->server, listed(each));
+  const std::string found = fmt::format("{} apart: ahead of {} are {}", spread, slow->server, listed(each));
   if (ahead(*fast) >= quorum.context.fence_retention()) {
     return fail(found, "that is more than --fence-retention (ClientOptions::fence_retention), so a fence can fall",
                 "run chrony or ntpd on all of them");

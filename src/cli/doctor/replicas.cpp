@@ -11,7 +11,7 @@ namespace redlease::cli::doctor {
 namespace {
 
 constexpr std::string_view cut_off =
-    "a primary that is cut off goes on granting leases which the promoted replica has never heard of: two holders";
+    "a primary that is cut off goes on granting leases which the promoted replica has never received: two holders";
 constexpr std::string_view acks =
     "ClientOptions::acks makes clients wait until replicas have the lease, which a failover then rarely forgets";
 constexpr std::string_view upgrade =

@@ -26,7 +26,7 @@ std::string_view name_of(Status status) {
 
 bool is_blind_spot(const Finding& finding) { return finding.essential && finding.verdict.status == Status::unknown; }
 
-// What the exit code tells of.
+// What the exit code reports.
 bool counts(const Finding& finding) {
   const Status status = finding.verdict.status;
   return status == Status::fail || (!finding.accepted && (status == Status::warn || is_blind_spot(finding)));
@@ -61,7 +61,7 @@ std::string described(const Finding& finding, const Screen& screen) {
 
 using Shown = std::vector<const Finding*>;
 
-// With --quiet what the exit code tells of, else all.
+// With --quiet what the exit code reports, else all.
 Shown shown_of(const Report& report, bool quiet) {
   Shown shown;
   for (const Finding& finding : report.findings) {
@@ -83,7 +83,7 @@ std::string lines_of(const Shown& shown, Status status, std::optional<bool> esse
 }
 
 // What is not ok, the worst first.
-std::string troubles(const Shown& shown) {
+std::string problems(const Shown& shown) {
   return lines_of(shown, Status::fail) + lines_of(shown, Status::warn) + lines_of(shown, Status::unknown, true) +
          lines_of(shown, Status::unknown, false);
 }
@@ -95,7 +95,7 @@ std::string missing_rules(const Shown& shown, const Exams& exams) {
   if (std::ranges::all_of(shown, [](const Finding* finding) { return finding->verdict.rule.empty(); })) return "";
   std::set<std::string> rules;
   for (const Exam* exam : exams) rules.insert(exam->missing_rules().begin(), exam->missing_rules().end());
-  if (rules.contains("+info")) rules.erase("+role");  // INFO tells the role as well
+  if (rules.contains("+info")) rules.erase("+role");  // INFO reports the role as well
   return line("mend", fmt::format("`ACL SETUSER {} {}`, to let this user ask; or examine it as another user",
                                   exams.front()->context().user(), fmt::join(rules, " ")));
 }
@@ -237,7 +237,7 @@ int Report::exit() const {
   return exit;
 }
 
-void tell(const Report& report, const Exam& exam) {
+void print_report(const Report& report, const Exam& exam) {
   const bool quiet = exam.context().quiet();
   std::string out;
   if (!quiet) {
@@ -245,7 +245,7 @@ void tell(const Report& report, const Exam& exam) {
                        printable(exam.scratch_key()));
   }
   const Shown shown = shown_of(report, quiet);
-  out += troubles(shown);
+  out += problems(shown);
   const std::string cures = missing_rules(shown, {&exam}) + how_to_accept(shown, exam.context(), exam.options());
   out += cures.empty() ? "" : cures + "\n";
   out += lines_of(shown, Status::ok);
@@ -262,12 +262,12 @@ Report Group::all() const {
   return all;
 }
 
-void tell(const Group& group) {
+void print_report(const Group& group) {
   const bool quiet = group.context.quiet();
   std::string out;
   if (!quiet) out += fmt::format("{} for leases of {}\n\n", group.title, show(group.options.ttl));
   Shown all = shown_of(group.report, quiet);
-  out += troubles(all) + lines_of(all, Status::ok);
+  out += problems(all) + lines_of(all, Status::ok);
   std::vector<std::size_t> well;  // the findings about the group tell of servers that were not examined
   for (std::size_t i = 0; i < group.members.size(); ++i) {
     if (group.members[i].exam) well.push_back(i);
@@ -279,7 +279,7 @@ void tell(const Group& group) {
       std::erase(well, i);
     }
     all.insert(all.end(), shown.begin(), shown.end());
-    add_paragraph(out, names_of(group, at) + "\n" + troubles(shown) + missing_rules(shown, exams));
+    add_paragraph(out, names_of(group, at) + "\n" + problems(shown) + missing_rules(shown, exams));
     add_paragraph(out, how_to_reach(shown, exams));
   }
   if (!quiet && !well.empty()) add_paragraph(out, names_of(group, well) + ": ok\n");

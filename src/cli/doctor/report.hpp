@@ -14,7 +14,7 @@ struct Report {
 };
 
 /// For people, the worst first.
-void tell(const Report&, const Exam&);
+void print_report(const Report&, const Exam&);
 /// The document of docs/tool.md.
 Json to_json(const Report&, const Exam&);
 

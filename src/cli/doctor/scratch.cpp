@@ -27,7 +27,7 @@ void Exam::insist_on_free_scratch() {
     if (left && left->integer == -2) continue;
     throw Failure(Exit::usage, "usage",
                   fmt::format("the scratch key must be a name that nobody uses, but {} {}", printable(name),
-                              left ? "exists" : "can not be looked at: " + trouble()));
+                              left ? "exists" : "can not be looked at: " + last_error()));
   }
 }
 
@@ -51,17 +51,17 @@ bool Exam::remove_scratch() {
     wrote_scratch_ = false;
   } else {
     // A server that refuses to remove them has mostly refused to write them as well.
-    const std::string why = trouble();
+    const std::string why = last_error();
     std::vector<Words> looks;
     for (const std::string& name : scratch_names()) looks.push_back({"PTTL", name});
     wrote_scratch_ = false;
     scratch_remaining_ = Millis(0);
-    for (const Answer& look : ask_all(looks)) {
+    for (const QueryResult& look : ask_all(looks)) {
       if (look.reply && look.reply->integer == -2) continue;
       wrote_scratch_ = true;
       if (look.reply) scratch_remaining_ = std::max(scratch_remaining_, Millis(look.reply->integer));
     }
-    set_trouble(why);
+    set_last_error(why);
   }
   stop_ = stop;
   end_ = end;

@@ -28,16 +28,16 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
     out.command({"SENTINEL", "MYID"});
   };
   const auto replies = BlockingConnection(at).call(encode, limits);
-  if (!replies.has_value()) return sentinel.trouble = user_message(replies.error()), sentinel;
+  if (!replies.has_value()) return sentinel.last_error = user_message(replies.error()), sentinel;
   auto next = replies.value().begin();
   const Reply& primary = *next++;
   for (Reply* into : {&sentinel.others, &sentinel.replicas, &sentinel.quorum, &sentinel.state, &sentinel.id}) {
     *into = *next++;
   }
   if (primary.is_error()) {
-    sentinel.trouble = fmt::format("{} answered {}", at.display, primary.text);
+    sentinel.last_error = fmt::format("{} answered {}", at.display, primary.text);
   } else if (primary.elements != 2) {
-    sentinel.trouble = fmt::format("{} watches no primary named {}", at.display, name);
+    sentinel.last_error = fmt::format("{} watches no primary named {}", at.display, name);
   } else {
     sentinel.primary = host_and_port(primary.items[0].text, primary.items[1].text);
   }
@@ -47,12 +47,12 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
 std::vector<Sentinel> ask_each_address(const Endpoint& host, const std::string& name, const Limits& limits) {
   const auto addresses = resolve_endpoint(host, limits);
   if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
-  std::vector<std::future<Sentinel>> answers;
+  std::vector<std::future<Sentinel>> results;
   for (const Endpoint& at : addresses.value()) {
-    answers.push_back(std::async(std::launch::async, [&] { return asked(at, name, limits); }));
+    results.push_back(std::async(std::launch::async, [&] { return asked(at, name, limits); }));
   }
-  std::vector<Sentinel> sentinels(answers.size());
-  std::ranges::transform(answers, sentinels.begin(), [](auto& answer) { return answer.get(); });
+  std::vector<Sentinel> sentinels(results.size());
+  std::ranges::transform(results, sentinels.begin(), [](auto& result) { return result.get(); });
   return sentinels;
 }
 
@@ -72,22 +72,22 @@ Verdict coverage(const std::vector<Sentinel>& sentinels) {
 }
 
 Verdict servers(Exam& exam) {
-  const Limits limits{deadline_in(std::min(exam.left(), exam.patience())), exam.stop()};
-  std::vector<std::future<std::vector<Sentinel>>> answers;
+  const Limits limits{deadline_in(std::min(exam.left(), exam.call_timeout())), exam.stop()};
+  std::vector<std::future<std::vector<Sentinel>>> results;
   for (const Endpoint& at : exam.endpoint().sentinels) {
-    answers.push_back(
+    results.push_back(
         std::async(std::launch::async, [&] { return ask_each_address(at, exam.endpoint().primary, limits); }));
   }
-  Names troubles;
-  for (auto& answer : answers) {
-    for (Sentinel& sentinel : answer.get()) {
-      if (!sentinel.trouble.empty()) troubles.push_back(sentinel.trouble);
+  Names errors;
+  for (auto& result : results) {
+    for (Sentinel& sentinel : result.get()) {
+      if (!sentinel.last_error.empty()) errors.push_back(sentinel.last_error);
       exam.sentinels.push_back(std::move(sentinel));
     }
   }
   const std::size_t all = exam.sentinels.size();
-  if (troubles.empty()) return coverage(exam.sentinels);
-  return warn(fmt::format("{} of {} in the URL cannot be asked: {}", troubles.size(), all, fmt::join(troubles, "; ")),
+  if (errors.empty()) return coverage(exam.sentinels);
+  return warn(fmt::format("{} of {} in the URL cannot be asked: {}", errors.size(), all, fmt::join(errors, "; ")),
               "clients that reach no sentinel do not learn which server is the primary",
               "start these sentinels, mend the network between them and this host, or correct the URL");
 }
@@ -95,7 +95,7 @@ Verdict servers(Exam& exam) {
 Verdict primary(Exam& exam) {
   std::map<std::string, Names> named;
   for (const Sentinel& sentinel : exam.sentinels) {
-    if (sentinel.trouble.empty()) named[sentinel.primary].push_back(sentinel.at.display);
+    if (sentinel.last_error.empty()) named[sentinel.primary].push_back(sentinel.at.display);
   }
   if (named.empty()) return unknown("no sentinel tells it");
   if (named.size() == 1) return ok(named.begin()->first);
@@ -108,9 +108,9 @@ Verdict primary(Exam& exam) {
 }
 
 // What one of the sentinels answered; null if none did.
-const Sentinel* who_told(const Exam& exam, Reply Sentinel::*what) {
-  const auto told = [&](const Sentinel& each) { return each.trouble.empty() && !(each.*what).is_error(); };
-  const auto found = std::ranges::find_if(exam.sentinels, told);
+const Sentinel* first_to_reply(const Exam& exam, Reply Sentinel::*what) {
+  const auto replied = [&](const Sentinel& each) { return each.last_error.empty() && !(each.*what).is_error(); };
+  const auto found = std::ranges::find_if(exam.sentinels, replied);
   return found == exam.sentinels.end() ? nullptr : &*found;
 }
 
@@ -121,7 +121,7 @@ Verdict refused(std::string_view command) {
 }
 
 Verdict count(Exam& exam) {
-  const Sentinel* const sentinel = who_told(exam, &Sentinel::others);
+  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::others);
   if (sentinel == nullptr) return refused("SENTINELS");
   const std::size_t all = sentinel->others.elements + 1;
   const std::string found = counted(static_cast<std::int64_t>(all), "sentinel");
@@ -138,7 +138,7 @@ Verdict majority(Exam& exam) {
   Names without;
   std::string reachable, missing;
   for (const Sentinel& sentinel : exam.sentinels) {
-    if (!sentinel.trouble.empty()) continue;
+    if (!sentinel.last_error.empty()) continue;
     const std::string& text = sentinel.quorum.text;
     if (text.starts_with("OK ")) reachable = text.substr(3);
     if (!text.starts_with("NOQUORUM ")) continue;
@@ -170,24 +170,24 @@ Endpoint server_in(const Reply& item, Endpoint::Kind kind) {
 }
 
 Verdict hosts(Exam& exam) {
-  const Sentinel* const sentinel = who_told(exam, &Sentinel::others);
+  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::others);
   if (sentinel == nullptr) return refused("SENTINELS");
   std::vector<Endpoint> all{sentinel->at};
   for (std::size_t i = 0; i < sentinel->others.elements; ++i) {
     all.push_back(server_in(sentinel->others.items[i], sentinel->at.kind));
   }
-  const auto [host, most] = most_on_one_host(all);
-  if (most.size() == 1) return ok("every sentinel has an address of its own");
-  return warn(fmt::format("{} of {} are on {}{}", most.size(), all.size(), host,
-                          most.size() < all.size() ? ": " + listed(most) : ""),
-              2 * (all.size() - most.size()) > all.size()
+  const auto [host, colocated] = largest_host_group(all);
+  if (colocated.size() == 1) return ok("every sentinel has an address of its own");
+  return warn(fmt::format("{} of {} are on {}{}", colocated.size(), all.size(), host,
+                          colocated.size() < all.size() ? ": " + listed(colocated) : ""),
+              2 * (all.size() - colocated.size()) > all.size()
                   ? "if that host fails, fewer sentinels may fail besides"
                   : "if that host fails, no majority is left, and no failover is possible",
               "run each sentinel on a host of its own");
 }
 
 Verdict known_replicas(Exam& exam) {
-  const Sentinel* const sentinel = who_told(exam, &Sentinel::replicas);
+  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::replicas);
   if (sentinel == nullptr) return refused("REPLICAS");
   Names unfit;
   const std::size_t all = sentinel->replicas.elements;

@@ -11,8 +11,8 @@ using namespace detail;
 /// What a sentinel says about the primary that it watches, and about the servers and sentinels around it.
 struct Sentinel {
   Endpoint at;
-  std::string trouble{};  ///< why it does not tell the primary; the rest is empty then
-  std::string primary{};  ///< "host:port"
+  std::string last_error{};  ///< why it does not report the primary; the rest is empty then
+  std::string primary{};     ///< "host:port"
   Reply others{}, replicas{}, quorum{}, state{}, id{};
 };
 

@@ -124,7 +124,7 @@ Verdict role(Exam& exam) {
   if (!role) {
     const auto reply = exam.ask_for(Reply::Kind::array, {"ROLE"});
     if (!reply || reply->elements == 0) {
-      exam.info("role");  // whose trouble is the one to tell: INFO tells more
+      exam.info("role");  // whose error is the one to report: INFO reports more
       return exam.unknown();
     }
     role = reply->items[0].text;

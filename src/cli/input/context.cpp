@@ -20,7 +20,7 @@
 namespace redlease::cli {
 namespace {
 
-constexpr Millis patience_with_cluster{5'000};
+constexpr Millis cluster_timeout{5'000};
 
 // The value of an environment variable; empty if it is not set. A unit file without the secret sets it to nothing.
 std::string_view from_environment(const char* name) {
@@ -150,8 +150,8 @@ std::optional<std::string> Context::url_from_environment() const {
 
 const Context::Access& Context::access() const {
   if (access_) return *access_;
-  (void)parsed(url_);                        // reports a flawed URL before we wait for a pipe's writer
-  Access access{url_with_password(), tls_};  // reports a flawed password file at once
+  (void)parsed(url_);                        // reports an invalid URL before we wait for a pipe's writer
+  Access access{url_with_password(), tls_};  // reports an invalid password file at once
   if (!password_file_.empty() && can_be_read_again(password_file_)) {
     access.url = url_for_password_file();
     access.credentials = std::make_shared<detail::CredentialCache>(password_provider(password_file_));
@@ -193,7 +193,7 @@ Client Context::client(ClientOptions base) const {
   base.acks = acks_;
   base.on_disk = on_disk_;
   if (in_memory()) return Client(url_, std::move(base));
-  (void)parsed(access().url);  // throws for a flawed URL and names its source
+  (void)parsed(access().url);  // throws for an invalid URL and names its source
   base.tls = access().tls;
   if (access().credentials) base.credentials = password_provider(password_file_);
   return Client(access().url, std::move(base));
@@ -242,7 +242,7 @@ std::vector<std::unique_ptr<const Context>> Context::servers() const {
   insist_on_a_server();
   std::vector<std::unique_ptr<const Context>> servers;
   if (on_cluster()) {
-    const auto primaries = detail::cluster_primaries(endpoint(), {deadline_in(timeout(patience_with_cluster)), {}});
+    const auto primaries = detail::cluster_primaries(endpoint(), {deadline_in(timeout(cluster_timeout)), {}});
     if (!primaries.has_value()) throw failure(primaries.error());
     for (const Endpoint& primary : primaries.value()) servers.push_back(node(primary));
     return servers;

@@ -34,7 +34,7 @@ class Context {
   std::vector<std::string> command;
   const Inherited& inherited;
 
-  /// Creates a Client for the server. `base` holds the command's own options. Throws Failure (usage) for flawed
+  /// Creates a Client for the server. `base` holds the command's own options. Throws Failure (usage) for invalid
   /// options.
   Client client(ClientOptions base = {}) const;
   /// The servers' endpoints for the wire layer: one, or those of a quorum. Throws Failure (usage) for `memory:`, which
@@ -64,7 +64,7 @@ class Context {
   std::string user() const;
   /// A shell command that runs this tool with `words` on the same server and keys. It holds no password: if the
   /// environment or a file does not provide it, the command asks for it. `key`, if any, comes last and may look like an
-  /// option. Throws Failure (usage) for a flawed URL.
+  /// option. Throws Failure (usage) for an invalid URL.
   std::string command_line(const std::vector<std::string>& words, const std::string& key = {}) const;
   /// A shell command that opens a command prompt on this server.
   std::string server_shell(const Endpoint&) const;

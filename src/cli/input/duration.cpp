@@ -15,7 +15,7 @@ struct Unit {
 };
 constexpr std::array units{Unit{"d", 86'400'000}, Unit{"h", 3'600'000}, Unit{"m", 60'000}, Unit{"s", 1'000},
                            Unit{"ms", 1}};
-constexpr std::int64_t most_millis =
+constexpr std::int64_t max_millis =
     std::numeric_limits<std::int64_t>::max() / 1'000'000;  // fits into 64 bits in nanoseconds
 
 bool is_digit(char c) { return c >= '0' && c <= '9'; }
@@ -59,7 +59,7 @@ std::optional<Millis> parse_duration(std::string_view text) noexcept {
     if (digits.empty() || next_unit == units.size()) return std::nullopt;
     const std::int64_t unit = units[next_unit++].millis;
     const auto count = detail::number_in<std::int64_t>(digits), rest = part(fraction, unit);
-    if (!count || !rest || *count > (most_millis - sum - *rest) / unit) return std::nullopt;
+    if (!count || !rest || *count > (max_millis - sum - *rest) / unit) return std::nullopt;
     sum += *count * unit + *rest;
   }
   return Millis{sum};

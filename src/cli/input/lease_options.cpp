@@ -19,7 +19,7 @@ namespace redlease::cli {
 namespace {
 
 // With --busy-exit 0 a busy lease is no news, and cron would mail the message.
-bool tells_of_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
+bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
 
 }  // namespace
 
@@ -40,10 +40,10 @@ void add_busy_exit(CLI::App& app, int& into) {
       ->type_name("CODE");
 }
 
-AcquireResult acquire_and_tell(const Context& context, Client& client, const LeaseKey& key, const LeaseOptions& options,
-                               const std::stop_token& stop, int busy_exit) {
+AcquireResult acquire_and_report(const Context& context, Client& client, const LeaseKey& key,
+                                 const LeaseOptions& options, const std::stop_token& stop, int busy_exit) {
   std::optional<Progress> progress;
-  if (tells_of_busy(busy_exit)) progress.emplace(context, client, key);
+  if (reports_busy(busy_exit)) progress.emplace(context, client, key);
   return client.acquire(key, options, stop);
 }
 
@@ -64,7 +64,7 @@ std::optional<Lease> lease_or_explain(const Context& context, AcquireResult resu
         const char* around = std::getenv("REDLEASE_KEY");
         if (around != nullptr && key.str() == around) text += "; this process was started by redlease run for it";
         if (busy_exit != number(Exit::busy)) {
-          if (tells_of_busy(busy_exit)) context.remark(text);
+          if (reports_busy(busy_exit)) context.remark(text);
           context.print_json_error("busy", text);
           return std::nullopt;
         }

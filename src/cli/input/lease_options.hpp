@@ -16,8 +16,8 @@ void add_lease_options(CLI::App&, LeaseOptions&);
 void add_busy_exit(CLI::App&, int& into);
 
 /// Acquires the lease. During a long wait, says on stderr who holds the lease; with --busy-exit 0 only on a terminal.
-AcquireResult acquire_and_tell(const Context&, Client&, const LeaseKey&, const LeaseOptions&, const std::stop_token&,
-                               int busy_exit);
+AcquireResult acquire_and_report(const Context&, Client&, const LeaseKey&, const LeaseOptions&, const std::stop_token&,
+                                 int busy_exit);
 
 /// Returns the lease, or nothing if another holder has it and `busy_exit` is not the default. Throws Failure for
 /// everything else, also if a signal ended the wait (`signal`; 0: none).

@@ -30,7 +30,7 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
       say(option, "");
     }
   };
-  (void)server();  // throws for a flawed URL, since nobody can tell where its password ends
+  (void)server();  // throws for an invalid URL, since nobody can tell where its password ends
   say("--url", without_password(url_));
   const bool typed_password = has_password(url_) && !url_from_environment();
   if (typed_password || (!password_file_.empty() && !can_be_read_again(password_file_))) {

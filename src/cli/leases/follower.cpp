@@ -51,7 +51,7 @@ std::vector<Look> Follower::round(const std::stop_token& stop) {
   return looks;
 }
 
-bool may_pass(const Failure& failure) noexcept {
+bool is_retryable(const Failure& failure) noexcept {
   return failure.exit == number(Exit::unavailable) || failure.exit == number(Exit::unknown);
 }
 

@@ -32,7 +32,7 @@ class Follower {
 };
 
 /// Whether the failure may be temporary: the server could not be reached or did not answer.
-bool may_pass(const Failure&) noexcept;
+bool is_retryable(const Failure&) noexcept;
 
 /// "2026-03-01T12:30:05.042Z"
 std::string utc_now();

@@ -27,7 +27,7 @@ std::string bar(double columns) {
 
 void Latencies::add(std::chrono::nanoseconds one) {
   ++count_;
-  if (all_.size() < most) all_.push_back(one);
+  if (all_.size() < max_samples) all_.push_back(one);
 }
 
 Micros Latencies::quantile(double part) const {
@@ -58,9 +58,9 @@ std::vector<Latencies::Bucket> Latencies::buckets() const {
 }
 
 std::vector<std::string> histogram(const std::vector<Latencies::Bucket>& buckets, std::size_t width) {
-  std::size_t most = 1, bound_width = 0, count_width = 0;
+  std::size_t max_count = 1, bound_width = 0, count_width = 0;
   for (const auto& [up_to, count] : buckets) {
-    most = std::max(most, count);
+    max_count = std::max(max_count, count);
     bound_width = std::max(bound_width, columns_of(show(up_to)));
     count_width = std::max(count_width, fmt::formatted_size("{}", count));
   }
@@ -69,7 +69,7 @@ std::vector<std::string> histogram(const std::vector<Latencies::Bucket>& buckets
   std::vector<std::string> lines;
   for (const auto& [up_to, count] : buckets) {
     const std::string bound = show(up_to);
-    const double columns = static_cast<double>(room) * static_cast<double>(count) / static_cast<double>(most);
+    const double columns = static_cast<double>(room) * static_cast<double>(count) / static_cast<double>(max_count);
     lines.push_back(fitted(
         fmt::format("<= {}{}  {} {}", std::string(bound_width - columns_of(bound), ' '), bound, bar(columns), count),
         width));

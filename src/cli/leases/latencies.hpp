@@ -11,7 +11,7 @@ namespace redlease::cli {
 /// A collection of measured durations.
 class Latencies {
  public:
-  static constexpr std::size_t most = 1'000'000;  ///< further ones are only counted
+  static constexpr std::size_t max_samples = 1'000'000;  ///< further ones are only counted
 
   void add(std::chrono::nanoseconds);
   std::size_t count() const noexcept { return count_; }

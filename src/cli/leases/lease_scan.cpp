@@ -27,7 +27,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr auto reply_limit = 5'000ms;  // for one page
-constexpr int most_keys = 500, fewest_keys = 4;
+constexpr int max_keys = 500, min_keys = 4;
 constexpr std::size_t looks_at_once = 8;
 
 Failure refused(const Reply& reply, const Context& context, std::string_view command) {
@@ -113,11 +113,11 @@ class Pass {
 
   // If the names of a page are too long for one reply, sends the commands again with a smaller page.
   std::vector<Reply> call(FunctionRef<void(Encoder&)> encode) {
-    for (;; count_ = std::max(fewest_keys, count_ / 4)) {
+    for (;; count_ = std::max(min_keys, count_ / 4)) {
       if (const auto opened = connection_.open(limits()); !opened.has_value()) throw failure(opened.error());
       auto replies = connection_.call(encode, limits());
       if (replies.has_value()) return std::move(replies).value();
-      if (replies.error().code != Errc::bad_reply || count_ <= fewest_keys) throw failure(replies.error());
+      if (replies.error().code != Errc::bad_reply || count_ <= min_keys) throw failure(replies.error());
     }
   }
 
@@ -126,7 +126,7 @@ class Pass {
   const std::stop_token stop_;
   BlockingConnection connection_;
   std::string cursor_{"0"};
-  int count_{most_keys};
+  int count_{max_keys};
   std::optional<Reply> next_page_;
 };
 
@@ -216,7 +216,7 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
   std::stop_source enough;
   const std::stop_callback stopped(stop, [&] { enough.request_stop(); });
   Mutex mutex;
-  std::optional<Failure> trouble;
+  std::optional<Failure> last_failure;
   const auto scan = [&](const Context& server) {
     try {
       scan_server(server, pattern, wanted, enough.get_token(), [&](std::vector<Look> looks) {
@@ -227,13 +227,13 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
       if (!enough.stop_requested() && --missing == 0) enough.request_stop();
     } catch (const Failure& failure) {
       const MutexLock lock(mutex);
-      if (!trouble) trouble = failure;
+      if (!last_failure) last_failure = failure;
     }
   };
   std::vector<std::jthread> scans;
   for (const auto& server : servers) scans.emplace_back(scan, std::cref(*server));
   scans.clear();
-  if (missing > 0 && trouble) throw *std::move(trouble);
+  if (missing > 0 && last_failure) throw *std::move(last_failure);
 }
 
 std::vector<Look> look_at(Client& client, const std::vector<std::string>& names, const std::stop_token& stop) {

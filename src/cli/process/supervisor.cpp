@@ -22,7 +22,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // How long after SIGKILL to report a process that has not ended.
-constexpr Millis patience = 1'000ms;
+constexpr Millis kill_timeout = 1'000ms;
 // If the command is told to stop so much later than planned, this process must have been standing still.
 constexpr Millis punctual = 100ms;
 // How long processes may outlive the command before we report them.
@@ -43,7 +43,7 @@ bool is_pending(int signal) {
 
 void LastRenewal::renewed(const Event&) noexcept {
   const MutexLock lock(mutex_);
-  trouble_.clear();
+  last_error_.clear();
   if (events_ != nullptr) events_->wake();
 }
 
@@ -51,7 +51,7 @@ void LastRenewal::renew_failed(const Event& event) noexcept {
   try {
     const MutexLock lock(mutex_);
     // A cancelled renewal says nothing about the server.
-    if (event.error != nullptr && event.error->code != Errc::cancelled) trouble_ = user_message(*event.error);
+    if (event.error != nullptr && event.error->code != Errc::cancelled) last_error_ = user_message(*event.error);
   } catch (const std::bad_alloc&) {
     return;  // the reason is then not reported
   }
@@ -62,9 +62,9 @@ void LastRenewal::set_events(Events* events) {
   events_ = events;
 }
 
-std::string LastRenewal::trouble() const {
+std::string LastRenewal::last_error() const {
   const MutexLock lock(mutex_);
-  return trouble_;
+  return last_error_;
 }
 
 Supervisor::Supervisor(const Context& context, Events& events, Terminal& terminal, bool in_foreground, Command& command,
@@ -106,14 +106,14 @@ Deadline Supervisor::end() const { return std::min(guard_.deadline(), limits_.ca
 
 // When the command is told to stop. A renewal cannot move the cap.
 Deadline Supervisor::stop_time() const {
-  return std::min(std::max(deadline_after(guard_.deadline(), -limits_.stop), patient_until_),
+  return std::min(std::max(deadline_after(guard_.deadline(), -limits_.stop), term_deferred_until_),
                   deadline_after(limits_.cap, -limits_.stop));
 }
 
 Deadline Supervisor::next_step() const {
   // We get no signal when a process leaves the session (setsid), so look regularly.
-  const Deadline look = leader_ended_ ? deadline_in(rest_pause_) : Deadline::max();
-  if (killed_at_) return std::min(look, deadline_after(*killed_at_, patience));
+  const Deadline look = leader_ended_ ? deadline_in(rest_backoff_) : Deadline::max();
+  if (killed_at_) return std::min(look, deadline_after(*killed_at_, kill_timeout));
   return std::min({look, rest_until_, cut_short_ ? end() : stop_time()});
 }
 
@@ -125,11 +125,11 @@ void Supervisor::watch_the_lease() {
   const bool late = !cut_short_ && now > deadline_after(end(), punctual - limits_.stop);
   // The renewal is overdue, but if the server answers it, the command need not stop.
   if (late && !stood_still_ && !lost)
-    patient_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (end() - now) / 2);
+    term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (end() - now) / 2);
   stood_still_ = late;
   if (killed_at_) {
     command_.signal_all(SIGKILL);  // one of them may have started another just before it was killed
-    if (now < deadline_after(*killed_at_, patience)) return;
+    if (now < deadline_after(*killed_at_, kill_timeout)) return;
     note(
         "a process of the command was sent SIGKILL and has not ended: it may be in an uninterruptible call of the "
         "kernel, or have changed its user. Still waiting for it");
@@ -221,16 +221,16 @@ void Supervisor::resume() {
 void Supervisor::leader_ended() {
   leader_ended_ = true;
   had_terminal_ = terminal_.belongs_to(command_.group());
-  rest_told_at_ = deadline_in(passing);
+  rest_signalled_at_ = deadline_in(passing);
   terminal_.take_back();
 }
 
 // Prints nothing at first: a daemon started by the command may be about to leave the session, and cron mails all
 // output.
 void Supervisor::look_for_the_rest() {
-  rest_pause_ = std::min<Millis>(rest_pause_ * 2, 1'000ms);
-  if (command_.over() || killed_at_ || context_.quiet() || LeaseClock::now() < rest_told_at_) return;
-  rest_told_at_ = Deadline::max();
+  rest_backoff_ = std::min<Millis>(rest_backoff_ * 2, 1'000ms);
+  if (command_.over() || killed_at_ || context_.quiet() || LeaseClock::now() < rest_signalled_at_) return;
+  rest_signalled_at_ = Deadline::max();
   note(
       fmt::format("the command has ended, but processes that it started go on (see ps --ppid {}): {} is kept until "
                   "they end, or are ended by a SIGTERM to this process",
@@ -241,8 +241,8 @@ std::string Supervisor::why_lost() const {
   if (guard_.loss() == LossCause::gone) return "the key is gone (broken, given back, or forgotten by the server)";
   if (guard_.loss() == LossCause::taken) return "another holds it now";
   if (LeaseClock::now() >= deadline_after(limits_.cap, -limits_.stop)) return "that is its --max-hold";
-  const std::string trouble = renewals_.trouble();
-  if (!trouble.empty()) return "no renewal succeeds: " + trouble;
+  const std::string last_error = renewals_.last_error();
+  if (!last_error.empty()) return "no renewal succeeds: " + last_error;
   return stood_still_ ? "this process stood still and did not renew it" : "its renewal has not been answered yet";
 }
 

@@ -19,14 +19,14 @@ class LastRenewal final : public Observer {
  public:
   void renewed(const Event&) noexcept override;
   void renew_failed(const Event&) noexcept override;
-  std::string trouble() const;
+  std::string last_error() const;
   /// From now on, each renewal wakes these events; null: none.
   void set_events(Events*);
 
  private:
   mutable Mutex mutex_;
   Events* events_ REDLEASE_GUARDED_BY(mutex_){nullptr};
-  std::string trouble_ REDLEASE_GUARDED_BY(mutex_);
+  std::string last_error_ REDLEASE_GUARDED_BY(mutex_);
 };
 
 /// The time limits of a command.
@@ -81,13 +81,13 @@ class Supervisor {
   const std::string key_;
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
-  bool passed_on_{false};     // this process got SIGINT or SIGQUIT itself
-  bool stood_still_{false};   // this process ran so late that SIGTERM was already due
-  Deadline patient_until_{};  // SIGTERM waits so long for the renewal of a process that stood still
+  bool passed_on_{false};           // this process got SIGINT or SIGQUIT itself
+  bool stood_still_{false};         // this process ran so late that SIGTERM was already due
+  Deadline term_deferred_until_{};  // SIGTERM waits so long for the renewal of a process that stood still
   std::optional<Deadline> killed_at_;
   // Processes that outlive the command:
-  Millis rest_pause_{5};  // time until the next look
-  Deadline rest_told_at_{Deadline::max()};
+  Millis rest_backoff_{5};  // time until the next look
+  Deadline rest_signalled_at_{Deadline::max()};
   Deadline rest_until_{Deadline::max()};  // when they are killed
 };
 

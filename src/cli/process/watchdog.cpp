@@ -38,9 +38,9 @@ void close_from(unsigned first) noexcept {
 #ifdef SYS_close_range
   if (::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
 #endif
-  rlimit most{};
-  ::getrlimit(RLIMIT_NOFILE, &most);
-  for (unsigned fd = first; fd < std::min<rlim_t>(most.rlim_cur, 65'536); ++fd) ::close(static_cast<int>(fd));
+  rlimit file_limit{};
+  ::getrlimit(RLIMIT_NOFILE, &file_limit);
+  for (unsigned fd = first; fd < std::min<rlim_t>(file_limit.rlim_cur, 65'536); ++fd) ::close(static_cast<int>(fd));
 }
 
 void sleep_until(Deadline time) noexcept {
@@ -128,7 +128,7 @@ struct LastWords {
 
 }  // namespace
 
-Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease) : told_(deadline) {
+Watchdog::Watchdog(const Inherited& inherited, Deadline deadline, std::string_view lease) : last_sent_(deadline) {
   const LastWords last_words{
       fmt::format("redlease: process {} has died, so {} is no longer renewed: the command was told to stop "
                   "(SIGTERM), and is killed before the lease ends\n",
@@ -169,9 +169,9 @@ void Watchdog::watch_over_my_group() const noexcept {
 }
 
 void Watchdog::set_deadline(Deadline deadline) noexcept {
-  if (deadline == told_) return;
+  if (deadline == last_sent_) return;
   const Word word{0, deadline.time_since_epoch().count()};
-  if (::write(words_, &word, sizeof word) == sizeof word) told_ = deadline;
+  if (::write(words_, &word, sizeof word) == sizeof word) last_sent_ = deadline;
 }
 
 }  // namespace redlease::cli

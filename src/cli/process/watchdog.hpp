@@ -26,7 +26,7 @@ class Watchdog {
   void set_deadline(Deadline) noexcept;
 
  private:
-  Deadline told_;
+  Deadline last_sent_;
   int words_{-1};
   pid_t process_{-1};
 };

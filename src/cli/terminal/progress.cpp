@@ -58,26 +58,26 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
 
 Progress::Progress(const Context& context, Client& client, const LeaseKey& key) : client_(client), key_(key) {
   if (context.quiet()) return;
-  teller_ = std::jthread([this](const std::stop_token& over) {
-    auto pause = 1'000ms;
+  reporter_ = std::jthread([this](const std::stop_token& over) {
+    auto delay = 1'000ms;
     for (int look = 1;; ++look) {
-      sleep_until(deadline_in(pause), over);
+      sleep_until(deadline_in(delay), over);
       if (over.stop_requested()) return;
-      tell(!line_.works() && look == 1);
-      if (!line_.works()) pause = look == 1 ? 4'000ms : 60'000ms;
+      report(!line_.works() && look == 1);
+      if (!line_.works()) delay = look == 1 ? 4'000ms : 60'000ms;
     }
   });
 }
 
 Progress::~Progress() {
-  if (!teller_.joinable()) return;
-  teller_.request_stop();
-  teller_.join();
+  if (!reporter_.joinable()) return;
+  reporter_.request_stop();
+  reporter_.join();
 }
 
-void Progress::tell(bool only_trouble) {
+void Progress::report(bool errors_only) {
   const auto info = client_.inspect(key_);
-  if (only_trouble && info.has_value()) return;
+  if (errors_only && info.has_value()) return;
   const std::string line =
       info.has_value() ? wait_line("waiting", key_, info.value(), this_process())
                        : fmt::format("waiting for {}; {}", printable(key_.str()), printable(cause(info.error())));

@@ -25,12 +25,12 @@ class Progress {
   Progress& operator=(const Progress&) = delete;
 
  private:
-  void tell(bool only_trouble);
+  void report(bool errors_only);
 
   StatusLine line_;
   Client& client_;
   const LeaseKey key_;
-  std::jthread teller_;
+  std::jthread reporter_;
 };
 
 }  // namespace redlease::cli

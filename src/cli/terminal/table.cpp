@@ -12,13 +12,14 @@ std::size_t total(const std::vector<std::size_t>& widths) {
   return std::accumulate(widths.begin(), widths.end(), std::size_t{0}) + gap * (widths.empty() ? 0 : widths.size() - 1);
 }
 
-// Narrows the widest column that may be cut, until the table fits or no such column is wider than `least`.
+// Narrows the widest column that may be cut, until the table fits or no such column is wider than `min_width`.
 void narrowed(std::vector<std::size_t>& widths, const std::vector<Column>& columns, std::size_t width,
-              std::size_t least) {
+              std::size_t min_width) {
   while (total(widths) > width) {
     std::size_t widest = widths.size();
     for (std::size_t i = 0; i < widths.size(); ++i) {
-      if (columns[i].cut && widths[i] > least && (widest == widths.size() || widths[i] > widths[widest])) widest = i;
+      if (columns[i].cut && widths[i] > min_width && (widest == widths.size() || widths[i] > widths[widest]))
+        widest = i;
     }
     if (widest == widths.size()) return;
     --widths[widest];
@@ -32,9 +33,9 @@ std::vector<std::string> table_lines(std::vector<Column> columns, const std::vec
   std::vector<std::size_t> shown(columns.size()), widths;  // indexes and widths of the shown columns
   std::iota(shown.begin(), shown.end(), std::size_t{0});
   for (std::size_t i = 0; i < columns.size(); ++i) {
-    std::size_t most = columns_of(columns[i].head);
-    for (const auto& row : rows) most = std::max(most, columns_of(row[i].text));
-    widths.push_back(most);
+    std::size_t max_width = columns_of(columns[i].head);
+    for (const auto& row : rows) max_width = std::max(max_width, columns_of(row[i].text));
+    widths.push_back(max_width);
   }
   if (width > 0) {
     narrowed(widths, columns, width, narrow);

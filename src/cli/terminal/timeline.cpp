@@ -103,10 +103,10 @@ KeyTimeline TimelineBuilder::timeline_of(const std::string& key, Seen seen, Mill
   for (const auto& one : seen.over) {
     const std::string& who = one.first;
     const Span& span = one.second;
-    auto lane = std::ranges::find_if(
-        out.lanes, [&](const Lane& other) { return other.who == who && other.spans.back().to <= span.from; });
-    if (lane == out.lanes.end()) lane = out.lanes.insert(lane, Lane{who, {}});
-    lane->spans.push_back(span);
+    auto track = std::ranges::find_if(
+        out.tracks, [&](const Track& other) { return other.who == who && other.spans.back().to <= span.from; });
+    if (track == out.tracks.end()) track = out.tracks.insert(track, Track{who, {}});
+    track->spans.push_back(span);
   }
   return out;
 }

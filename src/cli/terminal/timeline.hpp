@@ -20,15 +20,15 @@ struct Span {
 };
 
 /// Spans of one participant, in order and without overlap. A participant that does several things at once has several
-/// lanes.
-struct Lane {
+/// tracks.
+struct Track {
   std::string who;  ///< "host:pid label"
   std::vector<Span> spans;
 };
 
 struct KeyTimeline {
   std::string key;
-  std::vector<Lane> lanes;
+  std::vector<Track> tracks;
   std::vector<Millis> unseen;                     ///< at least one whole grant was missed before this time
   std::vector<std::pair<Millis, Millis>> silent;  ///< when the server did not answer
 };

@@ -15,7 +15,7 @@ namespace redlease::cli {
 namespace {
 
 constexpr double names_width = 300, chart = 840, right = 40, margin = 20;
-constexpr double head = 92, key_height = 30, lane_height = 24, bar_height = 16, foot = 74;
+constexpr double head = 92, key_height = 30, track_height = 24, bar_height = 16, foot = 74;
 constexpr double fence_letter = 6.4;  // width of a letter in the bars' monospaced font
 constexpr std::size_t name_columns = 40, title_columns = 120;
 
@@ -155,7 +155,8 @@ class Drawing {
   }
 
   double draw_key(const KeyTimeline& key, double y) {
-    const double below = y + key_height + lane_height * static_cast<double>(std::max<std::size_t>(key.lanes.size(), 1));
+    const double below =
+        y + key_height + track_height * static_cast<double>(std::max<std::size_t>(key.tracks.size(), 1));
     line(margin, y, names_width + chart, y, "edge");
     for (const auto& [from, to] : key.silent) {
       box(x(from), std::max(x(to), x(from) + 2), y + 1, below - y - 1, silent_fill,
@@ -166,11 +167,11 @@ class Drawing {
       diamond(x(at), y + 16, "at least one grant had come and gone unseen by " + escaped(show(at)));
     }
     y += key_height;
-    if (key.lanes.empty()) text(names_width - 8, y + 16, "free all the time", "who note");
-    for (const Lane& lane : key.lanes) {
-      text(names_width - 8, y + 16, shortened(participant(lane.who), name_columns), "who");
-      for (const Span& span : lane.spans) draw_span(lane.who, span, y + (lane_height - bar_height) / 2);
-      y += lane_height;
+    if (key.tracks.empty()) text(names_width - 8, y + 16, "free all the time", "who note");
+    for (const Track& track : key.tracks) {
+      text(names_width - 8, y + 16, shortened(participant(track.who), name_columns), "who");
+      for (const Span& span : track.spans) draw_span(track.who, span, y + (track_height - bar_height) / 2);
+      y += track_height;
     }
     return below;
   }
@@ -178,12 +179,12 @@ class Drawing {
   void draw_span(const std::string& who, const Span& span, double y) {
     const std::size_t colour = colour_of(who);
     const double x1 = x(span.from), x2 = std::max(x(span.to), x1 + 2);
-    std::string told = fmt::format("{} {}", participant(who), span.held ? "held it" : "waited");
-    if (span.fence != FencingToken{}) told += fmt::format(", fence {}", static_cast<std::uint64_t>(span.fence));
-    told += fmt::format(": {} to {}", span.began_before ? "from before the trace" : show(span.from),
-                        span.goes_on ? "beyond it" : show(span.to));
-    if (span.expired) told += ", when it expired";
-    box(x1, x2, y, bar_height, span.held ? held_fill(colour) : waited_fill(colour), escaped(told));
+    std::string tooltip = fmt::format("{} {}", participant(who), span.held ? "held it" : "waited");
+    if (span.fence != FencingToken{}) tooltip += fmt::format(", fence {}", static_cast<std::uint64_t>(span.fence));
+    tooltip += fmt::format(": {} to {}", span.began_before ? "from before the trace" : show(span.from),
+                           span.goes_on ? "beyond it" : show(span.to));
+    if (span.expired) tooltip += ", when it expired";
+    box(x1, x2, y, bar_height, span.held ? held_fill(colour) : waited_fill(colour), escaped(tooltip));
     if (span.held && span.fence != FencingToken{}) fence(span.fence, x1, x2, y);
     if (span.expired) line(x2 - 1.5, y - 3, x2 - 1.5, y + bar_height + 3, "lost");
   }

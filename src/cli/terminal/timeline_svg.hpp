@@ -12,7 +12,7 @@ struct Caption {
   Millis interval{};  ///< time between two looks
 };
 
-/// Draws the timeline as SVG on white: a lane for each participant under each key, solid bars for holding and hatched
+/// Draws the timeline as SVG on white: a track for each participant under each key, solid bars for holding and hatched
 /// ones for waiting. Escapes names. The same timeline and caption give the same bytes.
 std::string svg_of(const Timeline&, const Caption&);
 

@@ -55,16 +55,16 @@ class Lines : public View {
     Context::print_json(line, Context::one_line);
   }
 
-  void trouble(const std::string& text) override {
-    if (text.empty() == !troubled_) return;
-    troubled_ = !text.empty();
+  void show_error(const std::string& text) override {
+    if (text.empty() == !failing_) return;
+    failing_ = !text.empty();
     if (context_.json()) {
-      Json line{{"at", utc_now()}, {"event", troubled_ ? "unavailable" : "back"}};
-      if (troubled_) line["message"] = text;
+      Json line{{"at", utc_now()}, {"event", failing_ ? "unavailable" : "back"}};
+      if (failing_) line["message"] = text;
       return Context::print_json(line, Context::one_line);
     }
     print(fmt::format("{} {}\n", utc_now(),
-                      troubled_ ? printable(text) + "; trying again" : context_.server() + " answers again"));
+                      failing_ ? printable(text) + "; trying again" : context_.server() + " answers again"));
   }
 
   void round(const std::map<std::string, LeaseInfo>&) override {}
@@ -77,7 +77,7 @@ class Lines : public View {
 
  private:
   const Context& context_;
-  bool troubled_{false};
+  bool failing_{false};
 };
 
 class LiveTable : public View {
@@ -99,8 +99,8 @@ class LiveTable : public View {
   }
 
   void changed(const std::string&, const Change&) override {}
-  void trouble(const std::string& text) override {
-    trouble_ = printable(text);
+  void show_error(const std::string& text) override {
+    last_error_ = printable(text);
     if (!text.empty()) draw();
   }
   void round(const std::map<std::string, LeaseInfo>& leases) override {
@@ -128,7 +128,7 @@ class LiveTable : public View {
     }
     std::vector<std::string> out{
         fitted(fmt::format("{} held, {} waiting  {}  {}", held, waiters, utc_now(), title_), width)};
-    if (!trouble_.empty()) out.push_back(screen_.tinted(Tint::bad, fitted(trouble_ + "; trying again", width)));
+    if (!last_error_.empty()) out.push_back(screen_.tinted(Tint::bad, fitted(last_error_ + "; trying again", width)));
     out.emplace_back();
     auto table = lease_lines(leases_, width, screen_);
     const std::size_t left = room > out.size() ? room - out.size() : 1;
@@ -145,7 +145,7 @@ class LiveTable : public View {
   const Screen screen_;
   const std::string title_;
   std::map<std::string, LeaseInfo> leases_;
-  std::string trouble_;
+  std::string last_error_;
   int columns_{0}, rows_{0};
   std::optional<LiveScreen> live_;
 };

@@ -17,7 +17,7 @@ class View {
   virtual ~View() = default;
   virtual void changed(const std::string& key, const Change&) = 0;
   /// Reports a problem with the server. Empty: the server answers.
-  virtual void trouble(const std::string&) = 0;
+  virtual void show_error(const std::string&) = 0;
   virtual void round(const std::map<std::string, LeaseInfo>&) = 0;
   /// Called regularly between rounds. Returns false if the reader is gone.
   virtual bool idle() = 0;

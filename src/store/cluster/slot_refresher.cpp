@@ -143,11 +143,11 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
       if (all) {
         all->detail += fmt::format("; {}", error->detail);
         // One node that may come back is reason enough to go on waiting.
-        if (is_passing(error->code)) all->code = error->code;
+        if (is_transient(error->code)) all->code = error->code;
       } else {
         all = std::move(error);
       }
-      if (timeout == first_timeout_) error_ = *all;  // a later pass tells less until it is over
+      if (timeout == first_timeout_) error_ = *all;  // a later pass reports less until it is over
     }
 
     const bool last = !slow || timeout >= max_timeout();

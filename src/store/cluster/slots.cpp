@@ -22,15 +22,15 @@ constexpr std::array<std::uint16_t, 256> crc_table = [] {
   return table;
 }();
 
-std::optional<std::uint16_t> number_up_to(long long value, long long most) noexcept {
-  if (value < 0 || value > most) return std::nullopt;
+std::optional<std::uint16_t> number_up_to(long long value, long long maximum) noexcept {
+  if (value < 0 || value > maximum) return std::nullopt;
   return static_cast<std::uint16_t>(value);
 }
 
 // The same for a text that is nothing but this number.
-std::optional<std::uint16_t> number_up_to(std::string_view digits, std::uint16_t most) noexcept {
+std::optional<std::uint16_t> number_up_to(std::string_view digits, std::uint16_t maximum) noexcept {
   const auto value = number_in<std::uint16_t>(digits);
-  if (!value || *value > most || (digits.size() > 1 && digits.starts_with('0'))) return std::nullopt;
+  if (!value || *value > maximum || (digits.size() > 1 && digits.starts_with('0'))) return std::nullopt;
   return value;
 }
 

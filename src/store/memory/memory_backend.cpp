@@ -83,13 +83,13 @@ class MemoryStore::Backend final : public detail::Backend {
     return true;
   }
 
-  Task<WaitReply> request(Waiter& waiter, Ask how, Millis, const Limits& limits) override {
+  Task<WaitReply> request(Waiter& waiter, QueueMode how, Millis, const Limits& limits) override {
     if (auto error = store_.state_->over(limits)) co_return WaitReply{*std::move(error)};
     co_return enqueue(static_cast<MemoryMailbox&>(*waiter.mailbox).self, how);
   }
 
  private:
-  WaitReply enqueue(MemoryWaiter& self, Ask how) {
+  WaitReply enqueue(MemoryWaiter& self, QueueMode how) {
     using Standing = MemoryWaiter::Standing;
     State& state = *store_.state_;
     const AcquireRequest& request = self.request;
@@ -113,11 +113,11 @@ class MemoryStore::Backend final : public detail::Backend {
     }
 
     Busy busy = busy_with(entry, now);
-    const QueuePlace place{.remaining = busy.remaining,
-                           .ahead = MemoryTable::ahead_of(self, entry),
-                           .sent = sent,
-                           .server_time = micros(now)};
-    if (how == Ask::queue || how == Ask::reserve) return {std::move(busy), place};
+    const QueuePosition position{.remaining = busy.remaining,
+                                 .ahead = MemoryTable::ahead_of(self, entry),
+                                 .sent = sent,
+                                 .server_time = micros(now)};
+    if (how == QueueMode::queue || how == QueueMode::reserve) return {std::move(busy), position};
     table.leave(entry, self);
     return {std::move(busy)};
   }

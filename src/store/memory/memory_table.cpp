@@ -12,7 +12,7 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// How many waiters are told that the lease ends earlier. More than one, since the first may leave before that.
+// How many waiters are notified that the lease ends earlier. More than one, since the first may leave before that.
 constexpr std::size_t hinted_waiters = 3;
 
 constexpr auto highest_fence = static_cast<std::uint64_t>(highest_fencing_token);

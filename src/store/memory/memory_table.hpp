@@ -22,7 +22,7 @@ struct MemoryWaiter {
   enum class Standing : std::uint8_t {
     apart,
     queued,   // in the queue
-    granted,  // it holds the lease, and has not heard of it yet
+    granted,  // it holds the lease, and has not been notified yet
     refused,  // its turn came, but there is no higher fence
   };
 

@@ -54,7 +54,7 @@ bool QuorumServers::is_skipped(std::size_t server) noexcept {
 }
 
 std::int64_t QuorumServers::server_time() noexcept {
-  std::array<std::int64_t, most_nodes> times;
+  std::array<std::int64_t, max_nodes> times;
   std::size_t known = 0;
   const Deadline now = loop.now();
   for (const auto& router : routers_) {

@@ -74,7 +74,7 @@ class FanOut {
   const Command command_;
   const Limits limits_;
   std::vector<Result> results_;
-  std::array<std::uint64_t, most_nodes> connections_{};
+  std::array<std::uint64_t, max_nodes> connections_{};
   ServerSet running_{0}, finished_{0};
   Deadline refused_after_{Deadline::min()};
   Signal changed_;

@@ -10,7 +10,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-bool is_raise_answer(const Reply& reply) noexcept {
+bool is_raise_reply(const Reply& reply) noexcept {
   return (has_shape(reply, "it") && reply.items[0].integer == 1) ||
          (has_shape(reply, "i") && (reply.items[0].integer == 0 || reply.items[0].integer == -1));
 }
@@ -18,7 +18,7 @@ bool is_raise_answer(const Reply& reply) noexcept {
 }  // namespace
 
 Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended) {
-  std::array<FencingToken, most_nodes> raised_to{};
+  std::array<FencingToken, max_nodes> raised_to{};
   const auto encode_raise = [&](Encoder& out, std::size_t server) {
     encode_quorum_raise(out, key_, token_, raised_to[server]);
   };
@@ -47,15 +47,15 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
 }
 
 void FencedRound::on_raised(FanOut::Result& result) {
-  if (!understood(result, is_raise_answer)) return on_failure(result.index, failure_of(result), true);
+  if (!understood(result, is_raise_reply)) return on_failure(result.index, failure_of(result), true);
   const auto& items = result.reply.items;
-  if (items[0].integer == 1) return votes.saw_raised(result.index, static_cast<FencingToken>(to_number(items[1].text)));
+  if (items[0].integer == 1) return votes.on_raised(result.index, static_cast<FencingToken>(to_number(items[1].text)));
   on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)}, false);
 }
 
 void FencedRound::on_failure(std::size_t server, Error error, bool maybe_executed) {
   errors.set(server, std::move(error));
-  votes.saw_failure(server, maybe_executed, servers_.loop.cached_now());
+  votes.on_failure(server, maybe_executed, servers_.loop.cached_now());
 }
 
 ServerSet FencedRound::maybe_granted() const noexcept {

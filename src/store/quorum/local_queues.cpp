@@ -13,7 +13,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// For each store that is told of a release. Two requests at the same time may both fail.
+// For each store that is notified of a release. Two requests at the same time may both fail.
 constexpr std::chrono::microseconds spread_per_rival{300};
 constexpr std::int64_t max_rivals = 1'000;
 // For a rival's thread to be scheduled, besides the network.
@@ -81,7 +81,7 @@ LocalQueues::~LocalQueues() = default;
 
 void LocalQueues::attach(Waiter& waiter) {
   waiter.mailbox = std::make_unique<Ticket>(*this, waiter);
-  if (const auto known = round_trip(); known > LeaseClock::duration::zero()) waiter.round_trip.saw(known);
+  if (const auto known = round_trip(); known > LeaseClock::duration::zero()) waiter.round_trip.record(known);
 }
 
 Deadline LocalQueues::turn_of(const Waiter& waiter) {
@@ -107,7 +107,7 @@ void LocalQueues::on_released_to_waiters(std::string_view key) {
 
 // Until a majority has replied.
 LeaseClock::duration LocalQueues::round_trip() noexcept {
-  std::array<LeaseClock::duration, most_nodes> times;
+  std::array<LeaseClock::duration, max_nodes> times;
   const std::size_t count = servers_.size();
   for (std::size_t i = 0; i < count; ++i) times[i] = servers_[i].node.commands.round_trip().known();
   std::nth_element(times.begin(), times.begin() + count / 2, times.begin() + count);

@@ -7,7 +7,7 @@
 
 namespace redlease::inline v0::detail {
 
-// Combines the answers of several servers that report the lease as held. Returns the holder that most of them name.
+// Combines the replies of several servers that report the lease as held. Returns the holder that most of them name.
 // `remaining` is the time until `needed` of these servers are free. `Held`: Busy or LeaseInfo. `same`: whether two
 // answers name the same holder.
 template <class Held, class Same>

@@ -16,11 +16,11 @@ Result<LeaseInfo> merged(std::vector<Result<LeaseInfo>> each, const QuorumNodes&
   NodeErrors errors(nodes);
   for (std::size_t i = 0; i < each.size(); ++i) {
     if (!each[i].has_value()) {
-      ballot.saw(i, Ballot::Vote::unavailable);
+      ballot.record(i, Ballot::Vote::unavailable);
       errors.set(i, each[i].error());
       continue;
     }
-    ballot.saw(i, Ballot::Vote::yes);
+    ballot.record(i, Ballot::Vote::yes);
     known.push_back(&each[i].value());
     if (known.back()->held) held.push_back(known.back());
   }

@@ -24,7 +24,7 @@ constexpr int holds_after = 6;
 constexpr std::int64_t max_ahead_micros = 10'000;
 
 // Reads the fence, if the lease was granted.
-bool is_grant_answer(const Reply& reply, std::int64_t& fence) noexcept {
+bool is_grant_reply(const Reply& reply, std::int64_t& fence) noexcept {
   const long long code = reply.elements > 0 ? reply.items[0].integer : 0;
   return (code == 1 && has_shape(reply, "ittt") && (fence = to_number(reply.items[1].text)) > 0) ||
          (code == 0 && has_shape(reply, "iitt")) || (code == -1 && has_shape(reply, "it")) ||
@@ -90,7 +90,7 @@ class AcquireAttempt {
   // False: it came too late by the server's clock, and was not executed.
   bool on_result(FanOut::Result& result) {
     std::int64_t fence = 0;
-    if (!understood(result, [&fence](const Reply& reply) { return is_grant_answer(reply, fence); })) {
+    if (!understood(result, [&fence](const Reply& reply) { return is_grant_reply(reply, fence); })) {
       round.on_failure(result.index, failure_of(result), result.delivery == Delivery::in_doubt);
       return true;
     }
@@ -99,7 +99,7 @@ class AcquireAttempt {
       case 1: on_granted(result, static_cast<FencingToken>(fence)); break;
       case 0:
         busy_[result.index] = busy_of(result.reply);
-        round.votes.saw_busy(result.index, std::hash<std::string_view>{}(items[3].text), result.received_at);
+        round.votes.on_busy(result.index, std::hash<std::string_view>{}(items[3].text), result.received_at);
         break;
       case -1: result.node->on_server_time(result, to_number(items[1].text)); return false;
       default: round.on_failure(result.index, no_higher_fence(result.server), false);
@@ -122,7 +122,7 @@ class AcquireAttempt {
           now + std::chrono::microseconds(std::clamp<std::int64_t>(fence_time - server_time, 0, max_ahead_micros));
       fence_reached_at_ = std::min(fence_reached_at_.value_or(reached), reached);
     }
-    round.votes.saw_granted(result.index, fence, now, fence_time);
+    round.votes.on_granted(result.index, fence, now, fence_time);
   }
 
   QuorumServers& servers_;
@@ -130,7 +130,7 @@ class AcquireAttempt {
   const Deadline deadline_;
   const std::int64_t proposed_time_;
   std::optional<Deadline> fence_reached_at_;
-  std::array<Busy, most_nodes> busy_{};
+  std::array<Busy, max_nodes> busy_{};
   bool quarantined_{false};  // a server grants nothing because it has started lately
 };
 

@@ -67,7 +67,7 @@ Task<std::vector<Result<LeaseInfo>>> QuorumBackend::inspect_each(std::string_vie
 
 Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limits& limits) {
   if (auto error = refusal(limits)) co_return named("inspect", key, *std::move(error));
-  auto each = co_await inspect_each(key, limits, VoteCount::Until::most);
+  auto each = co_await inspect_each(key, limits, VoteCount::Until::all_but_stragglers);
   co_return merged(std::move(each), nodes_, key);
 }
 
@@ -81,8 +81,8 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, const Limits
     return vote_of_result(broken, why);
   };
   VoteCount votes(servers_);
-  co_await vote(votes, encode, judge, VoteCount::Until::most, limits);
-  if (votes.ballot().carried()) co_return Result<bool>(removed);
+  co_await vote(votes, encode, judge, VoteCount::Until::all_but_stragglers, limits);
+  if (votes.ballot().has_majority()) co_return Result<bool>(removed);
   co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
 }
 
@@ -99,7 +99,7 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
   };
   VoteCount votes(servers_);
   co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
-  if (votes.ballot().carried()) co_return Fenced{true, fence};
+  if (votes.ballot().has_majority()) co_return Fenced{true, fence};
   if (votes.ballot().refused()) co_return Fenced{false, highest};
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
 }
@@ -114,7 +114,7 @@ Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
   };
   VoteCount votes(servers_);
   co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
-  if (votes.ballot().carried()) co_return Unit{};
+  if (votes.ballot().has_majority()) co_return Unit{};
   co_return votes.error("answered");
 }
 

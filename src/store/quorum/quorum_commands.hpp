@@ -26,7 +26,7 @@ void encode_quorum_renew(Encoder&, Millis retention, const RenewRequest&, const 
 struct QuorumRelease {
   std::string key, token;
   Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant
-  bool notifies{true};                      // waiters are told that the lease may be free
+  bool notifies{true};                      // waiters are notified that the lease may be free
   std::optional<Millis> min_hold{};
 };
 void encode_quorum_release(Encoder&, Millis retention, const QuorumRelease&);

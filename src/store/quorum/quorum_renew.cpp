@@ -51,7 +51,7 @@ struct RenewalJudge {
 
   QuorumServers& servers;
   bool taken{false};
-  std::array<FencingToken, most_nodes> granted_since{};  // to another client, by a server that lacks the lease
+  std::array<FencingToken, max_nodes> granted_since{};  // to another client, by a server that lacks the lease
 };
 
 }  // namespace
@@ -76,7 +76,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
   VoteCount votes(servers_);
   co_await votes.count(requests, judge);
 
-  if (!votes.ballot().carried()) {
+  if (!votes.ballot().has_majority()) {
     // What a minority still has is of no use to anybody. But after late replies, a later renewal may have kept the
     // lease.
     const bool superseded =
@@ -130,8 +130,8 @@ Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Limits& li
     const Deadline now = loop().cached_now();
     Renewal renewal = unless_forgotten(decode_adopt(result), nodes_.quarantined(result.index, now));
     taken = taken || renewal.cause == LossCause::taken;
-    if (renewal.outcome == RenewOutcome::renewed) return round.votes.saw_granted(result.index, *renewal.fence, now);
-    if (renewal.outcome == RenewOutcome::lost) return round.votes.saw_busy(result.index, 0, now);
+    if (renewal.outcome == RenewOutcome::renewed) return round.votes.on_granted(result.index, *renewal.fence, now);
+    if (renewal.outcome == RenewOutcome::lost) return round.votes.on_busy(result.index, 0, now);
     round.on_failure(result.index, std::move(renewal.error), renewal.outcome == RenewOutcome::unknown);
   };
   co_await round.run(encode, count, false);

@@ -32,7 +32,7 @@ std::vector<Endpoint> checked(std::vector<Endpoint> servers) {
                     "comma ends a URL only before a scheme such as redis://)",
                     servers.size()));
   }
-  if (servers.size() > most_nodes) refuse("has at most 15 servers");
+  if (servers.size() > max_nodes) refuse("has at most 15 servers");
   if (servers.size() % 2 == 0) {
     refuse(
         fmt::format("needs an odd number of servers, and this names {}: the last one makes it slower and outlasts no "

@@ -58,12 +58,12 @@ Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {
     FanOut::Result* const result = co_await requests.next(give_up);
     if (result == nullptr) break;
     Error why;
-    ballot_.saw(result->index, judge(*result, why));
+    ballot_.record(result->index, judge(*result, why));
     if (why.code) errors_.set(result->index, std::move(why));
 
     const std::size_t replies = ballot_.count(Ballot::Vote::yes) + ballot_.count(Ballot::Vote::no);
-    if (until == Until::most && replies >= ballot_.majority())
-      give_up = std::min(give_up, patience_until(begun, loop_.now()));
+    if (until == Until::all_but_stragglers && replies >= ballot_.majority())
+      give_up = std::min(give_up, straggler_deadline(begun, loop_.now()));
   }
 }
 

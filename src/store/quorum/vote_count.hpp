@@ -23,7 +23,7 @@ class NodeErrors {
 
  private:
   const QuorumNodes& nodes_;
-  std::array<Error, most_nodes> errors_{};
+  std::array<Error, max_nodes> errors_{};
 };
 
 // The votes on one request, with their errors.
@@ -32,9 +32,9 @@ class VoteCount {
   // Turns a result into a vote. Unless that is `yes` or `no`, it sets the error.
   using Judge = FunctionRef<Ballot::Vote(FanOut::Result&, Error& why)>;
   enum class Until : std::uint8_t {
-    majority,  // of votes that agree
-    most,      // have replied, and those that have not are much slower than a majority
-    all,       // have replied
+    majority,            // of votes that agree
+    all_but_stragglers,  // have replied, and those that have not are much slower than a majority
+    all,                 // have replied
   };
 
   explicit VoteCount(QuorumServers& servers) noexcept

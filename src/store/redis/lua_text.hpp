@@ -26,10 +26,10 @@ call('HDEL',seen_key,token)
 end
 busy=function(remaining,who,now,now_text)
 if how=='l' then return leave() or {BUSY,remaining,who} end
-local own_entry,arrival,lifetime,inbox=ARGV[8],ARGV[9],ARGV[10],ARGV[11]
+local own_entry,arrival,lifetime,channel_id=ARGV[8],ARGV[9],ARGV[10],ARGV[11]
 local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
 local other_form=string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')
-if inbox=='-' then own_entry,other_form=other_form,own_entry end
+if channel_id=='-' then own_entry,other_form=other_form,own_entry end
 local place=arrival
 local moves=other_form~=own_entry
 if arrival=='0' then
@@ -57,13 +57,13 @@ local written=call('HSET',seen_key,token,string.format('%.0f',now/1000+lifetime)
 if type(written)=='number' then call('PEXPIRE',seen_key,queue_life) end
 end
 local ahead=call('ZRANK',queue_key,own_entry)
-local heard=1
-if inbox~='-' then
-local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..inbox)
-heard=numsub.err and -1 or numsub[2]>0 and 1 or 0
-if how=='p' and heard~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then heard=-2 end
+local subscribed=1
+if channel_id~='-' then
+local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..channel_id)
+subscribed=numsub.err and -1 or numsub[2]>0 and 1 or 0
+if how=='p' and subscribed~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then subscribed=-2 end
 end
-return {BUSY,remaining,who,now_text,type(ahead)=='number' and ahead or 0,arrival,heard}
+return {BUSY,remaining,who,now_text,type(ahead)=='number' and ahead or 0,arrival,subscribed}
 end
 end
 if holder and holder~=token then
@@ -117,7 +117,7 @@ else
 local waiters=call('ZCARD',queue_key)
 if waiters~=0 and type(waiters)=='number' then
 local asker=token
-local next_holder,next_ttl,searched,unheard
+local next_holder,next_ttl,searched,notify_failed
 local seen_of,alive_until
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
@@ -126,7 +126,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -154,8 +154,8 @@ call('HDEL',seen_key,waiter)
 end
 if alive_until then alive=alive_until>=now/1000 end
 end
-local channel='redlease:inbox:'..inbox
-local numsub=alive and inbox~='-' and call('PUBSUB','NUMSUB',channel)
+local channel='redlease:inbox:'..channel_id
+local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
 local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
@@ -185,12 +185,12 @@ break
 end
 if subscribers then
 if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,unheard=until_it_asks,true
+next_ttl,notify_failed=until_it_asks,true
 call('PEXPIRE',key,next_ttl)
 end
-elseif inbox~='-' then
+elseif channel_id~='-' then
 call('PUBLISH',channel,waiter)
-unheard=true
+notify_failed=true
 end
 next_holder,searched=who,true
 break
@@ -236,7 +236,7 @@ if set.err then return {REFUSED,'SET',set.err,key} end
 end
 return fence_text..' '..now_text
 )lua";
-inline constexpr std::string_view acquire_sha = "7fca18144feaa6ee6cc21643716dca6c82e5c148";
+inline constexpr std::string_view acquire_sha = "712bf5dc8bfd52c8eb24fa4bce536de784492328";
 
 inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
 local call=redis.pcall
@@ -303,7 +303,7 @@ if not token then return 0 end
 if #token==0 or #token>256 then return {NO_TOKEN,#token} end
 local meta,seconds,now,now_text
 local asker=false
-local next_holder,next_ttl,searched,unheard
+local next_holder,next_ttl,searched,notify_failed
 local seen_of,alive_until
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
@@ -312,7 +312,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -340,8 +340,8 @@ call('HDEL',seen_key,waiter)
 end
 if alive_until then alive=alive_until>=now/1000 end
 end
-local channel='redlease:inbox:'..inbox
-local numsub=alive and inbox~='-' and call('PUBSUB','NUMSUB',channel)
+local channel='redlease:inbox:'..channel_id
+local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
 local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
@@ -371,12 +371,12 @@ break
 end
 if subscribers then
 if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,unheard=until_it_asks,true
+next_ttl,notify_failed=until_it_asks,true
 call('PEXPIRE',key,next_ttl)
 end
-elseif inbox~='-' then
+elseif channel_id~='-' then
 call('PUBLISH',channel,waiter)
-unheard=true
+notify_failed=true
 end
 next_holder,searched=who,true
 break
@@ -401,9 +401,9 @@ call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or ret
 end
 end
 end
-return unheard and 2 or 1
+return notify_failed and 2 or 1
 )lua";
-inline constexpr std::string_view break_sha = "6fb23a4d39423f2d503f572573994695427d26ab";
+inline constexpr std::string_view break_sha = "94f00a6ed4c58033004faad400834d49e0baaeee";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
 local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
@@ -764,7 +764,7 @@ local keys,args=KEYS,ARGV
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
 local token,retention,own_entry,min_hold=args[1],args[2],args[3],args[4]
 local holder=call('GET',key)
-local answer,stands=1,false
+local reply,stands=1,false
 local ends_in=not holder and 0
 if holder==token then
 if min_hold then
@@ -777,7 +777,7 @@ if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
 since,mark=string.match(meta,'^(%d+)([ -])',since_at)
 end
 if mark=='-' then
-answer,stands=3,true
+reply,stands=3,true
 elseif min_hold~='0' then
 local time=call('TIME')
 if time.err then return {REFUSED,'TIME',time.err,key} end
@@ -791,16 +791,16 @@ local holder_at=since_at+#since
 call('SET',meta_key,string.sub(meta,1,holder_at - 1)..'-'..string.sub(meta,holder_at+1),'KEEPTTL')
 end
 stands,ends_in=true,left
-local told=0
+local notified=0
 for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,inbox=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
-local heard=waiter and inbox~='-' and call('PUBLISH','redlease:inbox:'..inbox,waiter) or 0
-if type(heard)=='table' then
-answer=2
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+local receivers=waiter and channel_id~='-' and call('PUBLISH','redlease:inbox:'..channel_id,waiter) or 0
+if type(receivers)=='table' then
+reply=2
 break
 end
-told=told+heard
-if told>2 then break end
+notified=notified+receivers
+if notified>2 then break end
 end
 end
 end
@@ -808,7 +808,7 @@ end
 if not stands then
 local meta,seconds,now,now_text
 local asker=false
-local next_holder,next_ttl,searched,unheard
+local next_holder,next_ttl,searched,notify_failed
 local seen_of,alive_until
 for _=1,512 do
 local first=call('ZPOPMIN',queue_key)
@@ -817,7 +817,7 @@ if not entry then
 searched=true
 break
 end
-local waiter,granted_ttl,lifetime,floor,inbox,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if waiter==asker then
 searched=true
 break
@@ -845,8 +845,8 @@ call('HDEL',seen_key,waiter)
 end
 if alive_until then alive=alive_until>=now/1000 end
 end
-local channel='redlease:inbox:'..inbox
-local numsub=alive and inbox~='-' and call('PUBSUB','NUMSUB',channel)
+local channel='redlease:inbox:'..channel_id
+local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
 local subscribers=numsub and not numsub.err and numsub[2]
 if alive and subscribers~=0 then
 local clock=now+seconds*(1048576 - 1000000)
@@ -876,19 +876,19 @@ break
 end
 if subscribers then
 if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,unheard=until_it_asks,true
+next_ttl,notify_failed=until_it_asks,true
 call('PEXPIRE',key,next_ttl)
 end
-elseif inbox~='-' then
+elseif channel_id~='-' then
 call('PUBLISH',channel,waiter)
-unheard=true
+notify_failed=true
 end
 next_holder,searched=who,true
 break
 end
 end
 end
-if unheard then answer=2 end
+if notify_failed then reply=2 end
 if not next_holder then
 local deleted=call('DEL',key)
 if deleted~=1 and type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
@@ -921,11 +921,11 @@ return {REFUSED,'ZREM',removed.err,queue_key}
 end
 call('HDEL',seen_key,token)
 end
-if holder==token then return answer end
+if holder==token then return reply end
 if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
 return holder and -1 or 0
 )lua";
-inline constexpr std::string_view release_sha = "61d8a4f6c94199a55c2535edd7040b9f8155dc25";
+inline constexpr std::string_view release_sha = "362f701d13af89cc1e68524d3532c1d882b63841";
 
 inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
 local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]

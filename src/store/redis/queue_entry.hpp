@@ -1,5 +1,5 @@
 #pragma once
-// The texts that this side and the scripts exchange: a holder, an entry of the queue, a message to a waiter's inbox.
+// The texts that this side and the scripts exchange: a holder, an entry of the queue, a message to a waiter's channel.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -38,22 +38,23 @@ inline std::string who_asks(const AcquireRequest& request) {
 
 // A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was given back.
 struct HolderText {
-  explicit HolderText(std::string_view told) noexcept
-      : who(shown_holder(told.substr(std::min<std::size_t>(1, told.size())))), given_back(told.starts_with('-')) {}
+  explicit HolderText(std::string_view encoded) noexcept
+      : who(shown_holder(encoded.substr(std::min<std::size_t>(1, encoded.size())))),
+        given_back(encoded.starts_with('-')) {}
   std::string_view who;
   bool given_back;  // released, but busy until its min_hold is over
 };
 
-// "token ttl lifetime floor inbox host:pid label". `inbox`: "-" for none.
+// "token ttl lifetime floor channel_id host:pid label". `channel_id`: "-" for none.
 struct QueueEntry {
   static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
-                    std::string_view inbox) {
+                    std::string_view channel_id) {
     const Decimal ttl(request.ttl.count());
     const Decimal lives(lifetime.count());
     const Decimal floor(request.floor ? static_cast<std::int64_t>(*request.floor) : 0);
     entry.clear();
     for (const std::string_view part :
-         {token, std::string_view(ttl), std::string_view(lives), std::string_view(floor), inbox, request.holder}) {
+         {token, std::string_view(ttl), std::string_view(lives), std::string_view(floor), channel_id, request.holder}) {
       entry.append(part).append(" ");
     }
     entry.append(request.label);
@@ -67,9 +68,9 @@ struct QueueEntry {
 
 // "fence time": the lease was granted to whoever asked, at this server time (microseconds).
 struct GrantText {
-  explicit GrantText(std::string_view told) noexcept
-      : fence(number_in<std::int64_t>(take_word(told)).value_or(0)),
-        server_time(number_in<std::int64_t>(told).value_or(0)) {}
+  explicit GrantText(std::string_view encoded) noexcept
+      : fence(number_in<std::int64_t>(take_word(encoded)).value_or(0)),
+        server_time(number_in<std::int64_t>(encoded).value_or(0)) {}
   // Both numbers are there, and nothing else.
   bool valid() const noexcept {
     return fence > 0 && fence <= largest_number && server_time > 0 && server_time <= largest_number;

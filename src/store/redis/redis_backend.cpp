@@ -87,7 +87,7 @@ Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& do
     const Released withdrawn = co_await withdraw(request.key, request.token, doubt, limits);
     if (nothing_left(withdrawn.outcome)) {
       error->detail += "; the lease was given back";
-      if (is_passing(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
+      if (is_transient(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
       co_return std::move(outcome);
     }
     error->detail += fmt::format("; and giving the lease back failed: {}", withdrawn.error.detail);

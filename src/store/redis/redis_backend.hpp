@@ -30,7 +30,7 @@ class RedisBackend final : public ServerBackend {
   // In redis_queue.cpp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
   bool has_queue() const noexcept override { return true; }
   bool attach(Waiter&) override;
-  Task<WaitReply> request(Waiter&, Ask, Millis lifetime, const Limits&) override;
+  Task<WaitReply> request(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
   Task<Subscribed> subscribe(Waiter&, const Limits&) override;
 
  private:
@@ -43,7 +43,7 @@ class RedisBackend final : public ServerBackend {
   Task<Attempt> try_acquire(const AcquireRequest&, const WaiterWords*, Doubt&, std::uint64_t behind, const Limits&);
   Connection* connection_of(std::string_view key, const Doubt&);
   void on_queued(Waiter&, const Attempt&, bool probed);
-  // Tells the observer, once, that waiters cannot be notified, and why.
+  // Notifies the observer, once, that waiters cannot be notified, and why.
   void report_polling(const Node&, const Error&) noexcept;
 
   const std::unique_ptr<Router> router_;

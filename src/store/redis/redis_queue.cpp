@@ -91,20 +91,20 @@ Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
   co_return result;
 }
 
-Task<WaitReply> RedisBackend::request(Waiter& waiter, Ask how, Millis lifetime, const Limits& limits) {
-  if (waiter.queue_refused) how = Ask::once;
+Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
+  if (waiter.queue_refused) how = QueueMode::once;
   Doubt& doubt = waiter.doubt;
   const std::string_view channel = waiter.mailbox ? std::string_view(channel_of(waiter)->subscription.name()) : "-";
-  if (how == Ask::queue || how == Ask::reserve) {
+  if (how == QueueMode::queue || how == QueueMode::reserve) {
     waiter.in_queue = true;
     QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel);
   }
-  const bool probe = how == Ask::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
-  const WaiterWords words{how == Ask::last ? "l"
-                          : probe          ? "p"
-                                           : "q",
-                          doubt.queue_entry, waiter.arrival, lifetime, how == Ask::queue ? channel : "-"};
-  const WaiterWords* const as_waiter = how == Ask::once ? nullptr : &words;
+  const bool probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
+  const WaiterWords words{how == QueueMode::last ? "l"
+                          : probe                ? "p"
+                                                 : "q",
+                          doubt.queue_entry, waiter.arrival, lifetime, how == QueueMode::queue ? channel : "-"};
+  const WaiterWords* const as_waiter = how == QueueMode::once ? nullptr : &words;
 
   // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
   const std::uint64_t behind = doubt.connection != waiter.followed ? doubt.connection : 0;
@@ -132,26 +132,26 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, Ask how, Millis lifetime, 
     co_return WaitReply{std::move(outcome)};
   }
   waiter.in_doubt = false;
-  waiter.in_queue = attempt.reply.place.has_value();
+  waiter.in_queue = attempt.reply.position.has_value();
   if (waiter.in_queue) on_queued(waiter, attempt, probe);
-  co_return WaitReply{std::move(outcome), attempt.reply.place};
+  co_return WaitReply{std::move(outcome), attempt.reply.position};
 }
 
 void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt, bool probed) {
-  const QueuePlace& place = *attempt.reply.place;
+  const QueuePosition& position = *attempt.reply.position;
   Node& node = *attempt.node;
   waiter.arrival = attempt.reply.arrival;
   if (ChannelMailbox* const mailbox = channel_of(waiter); mailbox != nullptr && mailbox->subscribed) {
     if (!mailbox->subscription.is_at(node.subscriber)) {
       mailbox->subscription.close(false);  // the slot has moved
-    } else if (!place.heard && mailbox->subscription.is_active()) {
+    } else if (!position.subscribed && mailbox->subscription.is_active()) {
       node.subscriber.disconnect();
     }
   }
-  if (probed && place.heard && !place.must_poll) next_probe_ = loop().cached_now() + probe_interval;
-  if (place.must_poll || attempt.reply.subscribers_unknown) {
-    const std::string_view why = place.must_poll ? "refuses PUBLISH in scripts, so waiters poll for their turn"
-                                                 : "does not tell whether a waiter can be reached (PUBSUB NUMSUB)";
+  if (probed && position.subscribed && !position.must_poll) next_probe_ = loop().cached_now() + probe_interval;
+  if (position.must_poll || attempt.reply.subscribers_unknown) {
+    const std::string_view why = position.must_poll ? "refuses PUBLISH in scripts, so waiters poll for their turn"
+                                                    : "does not tell whether a waiter can be reached (PUBSUB NUMSUB)";
     report_polling(
         node, named("acquire", waiter.request.key, {Errc::denied, fmt::format("{} {}", node.commands.server(), why)}));
   }

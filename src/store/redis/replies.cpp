@@ -16,13 +16,13 @@ namespace {
 void read_place(AcquireReply& busy, const Reply& reply, Deadline sent) {
   const auto& items = reply.items;
   busy.server_time = to_number(items[3].text);
-  busy.place = QueuePlace{.remaining = std::get<Busy>(busy.outcome).remaining,
-                          .ahead = static_cast<std::size_t>(std::max(items[4].integer, 0LL)),
-                          .foreign = items[2].text.empty(),
-                          .heard = items[6].integer != 0,
-                          .sent = sent,
-                          .server_time = busy.server_time,
-                          .must_poll = items[6].integer == -2};
+  busy.position = QueuePosition{.remaining = std::get<Busy>(busy.outcome).remaining,
+                                .ahead = static_cast<std::size_t>(std::max(items[4].integer, 0LL)),
+                                .foreign = items[2].text.empty(),
+                                .subscribed = items[6].integer != 0,
+                                .sent = sent,
+                                .server_time = busy.server_time,
+                                .must_poll = items[6].integer == -2};
   busy.arrival = to_number(items[5].text);
   busy.subscribers_unknown = items[6].integer == -1;
 }

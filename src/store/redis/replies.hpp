@@ -13,7 +13,7 @@ struct AcquireReply {
   Acquisition outcome;          // a Doubtful's `doubt` is not filled in
   std::int64_t server_time{0};  // in microseconds; 0: the server did not say
   // If a waiter finds the lease busy: its position, and its arrival by the server's clock.
-  std::optional<QueuePlace> place{};
+  std::optional<QueuePosition> position{};
   std::int64_t arrival{0};
   bool subscribers_unknown{false};  // the server does not say whether the waiter is subscribed
   bool queue_refused{false};        // see Waiter

@@ -1,4 +1,4 @@
-// Name servers that are slow, fail, rotate their answers or change them.
+// Name servers that are slow, fail, rotate their replies or change them.
 #include <dlfcn.h>
 #include <netdb.h>
 
@@ -45,10 +45,10 @@ extern "C" int getaddrinfo(const char* __restrict node, const char* __restrict s
   const bool literals_only = hints != nullptr && (hints->ai_flags & AI_NUMERICHOST) != 0;
   if (node == nullptr || literals_only || !std::string_view(node).starts_with("dns-test"))
     return real(node, service, hints, found);
-  const Record answer = name_server.next_answer();
-  std::this_thread::sleep_for(answer.delay);
-  if (answer.error != 0) return answer.error;
-  for (const std::string& address : answer.addresses) {
+  const Record reply = name_server.next_answer();
+  std::this_thread::sleep_for(reply.delay);
+  if (reply.error != 0) return reply.error;
+  for (const std::string& address : reply.addresses) {
     if (const int error = real(address.c_str(), service, hints, found); error != 0) return error;
     while (*found != nullptr) found = &(*found)->ai_next;
   }

@@ -3,13 +3,13 @@
 -- KEYS: lease, meta, queue, seen
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label", retention in ms
 --   of a waiter also: how ("q": take a place, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
---   its arrival in server microseconds (0: now), for how many ms the place is good, its inbox ("-": none)
--- Answers: "fence now"                 granted, by this request or an earlier one. A text: an array costs the server 2 µs more
+--   its arrival in server microseconds (0: now), for how many ms the place is good, its channel ID ("-": none)
+-- Replies: "fence now"                 granted, by this request or an earlier one. A text: an array costs the server 2 µs more
 --   {0, remaining ms, holder}         busy. Holder: " host:pid label"; "-host:pid label" if the lease was given back
 --                                     and stands only for its min_hold; "" if it is none of ours
---   {0, remaining ms, holder, now, waiters ahead, arrival, heard}
---                                     busy, and queued. Heard: 1 the inbox can be reached, 0 it cannot, -1 unknown,
---                                     -2 PUBLISH is refused
+--   {0, remaining ms, holder, now, waiters ahead, arrival, subscribed}
+--                                     busy, and queued. Subscribed: 1 its channel has a subscriber, 0 it has none,
+--                                     -1 unknown, -2 PUBLISH is refused
 --   {-1, now}                         too late; nothing was done
 --   {-2, command, error, key}         the server refused a command
 --   {-3}                              there is no higher fence
@@ -33,15 +33,15 @@ if how then
 
   busy = function(remaining, who, now, now_text)
     if how == 'l' then return leave() or {BUSY, remaining, who} end
-    local own_entry, arrival, lifetime, inbox = ARGV[8], ARGV[9], ARGV[10], ARGV[11]
+    local own_entry, arrival, lifetime, channel_id = ARGV[8], ARGV[9], ARGV[10], ARGV[11]
     -- insert queue_life
-    -- A token has one place in the queue, in one of two forms: with its inbox, or with "-" instead.
+    -- A token has one place in the queue, in one of two forms: with its channel ID, or with "-" instead.
     local other_form = string.gsub(own_entry, '^(%S+ %d+ %d+ %d+) %S+', '%1 -')
-    if inbox == '-' then own_entry, other_form = other_form, own_entry end
+    if channel_id == '-' then own_entry, other_form = other_form, own_entry end
     local place = arrival
     local moves = other_form ~= own_entry
     if arrival == '0' then
-      -- If the answer to its first request was lost, the waiter may already be in the queue, in either form.
+      -- If the reply to its first request was lost, the waiter may already be in the queue, in either form.
       local found = moves and call('ZSCORE', queue_key, other_form)
       moves = found ~= false
       place = type(found) == 'string' and found or now_text
@@ -69,13 +69,13 @@ if how then
       if type(written) == 'number' then call('PEXPIRE', seen_key, queue_life) end
     end
     local ahead = call('ZRANK', queue_key, own_entry)
-    local heard = 1
-    if inbox ~= '-' then
-      local numsub = call('PUBSUB', 'NUMSUB', 'redlease:inbox:' .. inbox)
-      heard = numsub.err and -1 or numsub[2] > 0 and 1 or 0
-      if how == 'p' and heard ~= 0 and type(call('PUBLISH', 'redlease:inbox:probe', '')) == 'table' then heard = -2 end
+    local subscribed = 1
+    if channel_id ~= '-' then
+      local numsub = call('PUBSUB', 'NUMSUB', 'redlease:inbox:' .. channel_id)
+      subscribed = numsub.err and -1 or numsub[2] > 0 and 1 or 0
+      if how == 'p' and subscribed ~= 0 and type(call('PUBLISH', 'redlease:inbox:probe', '')) == 'table' then subscribed = -2 end
     end
-    return {BUSY, remaining, who, now_text, type(ahead) == 'number' and ahead or 0, arrival, heard}
+    return {BUSY, remaining, who, now_text, type(ahead) == 'number' and ahead or 0, arrival, subscribed}
   end
 end
 

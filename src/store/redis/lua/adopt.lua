@@ -1,7 +1,7 @@
--- Renews a lease whose token another process handed on, and tells its fence.
+-- Renews a lease whose token another process handed on, and reports its fence.
 --
 -- KEYS: lease, meta. ARGV: token, ttl in ms, retention in ms
--- Answers: {1, fence} renewed; {0} gone; {-1} taken; {-2, command, error, key} the server refused a command;
+-- Replies: {1, fence} renewed; {0} gone; {-1} taken; {-2, command, error, key} the server refused a command;
 --   {-3} there is no higher fence
 local REFUSED, NO_FENCE = -2, -3
 local call = redis.pcall

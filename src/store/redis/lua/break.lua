@@ -1,7 +1,7 @@
 -- Takes a lease from whoever holds it and grants it to the next waiter.
 --
 -- KEYS: lease, meta, queue, seen. ARGV: retention in ms
--- Answers: 1 removed; 2 removed, and a waiter could not be told; 0 nothing was there; {-4, bytes} the value is no owner
+-- Replies: 1 removed; 2 removed, and a waiter could not be notified; 0 nothing was there; {-4, bytes} the value is no owner
 --   token; {-2, command, error, key} the server refused a command
 local REFUSED, NO_TOKEN = -2, -4
 local call = redis.pcall
@@ -21,4 +21,4 @@ if not next_holder then
   local ends_in = 0
   -- insert expire_meta
 end
-return unheard and 2 or 1
+return notify_failed and 2 or 1

@@ -1,7 +1,7 @@
 -- Writes a value unless a newer fence was there.
 --
 -- KEYS: resource. ARGV: fence, value
--- Answers: {1, fence} written; {0, fence} refused, with the newer fence; {-4} the key holds something else;
+-- Replies: {1, fence} written; {0, fence} refused, with the newer fence; {-4} the key holds something else;
 --   {-2, command, error, key} the server refused a command
 local WRITTEN, STALE, REFUSED, OTHER = 1, 0, -2, -4
 local call, key, fence = redis.pcall, KEYS[1], ARGV[1]

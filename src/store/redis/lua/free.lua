@@ -1,7 +1,7 @@
 -- Frees a lease and hands it to nobody: for when only its own key can be reached.
 --
 -- KEYS: lease. ARGV: token
--- Answers: 1 released; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
+-- Replies: 1 released; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call, key = redis.pcall, KEYS[1]
 local holder = call('GET', key)

@@ -1,7 +1,7 @@
--- Tells all that is known of a lease.
+-- Reports all that is known of a lease.
 --
 -- KEYS: lease, meta, queue
--- Answers: {held (1 or 0), remaining ms, last fence, granted at ("" if unknown), now, holder as acquire tells it, waiters,
+-- Replies: {held (1 or 0), remaining ms, last fence, granted at ("" if unknown), now, holder as acquire reports it, waiters,
 --   {entry, arrival, ...} of the first 100 waiters}; times in server microseconds
 --   {-2, command, error, key} the server refused a command
 local REFUSED = -2

@@ -3,8 +3,8 @@
 -- KEYS: lease, meta
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label",
 --   the proposed time of the fence in server microseconds, the same for all servers (0: unknown), retention in ms
--- Answers: {1, fence, now, time}         granted. The final fence must not be older than this time (0: granted before)
---   {0, remaining ms, holder, token}     busy. Holder: as acquire tells it; the beginning of its token
+-- Replies: {1, fence, now, time}         granted. The final fence must not be older than this time (0: granted before)
+--   {0, remaining ms, holder, token}     busy. Holder: as acquire reports it; the beginning of its token
 --   {-1, now}                            too late; nothing was done
 --   {-2, command, error, key}            the server refused a command
 --   {-3}                                 there is no higher fence

@@ -1,7 +1,7 @@
 -- Takes a lease at one server of a quorum from whoever holds it. Its next renewal does not put it back.
 --
 -- KEYS: lease, meta. ARGV: retention in ms
--- Answers: 1 removed; 0 nothing was there; {-4, bytes} the value is no owner token; {-2, command, error, key} the server
+-- Replies: 1 removed; 0 nothing was there; {-4, bytes} the value is no owner token; {-2, command, error, key} the server
 --   refused a command
 local REFUSED, NO_TOKEN = -2, -4
 local call = redis.pcall

@@ -2,7 +2,7 @@
 -- holders could get one fence.
 --
 -- KEYS: lease, meta. ARGV: token, fence
--- Answers: {1, fence} the fence stored now; {0} gone; {-1} taken; {-2, command, error, key} the server refused a command
+-- Replies: {1, fence} the fence stored now; {0} gone; {-1} taken; {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
 local key, meta_key, token, wanted = KEYS[1], KEYS[2], ARGV[1], ARGV[2]

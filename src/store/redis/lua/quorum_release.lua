@@ -3,7 +3,7 @@
 -- KEYS: lease, meta
 -- ARGV: token; "1" if an earlier request of this token may still be on its way; "1" to tell those who wait;
 --   retention in ms; min_hold in ms ("": none)
--- Answers: 1 released; 2 released, and announced to waiters;
+-- Replies: 1 released; 2 released, and announced to waiters;
 --   3 released before, and stands only for its min_hold; 0 gone; -1 taken;
 --   {-2, command, error, key} the server refused a command
 local REFUSED = -2

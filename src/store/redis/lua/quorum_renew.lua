@@ -1,12 +1,12 @@
 -- Lengthens a lease at one server of a quorum. If the server does not have the lease, it puts it back with its fence,
--- unless it has granted it to another client since. That client may have got no majority. So the answer names the fence
+-- unless it has granted it to another client since. That client may have got no majority. So the reply names the fence
 -- of that grant. Once a majority has confirmed the lease, the caller asks again with that fence. After yet another
 -- grant, the lease is not put back.
 --
 -- KEYS: lease, meta
 -- ARGV: token, ttl in ms, fence (0: do not put it back), not-after in server microseconds, "host:pid label",
 --   ms since the grant, "1" if the lease may have a min_hold, retention in ms
--- Answers: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
+-- Replies: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
 --   {0, now, fence} gone, and another was granted it since, with this fence; {-2, command, error, key} the server
 --   refused a command
 local REFUSED = -2

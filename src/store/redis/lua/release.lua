@@ -4,7 +4,7 @@
 -- ARGV: token, retention in ms
 --   of a waiter also: its entry in the queue (else "")
 --   with min_hold also: that in ms. 0: release at once, unless it was released with a min_hold before
--- Answers: 1 released; 2 released, and a waiter could not be told; 3 it was given back before, and stands only for its
+-- Replies: 1 released; 2 released, and a waiter could not be notified; 3 it was given back before, and stands only for its
 --   min_hold; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call = redis.pcall
@@ -13,7 +13,7 @@ local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
 local token, retention, own_entry, min_hold = args[1], args[2], args[3], args[4]
 
 local holder = call('GET', key)
-local answer, stands = 1, false
+local reply, stands = 1, false
 -- In how many ms the name is free; false: this call does not decide that. A lease that has expired is cleaned up too.
 local ends_in = not holder and 0
 if holder == token then
@@ -22,7 +22,7 @@ if holder == token then
     if type(meta) == 'table' then meta = false end
     -- insert remembered
     if mark == '-' then
-      answer, stands = 3, true
+      reply, stands = 3, true
     elseif min_hold ~= '0' then
       -- What is left of the minimum is counted from the grant; if meta has forgotten that, from now.
       local time = call('TIME')
@@ -40,16 +40,16 @@ if holder == token then
         stands, ends_in = true, left
         -- Nobody who waits knows yet that the key ends sooner. The first are told to ask: more than one, since the first
         -- may leave or die before that, and no more than three, however many wait.
-        local told = 0
+        local notified = 0
         for _, entry in ipairs(call('ZRANGE', queue_key, 0, 15)) do
-          local waiter, inbox = string.match(entry, '^(%S+) %d+ %d+ %d+ (%S+)')
-          local heard = waiter and inbox ~= '-' and call('PUBLISH', 'redlease:inbox:' .. inbox, waiter) or 0
-          if type(heard) == 'table' then
-            answer = 2
+          local waiter, channel_id = string.match(entry, '^(%S+) %d+ %d+ %d+ (%S+)')
+          local receivers = waiter and channel_id ~= '-' and call('PUBLISH', 'redlease:inbox:' .. channel_id, waiter) or 0
+          if type(receivers) == 'table' then
+            reply = 2
             break
           end
-          told = told + heard
-          if told > 2 then break end
+          notified = notified + receivers
+          if notified > 2 then break end
         end
       end
     end
@@ -59,7 +59,7 @@ if holder == token then
     local meta, seconds, now, now_text
     local asker = false
     -- insert hand_over
-    if unheard then answer = 2 end
+    if notify_failed then reply = 2 end
     if not next_holder then
       local deleted = call('DEL', key)
       if deleted ~= 1 and type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end
@@ -78,6 +78,6 @@ end
 if own_entry and own_entry ~= '' then
   -- insert leave_queue
 end
-if holder == token then return answer end
+if holder == token then return reply end
 if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
 return holder and -1 or 0

@@ -2,7 +2,7 @@
 --
 -- KEYS: lease. ARGV: token, ttl in ms
 --   to keep meta alive also: the key meta, and the retention in ms
--- Answers: 1 renewed; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
+-- Replies: 1 renewed; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
 local REFUSED = -2
 local call, key, ttl = redis.pcall, KEYS[1], ARGV[2]
 local holder = call('GET', key)

@@ -1,4 +1,4 @@
--- Frees the key, and tells those who wait how many they are. Each asks after a random pause, which grows with that.
+-- Frees the key, and tells those who wait how many they are. Each asks after a random backoff, which grows with that.
 local deleted = call('DEL', key)
 if type(deleted) == 'table' then return {REFUSED, 'DEL', deleted.err, key} end
 local channel = 'redlease:inbox:free:' .. key

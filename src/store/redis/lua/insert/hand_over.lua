@@ -1,12 +1,12 @@
--- Grants the lease to the first waiter that can be told, or that will ask for it soon. Waiters that are dead or cannot
--- hear are dropped from the queue, at most 512 in one call. The waiter's fence is in meta before the key holds its
--- token, and it is told last.
+-- Grants the lease to the first waiter that can be notified, or that will ask for it soon. Waiters that are dead or cannot
+-- be reached are dropped from the queue, at most 512 in one call. The waiter's fence is in meta before the key holds its
+-- token, and it is notified last.
 --
 -- Needs: token, whose own entry is dropped; asker, whose turn ends the search (false: nobody's does, and the key
 -- still holds token); retention; now, now_text, seconds and meta, which are read here if now is nil and somebody waits.
 -- Gives: next_holder and next_ttl, if a waiter got the lease; searched, unless 512 were dropped and more may wait;
--- unheard, if that waiter could not be told.
-local next_holder, next_ttl, searched, unheard
+-- notify_failed, if that waiter could not be notified.
+local next_holder, next_ttl, searched, notify_failed
 local seen_of, alive_until
 for _ = 1, 512 do
   local first = call('ZPOPMIN', queue_key)
@@ -15,7 +15,7 @@ for _ = 1, 512 do
     searched = true
     break
   end
-  local waiter, granted_ttl, lifetime, floor, inbox, who = string.match(entry, '^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  local waiter, granted_ttl, lifetime, floor, channel_id, who = string.match(entry, '^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
   if waiter == asker then
     searched = true
     break
@@ -43,8 +43,8 @@ for _ = 1, 512 do
       end
       if alive_until then alive = alive_until >= now / 1000 end
     end
-    local channel = 'redlease:inbox:' .. inbox
-    local numsub = alive and inbox ~= '-' and call('PUBSUB', 'NUMSUB', channel)
+    local channel = 'redlease:inbox:' .. channel_id
+    local numsub = alive and channel_id ~= '-' and call('PUBSUB', 'NUMSUB', channel)
     local subscribers = numsub and not numsub.err and numsub[2]
     if alive and subscribers ~= 0 then
       -- insert next_fence
@@ -62,13 +62,13 @@ for _ = 1, 512 do
       end
       if subscribers then
         if type(call('PUBLISH', channel, waiter .. ' ' .. fence_text .. ' ' .. now_text .. ' ' .. key)) ~= 'number' then
-          next_ttl, unheard = until_it_asks, true
+          next_ttl, notify_failed = until_it_asks, true
           call('PEXPIRE', key, next_ttl)
         end
-      elseif inbox ~= '-' then
+      elseif channel_id ~= '-' then
         -- The server does not say whether anybody listens: this is a mere hint to ask.
         call('PUBLISH', channel, waiter)
-        unheard = true
+        notify_failed = true
       end
       next_holder, searched = who, true
       break

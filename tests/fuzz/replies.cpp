@@ -1,0 +1,133 @@
+// What each command makes of a reply. Whatever a server or a proxy says, an error never counts as a grant, a renewal or
+// a release, and each failure says why.
+#include <memory>
+#include <optional>
+#include <variant>
+
+#include "fuzz/fuzz.hpp"
+#include "fuzz/server.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "store/quorum/quorum_backend.hpp"
+#include "store/redis/replica_acks.hpp"
+#include "store/redis/replies.hpp"
+
+using namespace redlease;
+using namespace redlease::detail;
+using fuzz::check;
+
+namespace {
+
+constexpr std::string_view key = "job", token = "0123456789abcdef.1";
+
+void check_failure(const Error& error) { check(error.code && !error.detail.empty(), "a failure says why"); }
+
+template <class T>
+void check_result(const Result<T>& result, bool error_reply) {
+  check(!error_reply || !result.has_value(), "an error is no answer");
+  if (!result.has_value()) check_failure(result.error());
+}
+
+void check_renewal(const Renewal& renewal, Deadline sent, bool error_reply) {
+  if (renewal.outcome == RenewOutcome::renewed) {
+    check(!error_reply && renewal.counted_from == sent, "a renewal counts from when it was sent");
+    check(!renewal.fence || *renewal.fence > FencingToken{0}, "a fence is above 0");
+  } else if (renewal.outcome == RenewOutcome::lost) {
+    check(renewal.cause.has_value(), "a loss has a cause");
+  } else {
+    check_failure(renewal.error);
+  }
+}
+
+void check_released(const Released& released, bool error_reply) {
+  if (released.outcome == ReleaseOutcome::released) {
+    check(!error_reply, "an error is no release");
+  } else if (released.outcome == ReleaseOutcome::not_held) {
+    check(released.cause.has_value(), "a loss has a cause");
+  } else {
+    check_failure(released.error);
+  }
+}
+
+void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_reply) {
+  if (const auto* granted = std::get_if<Granted>(&outcome)) {
+    check(!error_reply, "an error is no grant");
+    check(granted->fence > FencingToken{0} && granted->counted_from == sent, "a grant has a fence and a beginning");
+  } else if (const auto* busy = std::get_if<Busy>(&outcome)) {
+    check(!busy->remaining || *busy->remaining >= Millis(0), "no time is left, or some");
+  } else if (const auto* doubtful = std::get_if<Doubtful>(&outcome)) {
+    check(doubtful->error.code == Errc::unknown_outcome, "a doubt is called one");
+    check_failure(doubtful->error);
+  } else {
+    check_failure(std::get<Error>(outcome));
+  }
+}
+
+// All three servers of a quorum give these replies to scripts, and repeat the last one.
+void use_quorum(std::string_view lines, bool error_reply) {
+  static const auto servers = parse_quorum("quorum:redis://a,redis://b,redis://c");
+  const auto server = [lines, reply = std::string()](std::string_view command) mutable -> std::string {
+    if (command == "TIME") return fuzz::replies_in("[\n$1700000000\n$0\n]");
+    if (!command.starts_with("EVAL")) return "+OK\r\n";
+    if (!lines.empty()) reply = fuzz::take_reply(lines);
+    return reply;
+  };
+  const ManualClock clock;
+  const auto call = [&](auto start) {
+    fuzz::FakeSystem system(server);
+    const Limits limits = system.limits();
+    QuorumBackend backend(system.loop(), std::make_shared<Quorum>(servers, Millis(0)), {&clock, Millis(600'000)},
+                          "quorum");
+    return system.loop().run([&] { return start(backend, limits); });
+  };
+  // A request may be sent again after an error, and get the next reply.
+  fuzz::take_reply(lines);
+  const bool only_errors = error_reply && lines.empty();
+
+  const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
+  Doubt doubt;
+  const auto acquire = [&](Backend& backend, const Limits& limits) { return backend.acquire(request, doubt, limits); };
+  check_acquisition(call(acquire), clock.now(), only_errors);
+  const RenewRequest adoption{.key = key, .token = token, .ttl = request.ttl, .adopt = true};
+  const auto adopt = [&](Backend& backend, const Limits& limits) { return backend.renew(adoption, limits); };
+  check_renewal(call(adopt), clock.now(), only_errors);
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
+  const std::string_view lines = fuzz::text_of(data, size);
+  const auto reply = fuzz::first_reply(lines);
+  if (!reply) return 0;
+  const bool error_reply = reply->is_error();
+  const Deadline sent = LeaseClock::now();
+  Response response;
+  const auto make_response = [&]() -> Response& {
+    response = {
+        .delivery = Delivery::replied, .reply = *reply, .server = "server", .received_at = sent, .counted_from = sent};
+    interpret_error(response);
+    return response;
+  };
+  const AcquireReply acquired = decode_acquire(make_response());
+  check_acquisition(acquired.outcome, sent, error_reply);
+  // The server's time decides until when it executes the next request.
+  ServerClock clock;
+  clock.on_sample(sent, sent, acquired.server_time);
+  check(clock.upper_bound(sent + Millis(1'000)) > 0, "a server's time is after its epoch");
+  use_quorum(lines, error_reply);
+  check_renewal(decode_renew(make_response()), sent, error_reply);
+  check_renewal(decode_adopt(make_response()), sent, error_reply);
+  for (const ReleaseKind kind : {ReleaseKind::release, ReleaseKind::withdraw}) {
+    check_released(decode_release(make_response(), kind), error_reply);
+  }
+  check_result(decode_break(make_response()), error_reply);
+  check_result(decode_fenced_set(make_response()), error_reply);
+  const auto info = decode_inspect(make_response());
+  check_result(info, error_reply);
+  if (info.has_value()) check(info.value().queue.size() == info.value().waiting.size(), "both lists are one queue");
+  for (const Acks acks : {Acks{1, false}, Acks{1, true}}) {
+    const auto too_few = too_few_acks(*reply, acks, "server");
+    check(too_few || !error_reply, "an error is no acknowledgement");
+    if (too_few) check_failure(*too_few);
+  }
+  return 0;
+}

@@ -1,0 +1,159 @@
+// Answers that come when the deadline has passed, and requests that the server executes after the release.
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "promise_support.hpp"
+#include "redlease/metrics.hpp"
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/manual_clock.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+class LateAnswer : public ::testing::Test {
+ protected:
+  // Time passes while the store does this.
+  void take_for(std::string_view what, LeaseClock::duration time) {
+    store->behind = [=, this](std::string_view verb) {
+      if (verb == what) clock.advance(time);
+    };
+  }
+
+  ManualClock clock;
+  const std::shared_ptr<SpyStore> store{std::make_shared<SpyStore>(std::make_shared<MemoryStore>(clock))};
+  Client client{store, {.clock = &clock}};
+};
+
+TEST_F(LateAnswer, OfARenewalDoesNotReviveALeaseWhoseDeadlineHasPassed) {
+  Lease lease = taken(client, "key", {.ttl = 10s});
+  clock.advance(5s);
+  take_for("renew", 6s);
+  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
+  EXPECT_FALSE(lease.held());
+  EXPECT_EQ(lease.loss(), LossCause::deadline);
+}
+
+// The server may say that another holds it now. That is due to the deadline, and not to anybody who took it away.
+TEST_F(LateAnswer, OfAReleaseSaysThatTheDeadlineHasPassed) {
+  for (const auto& [late, cause] : {std::pair(4s, LossCause::gone), std::pair(6s, LossCause::deadline)}) {
+    Lease lease = taken(client, "key", {.ttl = 10s});
+    clock.advance(5s);
+    ASSERT_TRUE(client.break_lease("key").value());
+    take_for("release", late);
+    EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
+    EXPECT_EQ(lease.loss(), cause);
+  }
+}
+
+TEST_F(LateAnswer, OfAReleaseCountsTheLeaseAsHeldNoLonger) {
+  const auto metrics = std::make_shared<Metrics>();
+  Client counted(store, {.observer = metrics, .clock = &clock});
+  for (const auto late : {4s, 6s}) {
+    Lease lease = taken(counted, "key", {.ttl = 10s});
+    clock.advance(5s);
+    ASSERT_TRUE(client.break_lease("key").value());
+    take_for("release", late);
+    EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
+  }
+  const MetricsSnapshot seen = metrics->snapshot();
+  EXPECT_EQ(seen.held, 0);
+  EXPECT_EQ(seen.hold_time.count, 2U);
+  EXPECT_EQ(seen.release_failed, 2U);
+  EXPECT_EQ(seen.lost_gone, 1U) << "the other may only have expired, when its work was over";
+}
+
+// The holder looks at the clock, and before it goes on, the Renewer learns that the lease is gone, and the deadline
+// passes.
+TEST(LossOfAGuard, HasOneCauseThoughItIsHeardWhileTheHolderLooks) {
+  struct : Clock {
+    Deadline now() const noexcept override {
+      if (std::this_thread::get_id() == holder && meanwhile) std::exchange(meanwhile, nullptr)();
+      return time.now();
+    }
+    ManualClock time;
+    mutable std::function<void()> meanwhile;
+    const std::thread::id holder{std::this_thread::get_id()};
+  } clock;
+  std::atomic<bool> lost{false};
+  Client client(std::make_shared<MemoryStore>(clock), {.clock = &clock});
+  const LeaseGuard guard(client, "key", {.ttl = 10s, .on_lost = [&](LossCause) { lost = true; }});
+  clock.meanwhile = [&] {
+    EXPECT_TRUE(client.break_lease("key").value());
+    clock.time.advance(5s);
+    EXPECT_TRUE(eventually([&] { return lost.load(); }));
+    clock.time.advance(5s);
+  };
+  EXPECT_EQ(guard.loss(), LossCause::gone);
+  EXPECT_EQ(guard.loss(), LossCause::gone);
+}
+
+// The first renewal of an adopted lease has no earlier deadline.
+TEST_F(LateAnswer, OfAnAdoptionIsNoLeaseIfItsOwnDeadlineHasPassed) {
+  Lease giver = taken(client, "key", {.ttl = 10s});
+  giver.abandon();
+  class SlowAdoption final : public SpyStore {
+   public:
+    SlowAdoption(std::shared_ptr<LeaseStore> to, ManualClock& clock) : SpyStore(std::move(to)), clock_(clock) {}
+    Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
+      Renewal renewal = SpyStore::adopt(key, token, ttl, limits);
+      renewal.counted_from = clock_.now();
+      clock_.advance(11s);
+      return renewal;
+    }
+
+   private:
+    ManualClock& clock_;
+  };
+  Client slow(std::make_shared<SlowAdoption>(store, clock), {.clock = &clock});
+  Lease lease = slow.adopt("key", giver.token(), {.ttl = 10s});
+  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
+  EXPECT_FALSE(lease.held());
+}
+
+// The call must not last for another op_timeout.
+TEST_F(LateAnswer, OfAnAcquireIsWithdrawnWithinTheLimitOfTheCall) {
+  class SlowGrant final : public SpyStore {
+   public:
+    SlowGrant(std::shared_ptr<LeaseStore> to, ManualClock& clock) : SpyStore(std::move(to)), clock_(clock) {}
+    Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
+      asked = limits.deadline;
+      Acquisition granted = SpyStore::acquire(request, limits);
+      clock_.advance(11s);
+      return granted;
+    }
+    Released release(std::string_view key, std::string_view token, const Limits& limits) override {
+      withdrawn = limits.deadline;
+      return SpyStore::release(key, token, limits);
+    }
+    Deadline asked{}, withdrawn{};
+
+   private:
+    ManualClock& clock_;
+  };
+  const auto slow = std::make_shared<SlowGrant>(store, clock);
+  const AcquireResult result = Client(slow, {.clock = &clock}).try_acquire("key", {.ttl = 10s, .op_timeout = 3s});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::unavailable);
+  EXPECT_EQ(slow->withdrawn, slow->asked);
+}
+
+TEST(LateRequest, ThatIsExecutedAfterTheReleaseIsWithdrawn) {
+  FaultProxy proxy(shared_server().url());
+  RawClient truth(shared_server().url());
+  Client client(proxy.url());
+  ASSERT_TRUE(reachable(client));
+  proxy.cut_after(1, 0);  // for all that the waiter knows, its first request may arrive within the op_timeout
+  Lease lease = lease_of(client.acquire("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
+  const std::string token = lease.token().str();
+  ASSERT_EQ(lease.release(), ReleaseOutcome::released);
+  truth.set("late", token);
+  EXPECT_TRUE(eventually([&] { return !truth.exists("late"); }, 20s));
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,22 @@
+#pragma once
+#include <algorithm>
+#include <chrono>
+
+#include "plan/renewal_plan.hpp"
+
+namespace redlease::testing_support {
+using namespace detail;
+
+using namespace std::chrono_literals;
+using Step = RenewalPlan::Step;
+using Span = LeaseClock::duration;
+
+inline constexpr Deadline start = Deadline{} + 1h;  // what the first deadline counts from
+
+inline RenewalConfig config(Millis ttl = 10s) {
+  return {.ttl = ttl, .margin = Span(ttl) / 100 + 2ms, .op_timeout = std::clamp<Millis>(ttl / 3, 1ms, 1s)};
+}
+inline Deadline full(const RenewalConfig& t, Deadline from = start) { return from + t.ttl - t.margin; }
+inline RenewalPlan fresh(const RenewalConfig& t, std::uint64_t seed = 1) { return {t, full(t), seed}; }
+
+}  // namespace redlease::testing_support

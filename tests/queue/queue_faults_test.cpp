@@ -1,0 +1,261 @@
+// Failing servers: nothing is done by halves, and nobody loses its place.
+#include <thread>
+
+#include "queue_at_server.hpp"
+
+namespace redlease {
+using namespace detail;
+namespace {
+
+using namespace testing_support;
+
+class QueueTrouble : public QueueTest {
+ protected:
+  void expect_not_ready(const Error& error, const std::string& word) {
+    EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
+    EXPECT_TRUE(contains(error.detail, word)) << error.detail;
+  }
+  Error refused_try() {
+    const Acquisition outcome = store.acquire({.key = key, .token = "t", .ttl = 30s, .holder = "host:2"}, ample());
+    if (const auto* error = std::get_if<Error>(&outcome)) return *error;
+    throw std::runtime_error("the try was answered");
+  }
+  // While the server refuses to write: release and break do nothing, a waiter that asks gets the error, and nobody is
+  // lost.
+  template <class Refuse, class Allow>
+  void expect_nothing_is_changed_while(Refuse refuse, Allow allow, const std::string& word) {
+    hold();
+    TestWaiter a(store, key, "a"), b(store, key, "b"), late(store, key, "late");
+    a.enqueue();
+    b.enqueue();
+    late.subscribe();
+    const std::vector<std::string> before = members();
+    refuse();
+    const Released released = store.release(key, "holder", ample());
+    const auto broken = store.break_lease(key, ample());
+    const WaitReply again = a.ask();
+    const WaitReply first = late.ask();
+    const std::string still = holder();
+    const std::vector<std::string> after = members();
+    allow();
+    EXPECT_EQ(released.outcome, ReleaseOutcome::unavailable);
+    expect_not_ready(released.error, word);
+    ASSERT_FALSE(broken.has_value());
+    expect_not_ready(broken.error(), word);
+    for (const WaitReply* reply : {&again, &first}) {
+      const auto* error = std::get_if<Error>(&reply->outcome);
+      ASSERT_NE(error, nullptr) << describe(*reply);
+      expect_not_ready(*error, word);
+    }
+    EXPECT_EQ(still, "holder");
+    EXPECT_EQ(after, before);
+    EXPECT_EQ(release(), ReleaseOutcome::released);
+    EXPECT_EQ(holder(), a.token());
+    EXPECT_TRUE(a.receive());
+  }
+};
+
+TEST_F(QueueTrouble, AReplicaHandsNothingOverAndLosesNobody) {
+  expect_nothing_is_changed_while(
+      [&] {
+        truth.command({"REPLICAOF", "127.0.0.1", "1"});
+      },
+      [&] {
+        truth.command({"REPLICAOF", "NO", "ONE"});
+      },
+      "READONLY");
+}
+
+TEST_F(QueueTrouble, AServerWithTooFewReplicasHandsNothingOverAndLosesNobody) {
+  expect_nothing_is_changed_while([&] { truth.config_set("min-replicas-to-write", "1"); },
+                                  [&] { truth.config_set("min-replicas-to-write", "0"); }, "NOREPLICAS");
+}
+
+TEST_F(QueueTrouble, WithoutMemoryAReleaseStillHandsOver) {
+  hold();
+  TestWaiter a(store, key, "a"), b(store, key, "b");
+  a.enqueue();
+  b.enqueue();
+  truth.config_set("maxmemory", "1");
+  const ReleaseOutcome first = release();
+  const std::string second_holder = holder();
+  const ReleaseOutcome second = release(a.token());
+  const std::string third_holder = holder();
+  const ReleaseOutcome third = release(b.token());
+  truth.config_set("maxmemory", "0");
+  EXPECT_EQ(first, ReleaseOutcome::released);
+  EXPECT_EQ(second_holder, a.token());
+  EXPECT_EQ(second, ReleaseOutcome::released);
+  EXPECT_EQ(third_holder, b.token());
+  EXPECT_EQ(third, ReleaseOutcome::released);
+  EXPECT_FALSE(truth.exists(key));
+  EXPECT_TRUE(a.receive());
+  EXPECT_TRUE(b.receive());
+}
+
+TEST_F(QueueTrouble, WithoutMemoryATryIsNotReadyAndOnlyWhoWaitsAlreadyHasAPlace) {
+  hold();
+  TestWaiter a(store, key, "a"), late(store, key, "late");
+  a.enqueue();
+  late.subscribe();
+  truth.config_set("maxmemory", "1");
+  const WaitReply again = a.ask();
+  const WaitReply first = late.ask();
+  const std::vector<std::string> after = members();
+  late.steps().leave(ample());
+  truth.command({"DEL", key, queue});
+  const Error refused = refused_try();
+  truth.config_set("maxmemory", "0");
+  EXPECT_EQ(only<Queued>(again).position.ahead, 0U);
+  expect_not_ready(only<Error>(first), "OOM");
+  EXPECT_EQ(after.size(), 1U);
+  expect_not_ready(refused, "OOM");
+  EXPECT_FALSE(truth.exists(key));
+}
+
+TEST_F(QueueTrouble, WithoutMemoryAWaiterThatStillAsksCountsAsAlive) {
+  hold();
+  const RawAcquire old{.token = "old", .arrival = seconds_ago(60), .life = "15000"};
+  ask(old);
+  truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
+  truth.config_set("maxmemory", "1");
+  ask(old);
+  release();
+  truth.config_set("maxmemory", "0");
+  EXPECT_EQ(holder(), "old");
+}
+
+TEST_F(QueueTrouble, AnAskThatTheServerReadsTooLateGrantsNothingAndQueuesNothing) {
+  const std::string late = seconds_ago(1);
+  const RawReply free = ask({.token = "w", .not_after = late});
+  EXPECT_EQ(free.elements.at(0).integer, -1);
+  EXPECT_FALSE(truth.exists(key));
+  EXPECT_FALSE(truth.exists(meta));
+  hold();
+  const RawReply busy = ask({.token = "w", .not_after = late});
+  EXPECT_EQ(busy.elements.at(0).integer, -1);
+  EXPECT_FALSE(truth.exists(queue));
+  TestWaiter a(store, key, "a");
+  a.enqueue();
+  truth.del(key);
+  EXPECT_EQ(ask({.token = "w", .not_after = late}).elements.at(0).integer, -1);
+  EXPECT_FALSE(truth.exists(key));
+  EXPECT_EQ(members().size(), 1U);
+  EXPECT_EQ(ask({.token = "w", .not_after = std::to_string(server_now() + 60'000'000)}).elements.at(0).integer, 0);
+}
+
+// Asks with little time through something that delays it until the request is too old.
+template <class Delay, class GoOn>
+void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
+  delay();
+  const WaitReply reply = waiter.steps().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  const Deadline refused_after = waiter.steps().doubt().refused_after;
+  ASSERT_LT(refused_after, deadline_in(5s));
+  std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
+  go_on();
+}
+
+TEST_F(QueueTrouble, AnAskBehindAStoppedServerQueuesAndGrantsNothing) {
+  hold();
+  TestWaiter a(store, key, "a");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));
+  const TestWaiter other(store, key, "other");
+  ask_too_late(
+      a, [&] { server.pause(); }, [&] { server.resume(); });
+  EXPECT_EQ(truth.command({"PING"}).text, "PONG");
+  EXPECT_TRUE(members().empty());
+  // The next request goes behind the old one on the same connection, so that was answered.
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_LE(a.steps().doubt().refused_after, LeaseClock::now());
+}
+
+TEST_F(QueueTrouble, AnAskThatWasDelayedOnTheWayQueuesAndGrantsNothing) {
+  FaultProxy proxy(server.url());
+  RedisStore behind(parse_endpoint(proxy.url()));
+  hold();
+  TestWaiter a(behind, key, "a");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));  // the newest connection is now the one for requests
+  const std::uint64_t before = proxy.newest().down;
+  ask_too_late(
+      a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
+  ASSERT_TRUE(eventually([&] { return proxy.newest().down > before; })) << "it was answered";
+  EXPECT_TRUE(members().empty());
+  release();
+  EXPECT_FALSE(truth.exists(key));
+}
+
+TEST_F(QueueTrouble, AnAskWhoseAnswerIsLateKeepsItsPlaceAndTheNextFindsIt) {
+  FaultProxy proxy(server.url());
+  RedisStore behind(parse_endpoint(proxy.url()));
+  hold();
+  TestWaiter a(behind, key, "a"), b(store, key, "b");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));
+  proxy.withhold_replies();
+  const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  b.enqueue();
+  proxy.heal();
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  const Tokens in_order{a.token(), b.token()};
+  EXPECT_EQ(queued_tokens(), in_order);
+}
+
+// As when a firewall has forgotten the connection: nobody is notified, and a new one works.
+TEST_F(QueueTrouble, AWaiterLeavesAConnectionThatStaysSilent) {
+  FaultProxy proxy(server.url());
+  RedisStore behind(parse_endpoint(proxy.url()));
+  TestWaiter a(behind, key, "a");
+  ASSERT_TRUE(behind.ping(ample()).has_value());
+  Faults silent;
+  silent.up.withhold = true;
+  proxy.on_newest(silent);
+  for (int i = 0; i < 2; ++i) {
+    const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(100ms), {}});
+    ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  }
+  only<Granted>(a.ask());
+  EXPECT_GT(a.steps().doubt().refused_after, LeaseClock::now()) << "the first two may still arrive";
+}
+
+TEST_F(QueueTrouble, AfterAScriptFlushAtAnyMomentAllGoesOn) {
+  const auto flush = [&] { EXPECT_EQ(truth.command({"SCRIPT", "FLUSH"}).text, "OK"); };
+  flush();
+  hold();
+  TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
+  flush();
+  a.enqueue();
+  b.enqueue();
+  flush();
+  c.enqueue();
+  flush();
+  EXPECT_EQ(release(), ReleaseOutcome::released);
+  EXPECT_TRUE(a.receive());
+  flush();
+  EXPECT_EQ(c.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
+  flush();
+  EXPECT_TRUE(store.break_lease(key, ample()).value());
+  EXPECT_TRUE(b.receive());
+  flush();
+  EXPECT_EQ(store.inspect(key, ample()).value().waiters, 0U);
+}
+
+TEST_F(QueueTrouble, WithoutScriptLoadAllWorks) {
+  RedisServer old({"rename-command SCRIPT \"\""});
+  RedisStore at_old(parse_endpoint(old.url()));
+  ASSERT_TRUE(std::holds_alternative<Granted>(at_old.acquire({.key = key, .token = "first", .ttl = 60s}, ample())));
+  TestWaiter a(at_old, key, "a"), b(at_old, key, "b");
+  a.enqueue();
+  EXPECT_EQ(b.enqueue().position.ahead, 1U);
+  EXPECT_EQ(at_old.release(key, "first", ample()).outcome, ReleaseOutcome::released);
+  EXPECT_TRUE(a.receive());
+  EXPECT_EQ(at_old.inspect(key, ample()).value().label, "a");
+  EXPECT_EQ(b.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
+  EXPECT_EQ(at_old.release(key, a.token(), ample()).outcome, ReleaseOutcome::released);
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,357 @@
+// What the program hands in (functions, and what they captured): where it runs and where it dies.
+#include <deque>
+#include <latch>
+
+#include "handed_in.hpp"
+#include "process/in_child.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
+#include "short_memory.hpp"
+#include "support/sanitized.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+// Something that an on_lost captures: counts what is done to it on the thread that renews.
+class Captured {
+ public:
+  explicit Captured(std::atomic<int>& misplaced, Millis dies_for = 0ms) : misplaced_(misplaced), dies_for_(dies_for) {}
+  Captured(const Captured& other) : misplaced_(other.misplaced_), dies_for_(other.dies_for_) { look(); }
+  Captured& operator=(const Captured&) = delete;
+  ~Captured() {
+    look();
+    pause_for(dies_for_);
+  }
+  void look() const { misplaced_ += on_the_thread_that_renews(); }
+
+ private:
+  std::atomic<int>& misplaced_;
+  const Millis dies_for_;
+};
+
+TEST(WhatAnOnLostCaptured, NeverDiesOnTheThreadThatRenews) {
+  constexpr int crowd = 100;
+  for (int round = 0; round < 10; ++round) {
+    std::atomic<int> misplaced{0}, over{0};
+    ManualClock clock;
+    std::vector<std::optional<LeaseGuard>> guards(crowd);
+    {
+      Client client("memory:", {.clock = &clock});
+      for (int i = 0; i < crowd; ++i) {
+        LeaseOptions options = watched(10s);
+        options.on_lost = [&guards, &over, i, captured = Captured(misplaced)](LossCause) {
+          captured.look();
+          guards[static_cast<std::size_t>(i)].reset();  // from now on nobody but the caller knows of this function
+          ++over;
+        };
+        guards[static_cast<std::size_t>(i)].emplace(client, "lease " + std::to_string(i), options);
+      }
+      clock.advance(10s);
+      ASSERT_TRUE(eventually([&] { return over == crowd; }));
+    }
+    ASSERT_EQ(misplaced, 0) << "in round " << round;
+  }
+}
+
+TEST(WhatAnOnLostCaptured, MayTakeLongToDieWhileOthersAreRenewed) {
+  unless_stalled(100ms, []() -> std::string {
+    std::atomic<int> misplaced{0}, over{0};
+    std::atomic<bool> all_taken{false};
+    Client client("memory:");
+    const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
+    std::vector<std::optional<LeaseGuard>> guards(40);
+    for (std::size_t i = 0; i < guards.size(); ++i) {
+      LeaseOptions options = watched(300ms);
+      options.on_lost = [&, i, captured = std::make_shared<Captured>(misplaced, 1'500ms)](LossCause) {
+        while (!all_taken) pause_for(1ms);
+        guards[i].reset();
+        ++over;
+      };
+      guards[i].emplace(guarded(client, "lease " + std::to_string(i), options));
+    }
+    all_taken = true;
+    const Stopwatch watch;
+    while (watch.elapsed_ms() < 2'500ms) {
+      if (!other.held()) return "the other was lost";
+      pause_for(5ms);
+    }
+    return over == 40 && misplaced == 0 ? "" : "not told, or where it should not be";
+  });
+}
+
+// An object of a thread's own, which takes long to die.
+struct SlowToGo {
+  static inline std::atomic<int> going{0}, gone{0};
+  bool used{false};
+  ~SlowToGo() {
+    if (!used) return;
+    ++going;
+    pause_for(2s);
+    ++gone;
+  }
+};
+thread_local SlowToGo slow_to_go;
+
+TEST(AThreadThatRanAnOnLost, MayTakeLongToEndWhileOthersAreRenewedAndLost) {
+  const auto before = threads();
+  unless_stalled(100ms, []() -> std::string {
+    SlowToGo::going = SlowToGo::gone = 0;
+    Client client("memory:");
+    const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
+    LeaseOptions options = watched(50ms);
+    options.on_lost = [](LossCause) { slow_to_go.used = true; };
+    const LeaseGuard first = guarded(client, "first", options);
+    if (!eventually([] { return SlowToGo::going == 1; })) return "the thread never ends";
+    LossRecorder loss;
+    options.on_lost = loss.recorder();
+    const LeaseGuard second = guarded(client, "second", options);
+    while (SlowToGo::gone == 0) {
+      if (!other.held()) return "the other was lost";
+      pause_for(5ms);
+    }
+    return fault_of("the second on_lost", loss.at, second.deadline(), 500ms);
+  });
+  EXPECT_EQ(SlowToGo::gone, SlowToGo::going) << "it outlives its Client";
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+}
+
+TEST(OnLost, MayOwnTheLastReferenceToItsClientWhileManyOthersAreLost) {
+  const auto before = threads();
+  for (int round = 0; round < 20; ++round) {
+    ManualClock clock;
+    std::atomic<bool> ended{false};
+    std::atomic<int> loss{0};
+    std::vector<std::optional<LeaseGuard>> guards(21);
+    std::shared_ptr<Client> client(new Client("memory:", {.clock = &clock}), [&](Client* last) {
+      delete last;
+      ended = true;
+    });
+    for (std::size_t i = 0; i < guards.size(); ++i) {
+      LeaseOptions options = watched(10s);
+      options.on_lost = [&guards, &loss, i, owner = i == 0 ? client : nullptr](LossCause) {
+        guards[i].reset();
+        ++loss;
+      };
+      guards[i].emplace(*client, "lease " + std::to_string(i), options);
+    }
+    client.reset();
+    clock.advance(10s);
+    ASSERT_TRUE(eventually([&] { return ended && loss == 21; })) << loss;
+  }
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+}
+
+TEST(OnLost, WaitsForAThreadWhereNoneCanBeStartedNow) {
+  ManualClock clock;
+  Client client("memory:", {.clock = &clock});
+  std::atomic<int> loss{0}, misplaced{0};
+  std::atomic<bool> busy{false}, go_on{false};
+  // One thread stands by for losses. The first keeps it, and no other can be started to stand by.
+  LeaseOptions options = watched(5s);
+  options.on_lost = [&](LossCause) {
+    busy = true;
+    EXPECT_TRUE(eventually([&] { return go_on.load(); }));
+  };
+  const LeaseGuard first = guarded(client, "first", options);
+  options = watched(10s);
+  options.on_lost = [&](LossCause) {
+    misplaced += on_the_thread_that_renews();
+    ++loss;
+  };
+  const LeaseGuard second = guarded(client, "second", options);
+  ShortMemory memory(ShortMemory::For::the_library, 1, 1min);
+  clock.advance(5s);
+  ASSERT_TRUE(eventually([&] { return busy.load(); }));
+  clock.advance(5s);
+  ASSERT_TRUE(eventually([&] { return second.loss() && memory.came(); }));
+  pause_for(50ms);
+  EXPECT_EQ(loss, 0);
+  memory.end();
+  EXPECT_TRUE(eventually([&] { return loss == 1; }));
+  EXPECT_EQ(misplaced, 0);
+  go_on = true;
+}
+
+enum class By { stop_token, on_lost };
+class AmongManyThatAreToldOfALoss : public ::testing::TestWithParam<By> {};
+INSTANTIATE_TEST_SUITE_P(By, AmongManyThatAreToldOfALoss, ::testing::Values(By::stop_token, By::on_lost),
+                         [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
+
+TEST_P(AmongManyThatAreToldOfALoss, AnyMayDestroyTheClient) {
+  constexpr int crowd = 200;  // more than are told at once
+  const auto before = threads();
+  for (int round = 0; round < 5; ++round) {
+    ManualClock clock;
+    std::atomic<Client*> client{new Client("memory:", {.clock = &clock})};
+    std::atomic<int> over{0};
+    const auto act = [&] {
+      delete client.exchange(nullptr);
+      ++over;
+    };
+    std::vector<LeaseGuard> guards;
+    std::vector<std::unique_ptr<std::stop_callback<std::function<void()>>>> stops;
+    for (int i = 0; i < crowd; ++i) {
+      LeaseOptions options = watched(10s);
+      if (GetParam() == By::on_lost) options.on_lost = [act](LossCause) { act(); };
+      guards.emplace_back(*client.load(), "lease " + std::to_string(i), options);
+      if (GetParam() == By::stop_token) {
+        stops.push_back(std::make_unique<std::stop_callback<std::function<void()>>>(guards.back().stop_token(), act));
+      }
+    }
+    clock.advance(10s);
+    // Those that the Renewer had not come to are told by whoever asks.
+    ASSERT_TRUE(eventually([&] {
+      for (const LeaseGuard& guard : guards) (void)guard.held();
+      return over == crowd;
+    })) << over;
+  }
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+}
+
+// Leases that are lost at the same moment, whose on_lost all go on at the same time. Left behind where they wait for
+// ever, since whoever ended them would as well.
+struct Ring {
+  explicit Ring(int size, int clients_wanted) : loss(size), guards(static_cast<std::size_t>(size)) {
+    for (int i = 0; i < clients_wanted; ++i)
+      clients.emplace_back(std::in_place, "memory:", ClientOptions{.clock = &clock});
+  }
+
+  // `act(i)` is called when all have been told.
+  void lose_all(const std::function<void(std::size_t)>& act) {
+    for (std::size_t i = 0; i < guards.size(); ++i) {
+      LeaseOptions options = watched(10s);
+      options.on_lost = [this, act, i](LossCause) {
+        loss.arrive_and_wait();
+        act(i);
+        ++over;
+      };
+      guards[i].emplace(*clients[i % clients.size()], "lease " + std::to_string(i), options);
+    }
+    clock.advance(10s);
+  }
+  std::size_t next(std::size_t i) const { return (i + 1) % guards.size(); }
+
+  ManualClock clock;
+  std::latch loss;
+  std::atomic<int> over{0};
+  std::deque<std::optional<Client>> clients;
+  std::vector<std::optional<LeaseGuard>> guards;
+};
+
+void expect_to_end(std::unique_ptr<Ring> ring) {
+  const int all = static_cast<int>(ring->guards.size());
+  const bool ended = eventually([&] { return ring->over == all; });
+  EXPECT_TRUE(ended) << ring->over << " of " << all;
+  if (!ended) (void)ring.release();
+}
+
+TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEver) {
+  for (const int size : {2, 3, 7}) {
+    for (const int clients : {1, 2}) {
+      SCOPED_TRACE(std::to_string(size) + " guards of " + std::to_string(clients));
+      auto ring = std::make_unique<Ring>(size, clients);
+      ring->lose_all([&ring = *ring](std::size_t i) { ring.guards[ring.next(i)].reset(); });
+      expect_to_end(std::move(ring));
+    }
+  }
+}
+
+TEST(OnLostThatEndEachOthersClients, DoNotWaitForEver) {
+  const auto before = threads();
+  for (int round = 0; round < 20; ++round) {
+    auto ring = std::make_unique<Ring>(3, 3);
+    ring->lose_all([&ring = *ring](std::size_t i) { ring.clients[ring.next(i)].reset(); });
+    expect_to_end(std::move(ring));
+  }
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+}
+
+TEST(OnLostOfWhichOneEndsTheClientAndTheOthersItsGuard, DoNotWaitForEver) {
+  for (int round = 0; round < 20; ++round) {
+    auto ring = std::make_unique<Ring>(2, 1);
+    ring->lose_all([&ring = *ring](std::size_t i) {
+      if (i == 0) {
+        ring.clients[0].reset();
+      } else {
+        ring.guards[0].reset();
+      }
+    });
+    expect_to_end(std::move(ring));
+  }
+}
+
+TEST(OnLostThatEndsAnothersGuard, WaitsForItsOnLostWhereThatDoesNotWaitForIt) {
+  for (int round = 0; round < 5; ++round) {
+    std::atomic<bool> slow_is_over{false}, was_over{false};
+    auto ring = std::make_unique<Ring>(2, 1);
+    ring->lose_all([&, &all = *ring](std::size_t i) {
+      if (i == 0) {
+        all.guards[1].reset();
+        was_over = slow_is_over.load();
+      } else {
+        pause_for(50ms);
+        slow_is_over = true;
+      }
+    });
+    expect_to_end(std::move(ring));
+    EXPECT_TRUE(was_over) << "what it refers to may be gone by now";
+  }
+}
+
+TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEverInAForkedChildThough) {
+#ifdef REDLEASE_THREAD_SANITIZED
+  GTEST_SKIP() << "ThreadSanitizer cannot follow threads of a forked child whose parent had some";
+#endif
+  ManualClock clock;
+  Client client("memory:", {.clock = &clock});
+  std::atomic<bool> loss{false}, go_on{false};
+  LeaseOptions options = watched(10s);
+  options.on_lost = [&](LossCause) {
+    loss = true;
+    while (!go_on) pause_for(1ms);
+  };
+  std::optional<LeaseGuard> guard(guarded(client, "lease", options));
+  clock.advance(10s);
+  ASSERT_TRUE(eventually([&] { return loss.load(); }));
+  const std::jthread waits([&] { guard.reset(); });
+  pause_for(50ms);
+  expect_well_in_child([] {
+    auto ring = std::make_unique<Ring>(3, 1);
+    ring->lose_all([&ring = *ring](std::size_t i) { ring.guards[ring.next(i)].reset(); });
+    require(eventually([&] { return ring->over == 3; }), "they wait for ever");
+  });
+  go_on = true;
+}
+
+// Its Client has ended, so whoever asks is the one that calls on_lost.
+TEST(OnLost, MayEndTheGuardThatIsJustAsked) {
+  std::optional<LeaseGuard> guard;
+  const auto lost = [&] {
+    Client client("memory:");
+    LeaseOptions options = watched(50ms);
+    options.on_lost = [&](LossCause) { guard.reset(); };
+    guard.emplace(guarded(client, "asked", options));
+  };
+  const auto pass = [&] { std::this_thread::sleep_for(guard->deadline() - LeaseClock::now() + 1ms); };
+  lost();
+  pass();
+  EXPECT_FALSE(guard->held());
+  EXPECT_FALSE(guard);
+  lost();
+  pass();
+  try {
+    guard->ensure_held();
+    ADD_FAILURE() << "it is lost";
+  } catch (const LeaseLost& error) {
+    EXPECT_TRUE(contains(error.what(), "asked")) << error.what();
+  }
+  lost();
+  pass();
+  EXPECT_TRUE(guard->stop_token().stop_requested());
+  EXPECT_FALSE(guard);
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,188 @@
+// The renewer's own life: its thread, its Client's end, and that nothing of it is left behind.
+#include <filesystem>
+#include <fstream>
+
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
+#include "support/in_time.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+// How many threads of this process go by that name.
+int threads_named(std::string_view name) {
+  int count = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string line;
+    std::ifstream comm(task.path() / "comm");
+    if (std::getline(comm, line) && line == name) ++count;
+  }
+  return count;
+}
+int renewers() { return threads_named("redlease-renew"); }
+
+class LifeOfAKeeper : public OnItsOwnServer {};
+
+TEST_F(LifeOfAKeeper, TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHangs) {
+  Client client(server.url());
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 50; ++i) {
+    guards.push_back(guarded(client, key + std::to_string(i), {.ttl = 60s, .op_timeout = 500ms}));
+  }
+  {
+    const Stopped stopped(server);
+    const Stopwatch watch;
+    guards.clear();
+    EXPECT_IN_TIME(watch.elapsed_ms(), 1'000ms);
+  }
+  EXPECT_TRUE(eventually([&] {
+    return std::ranges::none_of(truth.keys(), [](const std::string& name) { return name.find("lease:") == name.npos; });
+  })) << "they were not released in the background";
+}
+
+TEST_F(LifeOfAKeeper, BeginsWithTheFirstLeaseAndEndsASecondAfterTheLast) {
+  const auto before = threads();
+  Client client(server.url(), {.observer = events});
+  ASSERT_TRUE(reachable(client));
+  { const Lease unkept = taken(client, key); }
+  EXPECT_EQ(renewers(), 0);
+  std::optional<LeaseGuard> one(guarded(client, key + "1", with_ttl(2s)));
+  EXPECT_TRUE(eventually([] { return renewers() == 1; }));
+  std::optional<LeaseGuard> two(guarded(client, key + "2", with_ttl(2s)));
+  one.reset();
+  pause_for(1'300ms);
+  EXPECT_EQ(renewers(), 1);
+  const Stopwatch watch;
+  two.reset();
+  EXPECT_TRUE(eventually([] { return renewers() == 0; }, 10s));
+  EXPECT_GT(watch.elapsed_ms(), 700ms) << "the next lease would have to start another";
+  EXPECT_TRUE(eventually([&] { return threads() == before; }));
+  const LeaseGuard again = guarded(client, key + "1", with_ttl(2s));
+  const int renewals = events->renewals;
+  EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
+  EXPECT_EQ(renewers(), 1);
+}
+
+// It may be impossible to start a thread when a renewal is due.
+TEST(CustomStore, WorkerThreadRunsForAsLongAsALeaseIsKept) {
+  Client client(std::make_shared<SpyStore>(std::make_shared<MemoryStore>()));
+  for (int i = 0; i < 2; ++i) {
+    std::optional<LeaseGuard> guard(guarded(client, "lease", with_ttl(600s)));
+    pause_for(1'300ms);
+    EXPECT_EQ(threads_named("redlease-store"), 1);
+    guard.reset();
+    EXPECT_TRUE(eventually([] { return threads_named("redlease-store") == 0; }, 10s));
+  }
+}
+
+TEST_F(LifeOfAKeeper, LeavesNeitherThreadsNorDescriptorsHoweverOftenItIsLived) {
+  const auto before_threads = threads();
+  const auto before_files = open_files();
+  {
+    std::atomic<int> cycles{0};
+    std::vector<std::jthread> crew;
+    for (int t = 0; t < 4; ++t) {
+      crew.emplace_back([&, t] {
+        const std::string mine = key + std::to_string(t);
+        while (++cycles < 500) {
+          Client client(t % 2 == 0 ? server.unix_url() : server.url());
+          try {
+            std::optional<LeaseGuard> guard(guarded(client, mine, with_ttl(cycles % 2 == 0 ? 12ms : 600ms)));
+            if (cycles % 3 == 0) (void)guard->stop_token();
+            if (cycles % 16 == 0) pause_for(15ms);
+            if (cycles % 5 == 0) guard.emplace(guarded(client, mine + "too", with_ttl(600ms)));
+          } catch (const AcquireError&) {
+            // So short a ttl may end before it has begun.
+          }
+        }
+      });
+    }
+  }
+  EXPECT_TRUE(eventually([&] { return threads() == before_threads; })) << threads();
+  EXPECT_EQ(open_files(), before_files);
+  EXPECT_TRUE(eventually([&] { return truth.keys(key + "?").empty(); }));
+}
+
+// Nobody watches any more: whoever asks first signals all that is due, the request to stop ahead of it and the loss.
+TEST(LeasesWithoutTheirClient, AreLostInTheEyesOfWhoeverAsksFirst) {
+  std::optional<Client> client(std::in_place, "memory:");
+  LossRecorder loss;
+  LeaseOptions options{.ttl = 1'500ms, .stop_before = 100ms};
+  options.on_lost = loss.recorder();
+  const LeaseGuard guard = guarded(*client, "lease", options);
+  const StopTime stop(guard.stop_token());
+  client.reset();
+  std::this_thread::sleep_for(guard.deadline() - LeaseClock::now());
+  EXPECT_EQ(loss.times, 0) << "who told it?";
+  EXPECT_FALSE(guard.held());
+  EXPECT_EQ(loss.times, 1);
+  EXPECT_TRUE(stop.stopped());
+  EXPECT_FALSE(guard.held());
+  EXPECT_EQ(loss.times, 1);
+}
+
+enum class Server { up, stands_still, gone };
+
+class EndOfAClient : public LifeOfAKeeper, public ::testing::WithParamInterface<Server> {
+ protected:
+  static constexpr Millis op_timeout = 300ms, ttl = 1s;
+};
+INSTANTIATE_TEST_SUITE_P(Where, EndOfAClient, ::testing::Values(Server::up, Server::stands_still, Server::gone),
+                         [](const auto& of) {
+                           return of.param == Server::up ? "Up" : of.param == Server::gone ? "Gone" : "StandsStill";
+                         });
+
+TEST_P(EndOfAClient, IsNotHeldUpByAHundredLeasesWhichAreThenLostAtTheirDeadlines) {
+  FaultProxy proxy(server.url());
+  Millis took = 1h;
+  for (int i = 0; i < 3 && took > op_timeout + 200ms; ++i) {
+    proxy.refuse(false);
+    truth.flushall();
+    std::optional<Client> client(std::in_place, proxy.url());
+    ASSERT_TRUE(reachable(*client));
+    std::vector<LeaseGuard> guards;
+    LeaseOptions options{.ttl = ttl, .op_timeout = op_timeout};
+    LossRecorder loss;
+    options.on_lost = loss.recorder();
+    for (int n = 0; n < 100; ++n) guards.push_back(guarded(*client, key + std::to_string(n), options));
+    const std::stop_token asked_before = guards.front().stop_token();
+    std::optional<Stopped> stopped;
+    if (GetParam() == Server::stands_still) stopped.emplace(server);
+    if (GetParam() == Server::gone) {
+      proxy.refuse();
+      proxy.cut_all();
+    }
+    if (GetParam() != Server::up) pause_for(400ms);  // renewals are failing
+    const Stopwatch watch;
+    client.reset();
+    took = watch.elapsed_ms();
+    stopped.reset();
+    proxy.refuse(false);
+
+    // Released as long as they are held; lost at the deadline, as whoever asks is told.
+    LeaseGuard& first = guards.front();
+    LeaseGuard& second = guards[1];
+    const bool in_time = second.held();
+    const ReleaseOutcome outcome = second.release();
+    if (in_time && GetParam() != Server::stands_still) {
+      EXPECT_TRUE(outcome == ReleaseOutcome::released || LeaseClock::now() > second.deadline()) << to_string(outcome);
+      EXPECT_FALSE(truth.exists(second.key().str()));
+    }
+    EXPECT_TRUE(eventually([&] { return !first.held(); }));
+    EXPECT_GE(LeaseClock::now(), first.deadline());
+    EXPECT_EQ(first.loss(), LossCause::deadline);
+    EXPECT_TRUE(first.stop_token().stop_requested());
+    EXPECT_TRUE(asked_before.stop_requested());
+    EXPECT_GE(loss.times, 1);
+    guards.clear();
+    EXPECT_LE(loss.times, 100);
+    EXPECT_TRUE(eventually([&] { return truth.keys(key + "*").size() <= 100; }));
+  }
+  EXPECT_IN_TIME(took, op_timeout + 200ms);
+}
+
+}  // namespace
+}  // namespace redlease

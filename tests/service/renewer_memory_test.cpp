@@ -1,0 +1,106 @@
+// Leases next to others that are lost, and leases where no server is.
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+TEST_F(KeptLease, IsKeptThoughOthersOfTheSameClientAreLost) {
+  unless_stalled(100ms, [&]() -> std::string {
+    truth.flushall();
+    Client client(server.url(), {.observer = events});
+    std::vector<LeaseGuard> guards;
+    for (int i = 0; i < 20; ++i) guards.push_back(guarded(client, key + std::to_string(i), with_ttl(600ms)));
+    truth.del(key + "3");
+    truth.command({"SET", key + "7", "another's", "PX", "60000"});
+    truth.command({"HSET", "hash", "not", "a lease"});
+    truth.command({"RENAME", "hash", key + "11"});  // at once, or a renewal may find it gone
+    pause_for(1'500ms);
+    for (std::size_t i = 0; i < guards.size(); ++i) {
+      const auto loss = guards[i].loss();
+      const auto expected = i == 3              ? std::optional(LossCause::gone)
+                            : i == 7 || i == 11 ? std::optional(LossCause::taken)
+                                                : std::nullopt;
+      if (loss != expected) return "lease " + std::to_string(i) + " was" + (loss ? "" : " not") + " lost";
+    }
+    return "";
+  });
+}
+
+TEST(LeasesInMemory, AreKept) {
+  const auto events = std::make_shared<RenewerEvents>();
+  for (const char* url : {"memory:", "memory:shared"}) {
+    unless_stalled(60ms, [&]() -> std::string {
+      Client client(url, {.observer = events});
+      LeaseGuard guard = guarded(client, "lease", with_ttl(300ms));
+      for (const Stopwatch watch; watch.elapsed_ms() < 1'500ms;) {
+        if (!guard.held()) return "lost";
+        pause_for(5ms);
+      }
+      EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::busy);
+      EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+      return "";
+    });
+  }
+}
+
+TEST(LeasesInMemory, ThatAnotherBreaksAreLost) {
+  Client client("memory:");
+  LossRecorder lost_signal;
+  LeaseOptions options = with_ttl(600ms);
+  options.on_lost = lost_signal.recorder();
+  const LeaseGuard guard = guarded(client, "lease", options);
+  ASSERT_TRUE(client.break_lease("lease").value());
+  EXPECT_TRUE(eventually([&] { return lost_signal.times == 1; }));
+  EXPECT_EQ(lost_signal.cause, LossCause::gone);
+}
+
+class LeasesOfAnotherClock : public ::testing::Test {
+ protected:
+  ManualClock clock;
+  std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
+  Client client{std::make_shared<MemoryStore>(clock), {.observer = events, .clock = &clock}};
+};
+
+TEST_F(LeasesOfAnotherClock, AreKeptAsItGoes) {
+  LossRecorder lost_signal;
+  LeaseOptions options = with_ttl(30s);
+  options.on_lost = lost_signal.recorder();
+  const LeaseGuard guard = guarded(client, "lease", options);
+  for (int i = 0; i < 40; ++i) {  // ten minutes
+    const int before = events->renewals;
+    const Deadline deadline = guard.deadline();
+    clock.advance(15s);
+    ASSERT_TRUE(eventually([&] { return events->renewals > before; }));
+    EXPECT_GT(guard.deadline(), deadline);
+    EXPECT_TRUE(guard.held());
+  }
+  EXPECT_EQ(lost_signal.times, 0);
+}
+
+TEST_F(LeasesOfAnotherClock, AreNotRenewedWhileItStandsStill) {
+  const LeaseGuard guard = guarded(client, "lease", with_ttl(30ms));
+  pause_for(200ms);
+  EXPECT_EQ(events->renewals, 0);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(LeasesOfAnotherClock, AreLostWhereItLeaps) {
+  LossRecorder lost_signal;
+  LeaseOptions options = with_ttl(30s);
+  options.on_lost = lost_signal.recorder();
+  LeaseGuard guard = guarded(client, "lease", options);
+  const StopTime stop(guard.stop_token());
+  clock.advance(31s);
+  EXPECT_FALSE(guard.held()) << "at once";
+  EXPECT_TRUE(eventually([&] { return lost_signal.times == 1 && stop.stopped(); }));
+  EXPECT_EQ(lost_signal.cause, LossCause::deadline);
+  EXPECT_EQ(events->renewals, 0) << "renewed behind its deadline";
+  EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::acquired) << "the next";
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,70 @@
+// What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the store
+// replies, and what time it is.
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+class KeptByHand : public ::testing::Test {
+ protected:
+  KeptByHand() {
+    store->before = [this](std::string_view verb) {
+      if (verb != "renew") return;
+      ++renewals;
+      while (blocked) pause_for(1ms);
+    };
+  }
+  ~KeptByHand() override { blocked = false; }
+
+  std::atomic<int> renewals{0};
+  std::atomic<bool> blocked{true};
+  ManualClock clock;
+  const std::shared_ptr<SpyStore> store{std::make_shared<SpyStore>(std::make_shared<MemoryStore>(clock))};
+  const std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
+  Client client{store, {.observer = events, .clock = &clock}};
+  const LeaseOptions options{.ttl = 100s, .op_timeout = 20s};
+};
+
+TEST_F(KeptByHand, AnAnswerForALeaseThatHasEndedIsNotForTheNextOne) {
+  std::optional<LeaseGuard> former(guarded(client, "former", options));
+  clock.advance(40s);
+  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  former.reset();
+  const LeaseGuard next = guarded(client, "next", options);
+  blocked = false;
+  clock.advance(40s);
+  EXPECT_TRUE(eventually([&] { return events->renewals == 1; }));
+  EXPECT_TRUE(next.held());
+}
+
+// The holder may have seen the deadline pass since the Renewer last read the clock.
+TEST_F(KeptByHand, AnAnswerCloseToTheDeadlineIsJudgedByTheTimeAtWhichItIsRead) {
+  blocked = false;
+  store->behind = [this](std::string_view verb) {
+    if (verb == "renew") clock.advance(60s);
+  };
+  const LeaseGuard guard = guarded(client, "lease", options);
+  clock.advance(40s);
+  EXPECT_TRUE(eventually([&] { return events->losses == 1; }));
+  EXPECT_EQ(events->renewals, 0);
+}
+
+// More leases than one step can signal. Their renewals wait behind the first until all deadlines have passed.
+TEST_F(KeptByHand, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 600; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+  clock.advance(40s);
+  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  clock.advance(60s);
+  ASSERT_TRUE(eventually([&] { return events->losses == 600; }));
+  blocked = false;
+  ASSERT_TRUE(eventually([&] { return events->withdrawn > 0; }, 30s));
+  EXPECT_EQ(renewals, 1);
+}
+
+}  // namespace
+}  // namespace redlease
