@@ -5,13 +5,13 @@
      S        clients 0 .. S-1 have a second token, so that a new turn may begin while the one before is in doubt (0)
      BREAKS   so many times a connection of client 0 (or of those in BREAKING, a bit mask) breaks or is given up
               unanswered; what it carried arrives later, or never (0)
-     DOWNS    so many times an inbox is lost (0)
+     DOWNS    so many times a channel is lost (0)
      DROPS    so many grants are published, counted by the server as received, and lost (0)
      CRASHES  so many clients of those in CRASHING, a bit mask, end without a word (0)
-     NOINBOX  bit mask of the clients that have no inbox and are served by reservation (0)
+     NOSUB    bit mask of the clients that have no channel and are served by reservation (0)
      EXPIRES  a key whose owner lives and does not believe in it expires at most so often (unlimited, if not defined)
-     FORMS    a waiter's new inbox has another name: its token may have two entries in the queue
-     RESUB    a waiter polls only while its inbox is up
+     FORMS    a waiter's new channel has another name: its token may have two entries in the queue
+     RESUB    a waiter polls only while its channel is up
      PATIENT  at the beginning of a turn the waiter makes up its mind whether it may give up; "served" is about those
               that do not. (Fairness would make everybody give up, sooner or later.)
    What is asserted: P_MUTEX, P_FIFO, P_GHOST, P_CLEAN; all four, if none is named.
@@ -43,8 +43,8 @@
 #ifndef SLOW
 #define SLOW 1
 #endif
-#ifndef NOINBOX
-#define NOINBOX 0
+#ifndef NOSUB
+#define NOSUB 0
 #endif
 #if !defined(P_MUTEX) && !defined(P_FIFO) && !defined(P_GHOST) && !defined(P_CLEAN) && !defined(P_RESERVED)
 #define P_MUTEX
@@ -82,13 +82,13 @@ byte K = FREE;                    /* the key: whose token, or FREE */
 bool queued[NT];                  /* the token has an entry in the queue */
 byte order[NT];                   /* tokens by arrival; the arrival goes with each poll, so it outlives the entry */
 #ifdef FORMS
-bool older[NT];                   /* and one more, with the name of an earlier inbox that the server takes for alive */
+bool older[NT];                   /* and one more, with the name of an earlier channel that the server takes for alive */
 bool changed[NT];                 /* the name has changed since the turn began */
 #define ENTRIES(t) (queued[t] || older[t])
 #else
 #define ENTRIES(t) (queued[t])
 #endif
-bool up[NT];                      /* somebody is subscribed to the inbox that the token's entry names */
+bool up[NT];                      /* somebody is subscribed to the channel that the token's entry names */
 
 /* On the way. */
 #define NOTHING 0
@@ -96,10 +96,10 @@ bool up[NT];                      /* somebody is subscribed to the inbox that th
 #define LAST_POLL 2               /* acquire, how=last */
 byte asked[N];                    /* the client's own connection: a poll that has not been executed */
 bool yours[N];                    /* "acquired" is on its way back */
-byte msg[NT];                     /* the grant is on its way to the inbox: IN_FORCE, or with M_RECEIPT, M_ORDER also */
+byte msg[NT];                     /* the grant is on its way to the channel: IN_FORCE, or with M_RECEIPT, M_ORDER also */
 #define IN_FORCE 1
 #define EXPIRED 2                 /* no longer, and its deadline has passed */
-#define OUTDATED 3                /* nor that, and "queued" was answered since: its deadline is counted from that answer */
+#define OUTDATED 3                /* nor that, and "queued" was answered since: its deadline is counted from that reply */
 byte late_polls[NT];              /* on connections that the client has given up: polls, */
 bool late_last[NT];               /* one with how=last, */
 byte late_leave[NT];              /* a release or leave: 1, or 2 if the poll is on the same connection, in front of it */
@@ -129,7 +129,7 @@ bool hinted[N];                   /* believes in a reservation, which is shorter
 #else
 #define BELIEF_LASTS(t) HOLDS(t)
 #endif
-bool stayed[NT];                  /* in the queue, with the inbox up, ever since it was put there */
+bool stayed[NT];                  /* in the queue, with the channel up, ever since it was put there */
 hidden byte i, j, h;
 
 #ifdef M_LEAVE
@@ -193,7 +193,7 @@ inline unqueue(t) { queued[t] = 0; stayed[t] = 0 }
 
 inline check_granted(t) {         /* by hand-over, not to the caller */
 #ifdef P_GHOST
-  assert((IN(NOINBOX, OF(t)) && !GHOSTS) || !(OVER(t) || (state[OF(t)] == DEAD && !up[t])))  /* GHOST: nobody who is gone is served */
+  assert((IN(NOSUB, OF(t)) && !GHOSTS) || !(OVER(t) || (state[OF(t)] == DEAD && !up[t])))  /* GHOST: nobody who is gone is served */
 #else
   skip
 #endif
@@ -216,19 +216,19 @@ inline hand_over(t, stop) {
         :: h == t && stop -> unqueue(h); K = h
         :: !(h == t && stop) ->
            if
-           :: IN(NOINBOX, OF(h)) -> check_granted(h); unqueue(h); K = h       /* reserved, no message */
+           :: IN(NOSUB, OF(h)) -> check_granted(h); unqueue(h); K = h       /* reserved, no message */
 #ifdef M_HINT
               ; msg[h] = IN_FORCE
 #endif
-           :: !IN(NOINBOX, OF(h)) && up[h] -> check_granted(h); unqueue(h); K = h;
+           :: !IN(NOSUB, OF(h)) && up[h] -> check_granted(h); unqueue(h); K = h;
               if
               :: msg[h] = IN_FORCE
               :: drops < DROPS -> drops++
               fi
 #ifdef M_UNHEARD
-           :: !IN(NOINBOX, OF(h)) && !up[h] -> check_granted(h); unqueue(h); K = h
+           :: !IN(NOSUB, OF(h)) && !up[h] -> check_granted(h); unqueue(h); K = h
 #else
-           :: !IN(NOINBOX, OF(h)) && !up[h] -> check_passed(h); unqueue(h)    /* nobody would hear it: next */
+           :: !IN(NOSUB, OF(h)) && !up[h] -> check_passed(h); unqueue(h)    /* nobody is subscribed: next */
 #endif
            fi
         fi
@@ -252,7 +252,7 @@ inline unqueue_all(t) { unqueue(t) }
 
 inline enqueue(t) {               /* ZADD NX */
   if
-  :: !queued[t] -> queued[t] = 1; stayed[t] = up[t] || IN(NOINBOX, OF(t)); arrives(t)
+  :: !queued[t] -> queued[t] = 1; stayed[t] = up[t] || IN(NOSUB, OF(t)); arrives(t)
   :: else
   fi }
 
@@ -331,14 +331,14 @@ inline end_turn(c) {              /* the token is never sent again in an acquire
   if :: doubt[h] -> duty[h] = 1 :: else fi;
 #endif
 #ifndef M_RETIRE
-  if :: duty[h] -> up[h] = 0; stayed[h] = 0 :: else fi;   /* its inbox is closed; the next turn has another name */
+  if :: duty[h] -> up[h] = 0; stayed[h] = 0 :: else fi;   /* its channel is closed; the next turn has another name */
 #endif
 #ifndef M_OLD
   msg[h] = 0;                     /* would be ignored, whenever it came */
 #endif
   settle(h); h = 0 }
 
-inline give_up_connection(c) {    /* broken, or no answer in time */
+inline give_up_connection(c) {    /* broken, or no reply in time */
   h = TOKEN(c);
   if
   :: asked[c] != NOTHING ->
@@ -368,10 +368,10 @@ inline begin_turn(c, s) {
 #ifdef PATIENT
   if :: patient[c] = 1 :: skip fi;
 #endif
-  if :: IN(NOINBOX, c) -> skip :: else -> up[TOKEN(c)] = 1 fi }
+  if :: IN(NOSUB, c) -> skip :: else -> up[TOKEN(c)] = 1 fi }
 
 #if defined(RESUB) && !defined(M_NORESUB)
-#define MAY_POLL(c) (up[TOKEN(c)] || IN(NOINBOX, c))
+#define MAY_POLL(c) (up[TOKEN(c)] || IN(NOSUB, c))
 #else
 #define MAY_POLL(c) (1)
 #endif
@@ -407,7 +407,7 @@ end: do :: atomic {
 #endif
 #endif
 #ifndef M_NORESUB
-  :: state[c] == WAITING && !up[TOKEN(c)] && !IN(NOINBOX, c) -> up[TOKEN(c)] = 1; other_form(TOKEN(c))
+  :: state[c] == WAITING && !up[TOKEN(c)] && !IN(NOSUB, c) -> up[TOKEN(c)] = 1; other_form(TOKEN(c))
 #endif
   :: state[c] == WAITING && asked[c] == NOTHING && !yours[c] && MAY_GIVE_UP(c) ->
      asked[c] = LAST_POLL; state[c] = LAST; SENT(c)
@@ -437,7 +437,7 @@ end: do :: atomic {
   :: crashes < CRASHES && IN(CRASHING, c) && state[c] != DEAD && state[c] != IDLE && LATE_ROOM(TOKEN(c)) ->
      crashes++; give_up_connection(c); state[c] = DEAD; msg[TOKEN(c)] = 0; duty[c] = 0;
      if :: c < S -> duty[c + N] = 0 :: else fi
-  :: state[c] == DEAD && up[TOKEN(c)] -> up[TOKEN(c)] = 0; stayed[TOKEN(c)] = 0   /* its inbox is seen closed */
+  :: state[c] == DEAD && up[TOKEN(c)] -> up[TOKEN(c)] = 0; stayed[TOKEN(c)] = 0   /* its channel is seen closed */
   fi;
 
   if
@@ -504,7 +504,7 @@ end: do :: atomic {
   od
 }
 
-proctype world() {
+proctype environment() {
   byte t = 0;
 end: do
   :: atomic { K != FREE && !BELIEF_LASTS(K) && MAY_EXPIRE(K) ->
@@ -539,7 +539,7 @@ init {
     i = 0;
     do :: i == NT -> break :: else -> if :: MAY_BE_LATE(i) -> run remains(i) :: else fi; i++ od;
     i = 0;
-    run world()
+    run environment()
   }
 }
 

@@ -18,7 +18,7 @@ class LeaseStore;
 
 /// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
 ///
-/// Thread-safe. The constructor does not connect; connections are made when they are needed. Neither copied nor
+/// Thread-safe. Connects on first use, and pipelines the calls of all threads on a connection. Neither copied nor
 /// moved. After fork() the child may use it and gets connections of its own. Leases may outlive the Client and can
 /// still be released.
 class REDLEASE_EXPORT Client {
@@ -59,12 +59,12 @@ class REDLEASE_EXPORT Client {
   AcquireResult try_acquire(const LeaseKey&, const LeaseOptions& = {});
 
   /// Keeps trying until LeaseOptions::wait has passed, as long as trying again may help: while the lease is busy, the
-  /// server is not ready, connections fail or answers are missing. Returns at once if it cannot help (denied,
+  /// server is not ready, connections fail or replies are missing. Returns at once if it cannot help (denied,
   /// not_a_lease, unsupported, server_error, tls_failed). The first attempt always gets a whole op_timeout. Waiters are
-  /// served in the order they came, except at a quorum.
+  /// served in the order they came, except at a quorum or a custom store.
   ///
   /// At the end it returns unknown if the last request may have been executed, busy if the last reply was busy, and
-  /// unavailable otherwise. A stop ends it within 50 ms, or 60 ms if the server does not answer: with unavailable
+  /// unavailable otherwise. A stop ends it within 50 ms, or 60 ms if the server does not reply: with unavailable
   /// (cancelled) if nothing is left on the server, else with unknown. Throws as try_acquire does.
   AcquireResult acquire(const LeaseKey&, const LeaseOptions& = {}, std::stop_token = {});
 
@@ -84,7 +84,7 @@ class REDLEASE_EXPORT Client {
   /// does.
   Result<bool> break_lease(const LeaseKey&);
 
-  /// Whether the server answers. Takes at most ClientOptions::call_timeout.
+  /// Whether the server replies. Takes at most ClientOptions::call_timeout.
   Result<Unit> ping();
 
  private:

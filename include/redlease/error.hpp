@@ -14,10 +14,10 @@ namespace redlease::inline v0 {
 /// What can go wrong. docs/errors.md says what to do about each.
 enum class Errc {
   busy = 1,           ///< another holds it (as an exception's code)
-  unknown_outcome,    ///< the command left, no reply came
+  unknown_outcome,    ///< the request left, no reply came
   lost,               ///< the lease is no longer ours
   timed_out,          ///< the deadline passed with the outcome known: nothing was executed, or it was undone
-  cancelled,          ///< the stop token asked
+  cancelled,          ///< a stop was requested
   resolve_failed,     ///< the host name has no address
   connect_failed,     ///< no address of the host took a connection
   connection_closed,  ///< the server, or something on the way, closed it
@@ -29,7 +29,7 @@ enum class Errc {
   too_few_acks,  ///< fewer replicas than asked for have it, or it is not on disk
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
-  bad_reply,     ///< what came back is no reply to what was asked
+  bad_reply,     ///< the reply does not fit the request
   too_many_connections,  ///< the backlog of requests for one server is full
 };
 

@@ -66,7 +66,7 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   /// the first byte leaves, whatever the outcome. Takes at most one op_timeout. A second release returns not_held.
   ///
   /// After the deadline it returns not_held too, but still removes the token from the server, never another's. After
-  /// `unknown` and `unavailable` the Client repeats the release in the background until the server has answered or the
+  /// `unknown` and `unavailable` the Client repeats the release in the background until the server has replied or the
   /// ttl has passed. Allocates no memory in steady state, except at a quorum.
   ReleaseOutcome release() noexcept;
 
@@ -97,8 +97,7 @@ class [[nodiscard]] REDLEASE_EXPORT Claim {
   Claim(Claim&&) noexcept;             ///< the other has nothing to withdraw
   Claim& operator=(Claim&&) noexcept;  ///< drops what was claimed before
 
-  /// Sends the withdrawal on the connection of the doubtful request and does not wait for the reply. The Client
-  /// repeats it in the background until the server has answered or the ttl has passed. Never throws.
+  /// Withdraws in the background, until the server has replied or the ttl has passed. Does not wait. Never throws.
   ~Claim();
 
   /// The token that the lease has, if the server has granted it.
@@ -108,8 +107,8 @@ class [[nodiscard]] REDLEASE_EXPORT Claim {
   const Error& error() const noexcept;
 
   /// Sends the same request again on the same connection. If the first one was executed, the lease is found and
-  /// acquired. If the connection is lost, the token is withdrawn and a new one is tried. Returns at the deadline at the
-  /// latest.
+  /// acquired. Without that connection, at a quorum and with a custom store, the token is withdrawn and a new one is
+  /// tried. Returns at the deadline at the latest.
   AcquireResult retry(Deadline) &&;
   /// The same, for so long from now.
   template <class Rep, class Period>

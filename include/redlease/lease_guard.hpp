@@ -16,10 +16,10 @@ namespace redlease::inline v0 {
 
 /// A lease tied to a scope: the constructor acquires it, the Client renews it, and the destructor releases it.
 ///
-/// One thread of the Client renews the leases of all its guards: each a third of its ttl after the last renewal, and if
+/// One thread renews the leases of all guards of a Client: each a third of its ttl after the last renewal, and if
 /// that fails, again and again before the deadline. When the lease is lost, stop_token() stops and on_lost is called.
 /// Both happen on a thread that renews nothing, with no lock held. The deadline is a local timer: a loss is signalled
-/// in time even if the server does not answer.
+/// in time even if the server does not reply.
 ///
 /// on_lost and stop callbacks may release and destroy this guard, other guards and the Client, and may acquire leases.
 /// They may take long, and so may the destructors of what on_lost captured and of thread_local objects. No other lease

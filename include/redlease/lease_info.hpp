@@ -36,7 +36,7 @@ struct LeaseInfo {
   bool given_back{false};             ///< released, but held until its LeaseOptions::min_hold is over, in `remaining`
 };
 
-/// What a fenced resource answered.
+/// What a fenced resource replied.
 struct Fenced {
   bool accepted{};              ///< false: a newer fence has written, and nothing was changed
   FencingToken highest_seen{};  ///< this one included if it was accepted

@@ -58,10 +58,10 @@ class REDLEASE_EXPORT Observer {
   virtual void abandoned(const Event&) noexcept {}
   virtual void orphan_withdrawn(const Event&) noexcept {
   }  ///< what an unanswered call may have left was withdrawn; with an error: it could not be
-  /// A connection was made, or could not be made (the error says why). Calls share connections, so this is
-  /// reported by the next call that ends.
+  /// A connection was made, or could not be made (the error says why). Reported by the next call that ends, or, for
+  /// renewals, in the background.
   virtual void connected(const Event&) noexcept {}
-  /// The server cannot wake waiters (the error says why), so their turns are reserved until they ask. Reported once.
+  /// The server cannot wake waiters (the error says why), so their turns are reserved until they poll. Reported once.
   virtual void unheard(const Event&) noexcept {}
   virtual void stalled(const Event&) noexcept {}  ///< this process did not run for `elapsed`, although it should have
   virtual void missed(const Event&) noexcept {

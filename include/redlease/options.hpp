@@ -79,8 +79,8 @@ struct TlsOptions {
 
 /// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.
 struct ClientOptions {
-  /// An upper bound of the connections for calls, per server; 1 to 65,535. All calls share one. Others are open only
-  /// while they wait for late replies. Renewals, waiters and `acks` have connections of their own: see docs/design.md.
+  /// Per server; 1 to 65,535. All calls share one connection, so more are not faster. It bounds that one and up to 8
+  /// that await late replies; separately those of renewals, and those of `acks` and `on_disk` (docs/design.md).
   std::size_t max_connections{16};
   std::string name{"redlease"};  ///< CLIENT SETNAME: printable, no spaces; empty: none is set
   std::string key_prefix{};      ///< put before every name, so end it with a colon; up to 511 bytes

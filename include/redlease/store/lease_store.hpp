@@ -17,7 +17,7 @@ namespace detail {
 struct Engine;
 }
 
-/// What an acquire asks for. The views need to live only as long as the call. Keys include the Client's prefix, here
+/// A request for a lease. The views need to live only as long as the call. Keys include the Client's prefix, here
 /// and in all calls below.
 struct AcquireRequest {
   std::string_view key;    ///< 1 to 512 bytes
@@ -39,7 +39,8 @@ struct Granted {
 /// The requests for one token that got no reply. The Client withdraws them with LeaseStore::release.
 struct Doubt {
   /// From this time on the store refuses them, if it has not executed them yet. Until then a withdrawal may overtake
-  /// them, so it is repeated afterwards. Deadline::min(): they are over. Deadline::max(): nobody knows.
+  /// them, so it is repeated afterwards. The default means that none can still be executed. Avoid Deadline::max()
+  /// (unknown): a wait sends no new request until this time has passed or a withdrawal has found the lease.
   Deadline refused_after{Deadline::min()};
 
   /// The connection of the latest ones; 0: none. This member and the following are for the built-in stores.
@@ -52,14 +53,14 @@ struct Doubt {
 
 /// The whole request was sent and no reply came, so the lease may have been granted.
 struct Doubtful {
-  Doubt doubt;  ///< until when
+  Doubt doubt;  ///< set Doubt::refused_after
   Error error;  ///< what happened
 };
 
 /// Exactly one of four outcomes. An Error proves that the server executed nothing.
 using Acquisition = std::variant<Granted, Busy, Doubtful, Error>;
 
-/// What a store says to a renewal.
+/// The result of a renewal.
 struct Renewal {
   RenewOutcome outcome{RenewOutcome::unavailable};  ///< what is proved
   std::optional<LossCause> cause{};                 ///< of lost: gone or taken
@@ -69,7 +70,7 @@ struct Renewal {
   bool partial{false};                              ///< of renewed: see Granted::partial
 };
 
-/// What a store says to a release.
+/// The result of a release.
 struct Released {
   ReleaseOutcome outcome{ReleaseOutcome::unavailable};  ///< what is proved
   std::optional<LossCause> cause{};                     ///< of not_held: gone or taken
@@ -82,8 +83,8 @@ struct Released {
 /// An implementation is thread-safe, keeps each call within its Limits (the deadline is LeaseClock time), and works
 /// after fork(): in the child it starts with new connections. A call must not destroy the Client that makes it.
 ///
-/// The waiters of such a store poll, in no order. One thread of the Client makes the renewals, one after the other: a
-/// slow call delays those behind it, but no loss is signalled late.
+/// Its waiters poll, in no order. Calls run on the caller's thread, but guards' renewals and background withdrawals run
+/// one by one on a thread of the Client: a slow one delays those behind it, but no loss is signalled late.
 ///
 /// Every store keeps these rules:
 /// - acquire is idempotent: the same token gets the same lease and the same fence again;
@@ -121,7 +122,7 @@ class REDLEASE_EXPORT LeaseStore {
   virtual Result<bool> break_lease(std::string_view key, const Limits&) = 0;
   /// For redlease::fenced_set: compares the fence and writes in one atomic step.
   virtual Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) = 0;
-  /// For Client::ping: whether the store answers.
+  /// For Client::ping: whether the store replies.
   virtual Result<Unit> ping(const Limits&) = 0;
   /// For messages: where the leases are kept. Never contains a password.
   virtual std::string_view server() const noexcept = 0;

@@ -15,7 +15,7 @@ namespace redlease::inline v0 {
 class REDLEASE_EXPORT RedisStore final : public ServerStore {
  public:
   /// `clock` stamps what is granted and must outlive the store; limits are always LeaseClock time.
-  /// `acks`, `on_disk`, `fence_retention`: see ClientOptions.
+  /// For the other arguments see ClientOptions.
   explicit RedisStore(Endpoint, std::size_t max_connections = 16, std::shared_ptr<Observer> observer = nullptr,
                       const Clock& clock = Clock::real(), unsigned acks = 0, bool on_disk = false,
                       Millis fence_retention = Millis(600'000));

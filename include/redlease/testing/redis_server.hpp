@@ -25,7 +25,7 @@ struct RedisServerOptions {
 ///     redlease::RedisServer server;
 ///     redlease::Client client{server.url()};
 ///
-/// The constructor returns when the server answers. It throws std::runtime_error if it cannot be started, with what to
+/// The constructor returns when the server replies. It throws std::runtime_error if it cannot be started, with what to
 /// do or with the end of the server's log.
 ///
 /// The destructor kills the server and removes the folder. If the process ends in any other way, SIGKILL included, the
@@ -36,7 +36,7 @@ struct RedisServerOptions {
 /// it. Your process gets SIGCHLD when it ends; do not collect it with wait().
 class RedisServer {
  public:
-  explicit RedisServer(const RedisServerOptions& = {});  ///< starts it, and waits until it answers
+  explicit RedisServer(const RedisServerOptions& = {});  ///< starts it, and waits until it replies
   /// The same with only these lines of redis.conf: `RedisServer server{{"requirepass secret"}}`.
   template <std::size_t count>  // not a vector: g++ 12 would convert {.config = …} to one too
   explicit RedisServer(const std::string (&config)[count])
@@ -66,7 +66,7 @@ class RedisServer {
 
   /// When a restarted server is up.
   enum class Await : bool {
-    answer,  ///< it answers, even if only with LOADING
+    answer,  ///< it replies, even if only with LOADING
     loaded,  ///< it has loaded its data
   };
   /// Kills it, if it is up, and starts it again without data. Data in files to which the test gave other names stays.
