@@ -2,12 +2,12 @@
 
 # Optional tests, by their names. They run only with REDLEASE_TEST_ALL.
 set(label_dashboard "^Promtool\\.")
-set(label_terminal "^ToolProgress\\.|^Completion\\.OfZsh")  # tmux and zsh
+set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
   "(^|/)Long[A-Z][A-Za-z]*\\."
-  "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contest\\."
-  "^ManyLeases\\." "WhileAllCoresAreBusy$" "^Lifetime\\.Thousands" "^MetricsOfARun\\.OverAServer"
-  "^ToolRunLost\\.WhatIsFoundGoneAfter")
+  "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
+  "^ManyLeases\\." "WhileAllCoresAreBusy$" "^Lifetime\\.Thousands" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
+  "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 
 # `timing_suites`: a regular expression for the suites that use EXPECT_IN_TIME.
 function(label_tests tests timing_suites all)

@@ -1,9 +1,9 @@
 # The table of `scripts/mutants`: rule, change and test, and whether the simulations must notice too. Sourced.
 # A rule is written as it is when the line is there. The change takes it away.
 
-simulations=Worlds.NoTwoClientsHoldTheLeaseAtOnceAndEveryLossIsSignalled
-queue_simulations=QueueWorlds.NoTwoClientsHoldTheLeaseAtOnceAndAllWaitersGetTheirTurns
-quorum_simulations=QuorumWorlds.NoTwoClientsHoldTheLeaseAtOnceAndFencesGrow
+simulations=LeaseSimulation.MutualExclusionHoldsAndEveryLossIsSignalled
+queue_simulations=QueueSimulations.MutualExclusionHoldsAndAllWaitersAreServed
+quorum_simulations=QuorumSimulations.MutualExclusionHoldsAndFencesGrow
 
 plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3" ${4:+"$simulations"}; }
 orphans() { mutant "$1" src/plan/orphans.cpp "$2" "Orphans.$3" ${4:+"${!4}"}; }
@@ -12,42 +12,42 @@ waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3" ${4:+"$
 
 plan 'a renewal counts from the time before its request was sent' \
   's/deadline_after(counted_from, term_), cap_/deadline_after(now, term_), cap_/' \
-  ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin simulations
+  RenewalCountsFromRequestTimeMinusMargin simulations
 plan 'the deadline is earlier than the end of the ttl by the margin' \
-  's/term_(config.ttl - config.margin)/term_(config.ttl)/' ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin simulations
+  's/term_(config.ttl - config.margin)/term_(config.ttl)/' RenewalCountsFromRequestTimeMinusMargin simulations
 plan 'a renewal that is answered after the deadline does not count' '/::on_renewed/,/^}/s/ || now >= deadline_//' \
-  AnAnswerAtOrAfterTheDeadlineDoesNotCount simulations
+  ReplyAtOrAfterDeadlineIsIgnored simulations
 plan 'a "not held" answer after the deadline does not count' '/::on_not_ours/,/^}/s/ || now >= deadline_//' \
-  AnAnswerAtOrAfterTheDeadlineDoesNotCount simulations
+  ReplyAtOrAfterDeadlineIsIgnored simulations
 plan 'a renewal does not count once a later one was answered' '/::on_renewed/,/^}/s/number <= answered_ || //' \
-  AnAnswerDoesNotCountOnceALaterRenewalWasAnswered simulations
+  ReplyIsIgnoredAfterReplyToLaterRenewal simulations
 plan 'a "not held" answer does not count once a later renewal was answered' \
-  '/::on_not_ours/,/^}/s/number <= answered_ || //' AnAnswerDoesNotCountOnceALaterRenewalWasAnswered
+  '/::on_not_ours/,/^}/s/number <= answered_ || //' ReplyIsIgnoredAfterReplyToLaterRenewal
 plan 'the answer to a renewal counts even if the renewal was given up' \
   '/::on_renewed/,/^}/s/number <= answered_/number != number_ || !in_flight()/' \
-  AnAnswerCountsEvenIfItsRenewalWasGivenUp
+  ReplyToTimedOutRenewalStillCounts
 plan 'the answer to an earlier renewal does not end the wait for the later one' \
-  's/if (number == number_) limit_/limit_/' AnAnswerToAnEarlierRenewalDoesNotEndTheWaitForTheLaterOne
+  's/if (number == number_) limit_/limit_/' ReplyToEarlierRenewalLeavesLaterOnePending
 plan 'a failed renewal does not move the deadline' \
   '/::on_failed/,/^}/s/limit_ = Deadline::max();/limit_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
   AFailedRenewalDoesNotMoveTheDeadline simulations
 plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != number_ || //' \
   AFailureOfARenewalThatIsNotInFlightChangesNothing
 plan 'a failed renewal is tried again' 's/renew_at(left < min_retry_backoff.*/renew_at(Deadline::max());/' \
-  AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain
+  RenewalWithoutReplyIsRetriedAfterOpTimeout
 plan 'a failed renewal is tried again before the deadline' 's/std::clamp(backoff, min_retry_backoff, left)/backoff * 32/' \
-  AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline
+  FailedRenewalIsRetriedWithBackoffBeforeDeadline
 plan 'the pauses between failed renewals grow' 's/ \* (1 << failures_)//' \
-  AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline
+  FailedRenewalIsRetriedWithBackoffBeforeDeadline
 plan 'a successful renewal makes the pauses after failures short again' 's/  failures_ = 0;//' \
-  AfterASuccessfulRenewalThePausesAreShortAgain
+  SuccessfulRenewalResetsBackoff
 plan 'a renewal that was not executed is sent again at once' 's/renew_at(now);/renew_at(now + ttl());/' \
   ARequestThatWasNotExecutedIsSentAgainAtOnce
 plan 'a renewal without an answer is given up after op_timeout' \
   's/std::min(deadline_after(now, op_timeout()), deadline_)/deadline_/' \
-  AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain
+  RenewalWithoutReplyIsRetriedAfterOpTimeout
 plan 'a lease is lost as soon as the server answers "not held"' '/::on_not_ours/,/^}/s/  ended_ = true;//' \
-  ALeaseIsLostAsSoonAsTheServerAnswersNotHeld
+  NotHeldReplyLosesLeaseImmediately
 plan 'a lease is lost at its deadline even if a renewal is in flight' \
   's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight simulations
 plan 'a lease that was lost or released gets no further signal' '/::signal/,/^}/s/if (ended_) return.*//' \
@@ -57,7 +57,7 @@ plan 'a renewal does not revive a lease that was lost or released' '/::on_renewe
 plan 'a lease that was released is not lost afterwards' '/::lost/,/^}/s/if (ended_) return;//' \
   NothingChangesALostOrReleasedLease
 plan 'a "not held" answer does not count for a lease that was lost or released' '/::on_not_ours/,/^}/s/ended_ || //' \
-  ALeaseIsLostAsSoonAsTheServerAnswersNotHeld simulations
+  NotHeldReplyLosesLeaseImmediately simulations
 plan 'no renewal moves the deadline past the end of max_hold' \
   's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' \
   NoRenewalMovesTheDeadlinePastTheEndOfMaxHold simulations
@@ -71,20 +71,20 @@ plan 'max_hold is reported as the cause if it ended the lease' \
 plan 'a lease with renew = false is not renewed' 's/renew_ && deadline_ < cap_ ? at/deadline_ < cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
-  TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter simulations
+  FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter simulations
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
-  TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter
+  FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'a renewal is due sooner if margin and stop_before leave little of the ttl' \
   's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/whole/' TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop
 plan 'there is a pause between renewals even if margin and stop_before leave nothing of the ttl' \
   's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/std::min(room * 9 \/ 4, whole)/' \
-  IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause
+  WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced
 plan 'the work is asked to stop before the deadline' 's/if (asked_ || stop_before_ == 0)/if (true)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
 plan 'the work is asked to stop as long before the deadline as stop_before says' 's/-Millis(stop_before_)/Millis(0)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
-  TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
 orphans 'withdrawing: "released" is final if refused_after is unknown' \
   's/ || (released && refused_after == Deadline::max())//' ReleasedIsFinalIfRefusedAfterIsUnknown
 orphans 'withdrawing: "released" is not final before refused_after, if that is known' \
@@ -92,16 +92,16 @@ orphans 'withdrawing: "released" is not final before refused_after, if that is k
 orphans 'withdrawing: "not held" is not final before refused_after' \
   's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter simulations
 orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
-  's/ && number >= entry->first_refused//' ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal simulations
+  's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal simulations
 orphans 'withdrawing: the pauses between withdrawals grow' \
-  's/min_backoff \* (1 << .*, max_backoff/min_backoff, max_backoff/' AfterAFailurePausesGrowFrom50MsTo5S
+  's/min_backoff \* (1 << .*, max_backoff/min_backoff, max_backoff/' BackoffAfterFailureGrowsFrom50MsTo5S
 orphans 'withdrawing: the pauses between withdrawals are no longer than 5 s' \
   's/return std::min<LeaseClock::duration>(\(min_backoff .*\), max_backoff);/return \1;/' \
-  AfterAFailurePausesGrowFrom50MsTo5S
+  BackoffAfterFailureGrowsFrom50MsTo5S
 orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 already' \
   's/if (all_.size() >= max_entries)/if (false)/' TheOldestOrphanIsRemovedIfThereAreTooMany
 
-decides=DecidesAsDefinedForAllAnswersOfThreeServersInAnyOrder
+decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
   's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides" simulations
 rounds 'a server does not agree on a fence merely because it granted the lease' \
@@ -110,7 +110,7 @@ rounds 'a server that stores a lower fence does not agree' 's/ \&\& fence <= nod
 rounds 'a server that granted a higher fence does not agree' 's/nodes_\[j\].granted <= fence \&\& //' "$decides" \
   simulations
 rounds 'no fence is raised before a majority has granted the lease' 's/ || !ballot_.has_majority()) return/) return/' \
-  DecidesAsDefinedForManyAnswersOfFiveServers
+  RoundMatchesSpecForManyRepliesOfFiveServers
 rounds 'lower fences are raised to the highest one' \
   's/target = std::max(target, nodes_\[i\].stored)/target = nodes_[i].stored/' "$decides"
 rounds 'a server is not asked twice to raise its fence to the same value' 's/ || own.wanted >= target//' \
@@ -135,66 +135,66 @@ rounds 'a later answer does not extend a contended attempt' 's/straggler_deadlin
   AContendedRoundDoesNotWaitForAServerThatIsMuchSlower
 
 waits 'a waiter asks at once, even if its time is over' 's/if (!asked_) return.*//' \
-  AWaiterAsksAtOnceEvenIfItsTimeIsOver
+  WaiterSendsFirstRequestEvenPastDeadline
 waits 'a waiter without time for a second request takes no place in the queue' 's/latest() > config_.start/true/' \
-  AVeryShortWaitIsOneRequestThatTakesNoPlaceInTheQueue
+  VeryShortWaitSendsOneRequestWithoutQueueing
 waits 'a waiter opens no subscription if the store has no queue' 's/!first || !config_.queue/!first/' \
-  WithoutAQueueAWaiterPollsAndOpensNoInbox
+  WaiterWithoutQueuePollsAndDoesNotSubscribe
 waits 'a waiter that polls makes longer and longer pauses' \
   's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/first_interval;/' \
-  PausesGrowBy60PercentWith25PercentOfJitter
+  BackoffGrowsBy60PercentWith25PercentJitter
 waits 'a waiter that polls pauses for at most 250 ms' \
-  's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/interval_ * 8 \/ 5;/' PausesStayBetween7And250Ms
+  's/std::min<LeaseClock::duration>(interval_ \* 8 \/ 5, .*/interval_ * 8 \/ 5;/' BackoffStaysBetween7And250Ms
 waits 'the pauses of a waiter that polls vary by up to 25 %' \
   's/interval_ \* 3 \/ 4 + jitter(interval_ \/ 2)/interval_/' JitterFillsItsRange
 waits 'a waiter opens a subscription once another client holds the lease' \
-  's/if (subscription_ == SubscriptionState::none) subscribe_at_ = now;//' AWaiterOpensAnInboxOnlyIfAnotherHoldsTheLeaseAndThereIsAQueue
+  's/if (subscription_ == SubscriptionState::none) subscribe_at_ = now;//' WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue
 waits 'a waiter with a new subscription asks for a place in the queue at once' '/::on_subscribed(/,/^}/s/ask_at_ = now;//' \
-  AWaiterWithANewInboxAsksForAPlaceInTheQueueAtOnce
+  WaiterEnqueuesImmediatelyAfterSubscribing
 waits 'the first request asks for a place in the queue if a subscription is open already' \
-  's/subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once/QueueMode::once/' TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready
+  's/subscription_ == SubscriptionState::up ? QueueMode::queue : QueueMode::once/QueueMode::once/' FirstRequestEnqueuesIfAlreadySubscribed
 waits 'a waiter that may have a place keeps asking for it after it lost its subscription' \
-  's/!contended_ \&\& !in_queue_/!contended_/' AWaiterThatMayHaveAPlaceKeepsAskingForItAfterItLostItsInbox
+  's/!contended_ \&\& !in_queue_/!contended_/' WaiterKeepsRequestingItsPositionAfterSubscriptionLoss
 waits 'a request without an answer may have taken a place in the queue' '/::on_failure/,/^}/s/in_queue_ = true;/;/' \
-  TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready
+  FirstRequestEnqueuesIfAlreadySubscribed
 waits 'a heartbeat is a sixth of the ttl' 's/config.ttl \/ 6/config.ttl \/ 5/' \
-  APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl
+  QueueEntryLastsThreeHeartbeatsOfASixthOfTtl
 waits 'the time between two requests of a waiter in the queue is random' 's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)//' \
-  AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat
+  QueuedWaiterPollsAfter90To100PercentOfHeartbeat
 waits 'a waiter in the queue asks again within a heartbeat' 's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 35 \/ 10/' \
-  AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat
+  QueuedWaiterPollsAfter90To100PercentOfHeartbeat
 waits 'a waiter in the queue does not ask again before 0.9 heartbeats' \
-  's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat \
+  's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' QueuedWaiterPollsAfter90To100PercentOfHeartbeat \
   simulations
 waits 'a waiter asks again when the ttl of the holder ends' 's/no_later(std::clamp.*//' \
-  WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
+  WaitersStaggerRequestsWhenHolderExpires
 waits 'each waiter asks 5 ms after the one ahead when the ttl of the holder ends' 's/near \* in_turn + //' \
-  WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
+  WaitersStaggerRequestsWhenHolderExpires
 waits 'from the eighteenth on, waiters ask 20 ms apart when the ttl of the holder ends' \
-  's/ + (turns - near) \* far_back//' WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
+  's/ + (turns - near) \* far_back//' WaitersStaggerRequestsWhenHolderExpires
 waits 'a waiter adds up to 10 ms at random when the ttl of the holder ends' 's/ + turn + jitter(spread)/ + turn/' \
-  WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds
+  WaitersStaggerRequestsWhenHolderExpires
 waits 'an extremely long ttl of the holder does not make a waiter ask at once' \
   's/std::clamp(\*position.remaining, Millis{0}, heartbeat_)/std::max(*position.remaining, Millis{0})/' \
-  AWaiterPausesAfterAnyAnswerButNotForLongerThanAHeartbeat
+  WaiterSleepsAfterAnyReplyForAtMostAHeartbeat
 waits 'a waiter asks again at once if the lease is free but too many dead waiters were ahead' \
-  's/if (\*position.remaining <= Millis{0}).*//' AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead
+  's/if (\*position.remaining <= Millis{0}).*//' WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree
 waits 'a waiter asks more often if the holder does not use redlease' 's/if (position.foreign).*//' \
-  WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften
+  WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'waiters further back ask less often if the holder does not use redlease' \
-  's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften
+  's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'a waiter asks again after a failed request' \
   '/::on_failure/,/^}/s/deadline_after(now, grown())/Deadline::max()/' \
-  AfterFailedRequestsThePausesGrowUntilTheServerAnswers simulations
+  BackoffGrowsAfterFailuresUntilServerReplies simulations
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
-  AfterFailedRequestsThePausesGrowUntilTheServerAnswers
+  BackoffGrowsAfterFailuresUntilServerReplies
 waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= latest()) return.*//' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
 waits 'the last request leaves time for two round trips' 's/slack + 2 \* std::clamp.*/slack;/' \
   TheLastRequestLeavesTimeForTwoRoundTrips
 waits 'a waiter stops opening a subscription when its last request is due' \
   's/std::min(latest(), deadline_after(now, heartbeat_))/deadline_after(now, heartbeat_)/' \
-  AWaiterStopsOpeningAnInboxWhenItsLastRequestIsDue
+  WaiterStopsSubscribingWhenLastRequestIsDue
 waits 'the last request leaves the queue' 's/{Step::ask, QueueMode::last, {}}/{Step::ask, how(), {}}/' \
   TheLastRequestIsSent20MsBeforeTheEndAndLeavesTheQueue
 waits 'a waiter gives up if the lease is busy at its last request' '/::on_busy/,/^}/s/over_ = near_end(now);//' \
@@ -202,64 +202,64 @@ waits 'a waiter gives up if the lease is busy at its last request' '/::on_busy/,
 waits 'a waiter gives up if its last request fails' '/::on_failure/,/^}/s/over_ = near_end(now);//' \
   AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue
 waits 'a waiter gives up when its time is over' 's/if (now >= config_.give_up).*//' \
-  AWaiterGivesUpWhenItsTimeIsOverAndMayStillBeInTheQueue
+  TimedOutWaiterGivesUpAndMayStillBeQueued
 waits 'a waiter that lost its subscription opens a new one before it asks' \
-  '/if (subscription_ == SubscriptionState::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' AWaiterThatLostItsInboxOpensANewOneBeforeItAsks
+  '/if (subscription_ == SubscriptionState::up) {/,/}/s/subscribe_at_ = now;/ask_at_ = now;/' WaiterResubscribesBeforeNextRequest
 waits 'a waiter that cannot open a subscription asks at once' 's/if (!polling) ask_at_.*//' \
-  AWaiterThatCannotOpenAnInboxAsksAtOnceAndTriesAgainLater
+  WaiterPollsAfterFailedSubscribeAndRetriesLater
 waits 'the pauses between attempts to open a subscription grow' 's/} else if (subscription_ != SubscriptionState::none) {/} else {/' \
-  PausesBetweenAttemptsToOpenAnInboxGrowThoughTheServerAnswers
+  SubscribeBackoffGrowsThoughServerReplies
 waits 'a waiter that gets no subscription for a heartbeat goes on without one' 's/if (for_long) subscription_.*//' \
-  AWaiterThatGetsNoInboxForAHeartbeatGoesOnWithoutOne
+  WaiterContinuesUnsubscribedAfterAHeartbeat
 waits 'a waiter that gets no subscription for a heartbeat tries again after six heartbeats' \
   's/for_long ? heartbeat_ \* once_more : grown()/grown()/' \
-  AWaiterThatGetsNoInboxForAHeartbeatTriesAgainAfterSixHeartbeats
+  UnsubscribedWaiterRetriesAfterSixHeartbeats
 waits 'time without a subscription counts only since the waiter last had one' \
-  '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne
+  '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' UnsubscribedTimeCountsFromLastSubscription
 waits 'a waiter that goes on without a subscription asks the server to reserve its turn' \
-  's/if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;//' AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn
+  's/if (subscription_ == SubscriptionState::refused) return QueueMode::reserve;//' WaiterDeniedSubscriptionRequestsReservation
 waits 'a subscription that the server cannot reach is replaced' 's/subscription_ == SubscriptionState::up \&\& !position.subscribed/false/' \
-  AnInboxThatTheServerCannotReachIsReplacedOnlyOnce
+  UnreachableSubscriptionIsReplacedOnlyOnce
 waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/++no_subscriber_count_ < 2/true/' \
-  AnInboxThatTheServerCannotReachIsReplacedOnlyOnce
+  UnreachableSubscriptionIsReplacedOnlyOnce
 waits 'a subscription is replaced again if the server could reach it meanwhile' 's/  no_subscriber_count_ = 0;//' \
-  AnInboxIsReplacedAgainIfTheServerCouldReachItMeanwhile
+  SubscriptionIsReplacedAgainIfReachableInBetween
 waits 'the loss of a subscription does not matter to a waiter that goes on without one' \
   's/polling = subscription_ == SubscriptionState::refused;/polling = (subscription_ = SubscriptionState::none, false);/' \
-  TheLossOfAnInboxDoesNotMatterToAWaiterThatGoesOnWithoutOne
+  PollingWaiterIgnoresSubscriptionLoss
 waits 'the first waiter in the queue polls if it has no subscription' \
   's/subscription_ == SubscriptionState::refused || //' \
-  TheFirstWaiterPollsWithGrowingPausesIfItHasNoInbox
+  UnsubscribedFirstWaiterPollsWithBackoff
 waits 'a waiter polls if the server cannot publish' 's/ || position.must_poll//' WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
   WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
-waits 'a waiter that gets a hint asks at once' '/::on_hint/s/ask_at_ = at;//' AWaiterThatGetsAHintAsksAtOnce
+waits 'a waiter that gets a hint asks at once' '/::on_hint/s/ask_at_ = at;//' HintTriggersImmediateRequest
 waits 'a grant counts from the earliest time at which the server can have made it' \
-  's/const Deadline from = .*/const Deadline from = now;/' AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade \
+  's/const Deadline from = .*/const Deadline from = now;/' GrantCountsFromEarliestPossibleTime \
   simulations
 waits 'the time of a grant allows for the drift between the clocks' 's/since \* (1 - config_.drift)/since/' \
-  AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade
+  GrantCountsFromEarliestPossibleTime
 waits 'the time of a grant is measured from the latest request, not from its answer' 's/TimeReference{position.sent, /TimeReference{now, /' \
-  TheTimeOfAGrantIsMeasuredFromTheLatestRequestNotFromItsAnswer simulations
+  GrantTimeCountsFromLatestRequestNotItsReply simulations
 waits 'a grant message of an earlier turn is not believed' 's/ || server_time < reference_->server_time//' \
-  AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks
+  GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls
 waits 'a grant message is not believed if the clock of the server was set forward' \
-  's/if (deadline_after(reference_->sent, nanos(since \/.*//' AGrantMessageIsNotBelievedIfTheServersClockWasSetForward
+  's/if (deadline_after(reference_->sent, nanos(since \/.*//' GrantMessageIsDistrustedAfterServerClockJumpsForward
 waits 'a grant message that comes late is not believed' \
   's/if (deadline_after(deadline_after(reference_->sent, nanos(since)), room_) < now).*//' \
-  AGrantMessageThatComesLateIsNotBelieved
+  LateGrantMessageIsDistrusted
 waits 'a grant message is not believed if less than two thirds of the ttl are left' \
-  's/if (deadline_after(from, whole - .*//' AGrantMessageIsNotBelievedIfLessThanTwoThirdsOfTheTtlAreLeft
+  's/if (deadline_after(from, whole - .*//' GrantMessageIsDistrustedBelowTwoThirdsOfTtl
 waits 'a grant message is not believed after a failed request' '/::on_failure/,/^}/s/reference_.reset();//' \
-  AGrantMessageIsNotBelievedAfterAFailedRequest
+  GrantMessageIsDistrustedAfterFailedRequest
 waits 'a grant message is not believed if the server could not reach the subscription' \
-  '/::on_queued/,/^}/s/reference_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+  '/::on_queued/,/^}/s/reference_.reset();//' GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the subscription was lost' '/::on_unsubscribed/,/^}/s/reference_.reset();//' \
-  AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+  GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the server refused a subscription' \
-  '/::on_subscription_refused/,/^}/s/reference_.reset();//' AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+  '/::on_subscription_refused/,/^}/s/reference_.reset();//' GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the subscription was replaced' '/::on_subscribed(/,/^}/s/reference_.reset();.*//' \
-  AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced
+  GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a waiter asks at once if it does not believe a grant message' '/::on_grant/,/^}/s/  ask_at_ = now;//' \
-  AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks
+  GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls

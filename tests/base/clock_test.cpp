@@ -33,7 +33,7 @@ LeaseClock::time_point boot_time() {
   return LeaseClock::time_point(std::chrono::seconds(t.tv_sec) + std::chrono::nanoseconds(t.tv_nsec));
 }
 
-TEST(LeaseClock, ReadsTheClockThatRunsThroughSuspend) {
+TEST(LeaseClock, LeaseClockRunsThroughSuspend) {
   const auto before = boot_time();
   const auto now = LeaseClock::now();
   const auto after = boot_time();
@@ -49,7 +49,7 @@ TEST(LeaseClock, RealClockIsLeaseClock) {
   EXPECT_EQ(&Clock::real(), &Clock::real());
 }
 
-TEST(DeadlineAfter, AddsOrdinaryDurationsOfAnyUnit) {
+TEST(DeadlineAfter, DeadlineAddsDurationsOfAnyUnit) {
   EXPECT_EQ(deadline_after(early, 5ms), early + 5ms);
   EXPECT_EQ(deadline_after(early, -5ms), early - 5ms);
   EXPECT_EQ(deadline_after(early, 2h), early + 2h);
@@ -75,7 +75,7 @@ TEST(DeadlineAfter, TheFarPastIsTheFirstDeadline) {
   EXPECT_EQ(deadline_after(Deadline::min(), 1h), Deadline::min() + 1h);
 }
 
-TEST(DeadlineIn, CountsFromNow) {
+TEST(DeadlineIn, DeadlineCountsFromNow) {
   const auto before = LeaseClock::now();
   const auto deadline = deadline_in(1min);
   EXPECT_GE(deadline, before + 1min);

@@ -4,7 +4,7 @@
 
 namespace redlease::inline v0::detail {
 
-TEST(Score, IsReadExactlyInEveryNotationAndClamped) {
+TEST(Score, ScoreIsParsedExactlyInEveryNotationAndClamped) {
   for (const char* text : {"1760000000000001", "1.760000000000001e+15", "1760000000000001.5", "17600000000000010e-1"})
     EXPECT_EQ(score_to_number(text), 1'760'000'000'000'001) << text;
   EXPECT_EQ(score_to_number("1.76e15"), 1'760'000'000'000'000);

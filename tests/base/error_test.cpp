@@ -12,7 +12,7 @@
 namespace redlease {
 namespace {
 
-TEST(Errc, IsAnErrorCodeOfItsOwnCategory) {
+TEST(Errc, ErrcHasItsOwnErrorCategory) {
   const std::error_code code = Errc::denied;
   EXPECT_EQ(code.category(), category());
   EXPECT_STREQ(code.category().name(), "redlease");
@@ -21,7 +21,7 @@ TEST(Errc, IsAnErrorCodeOfItsOwnCategory) {
   EXPECT_NE(code, std::error_code(code.value(), std::generic_category()));
 }
 
-TEST(Errc, EveryCodeHasASentenceOfItsOwn) {
+TEST(Errc, EveryCodeHasADistinctMessage) {
   std::set<std::string> seen;
   for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::too_many_connections); ++code) {
     const std::string message = category().message(code);
@@ -30,12 +30,12 @@ TEST(Errc, EveryCodeHasASentenceOfItsOwn) {
   }
 }
 
-TEST(Errc, ACodeOfALaterVersionIsToldByItsNumber) {
+TEST(Errc, UnknownCodeIsReportedByNumber) {
   EXPECT_EQ(category().message(999), "unknown redlease error 999");
   EXPECT_EQ(category().message(0), "unknown redlease error 0");
 }
 
-TEST(Errc, IsComparedWithTheErrorsOfTheStandard) {
+TEST(Errc, ErrcComparesWithStandardErrors) {
   const std::map<Errc, std::errc> alike{
       {Errc::busy, std::errc::device_or_resource_busy},
       {Errc::timed_out, std::errc::timed_out},
@@ -52,7 +52,7 @@ TEST(Errc, IsComparedWithTheErrorsOfTheStandard) {
   EXPECT_EQ(make_error_code(Errc::lost).default_error_condition().category(), category());
 }
 
-TEST(Result, GivesItsValueOrThrowsItsError) {
+TEST(Result, ResultReturnsValueOrThrowsError) {
   Result<int> good = 7;
   EXPECT_TRUE(good.has_value());
   EXPECT_EQ(good.value(), 7);
@@ -70,7 +70,7 @@ TEST(Result, GivesItsValueOrThrowsItsError) {
   }
 }
 
-TEST(Result, IsNotOutlivedByTheValueOfATemporaryOne) {
+TEST(Result, ValueOfTemporaryResultDoesNotDangle) {
   struct Items {
     std::array<int, 2> all{1, 2};
     std::shared_ptr<int> alive{std::make_shared<int>()};
@@ -84,14 +84,14 @@ TEST(Result, IsNotOutlivedByTheValueOfATemporaryOne) {
   for ([[maybe_unused]] const int item : make().value().all) EXPECT_FALSE(alive.expired());
 }
 
-TEST(AcquireError, KeepsTheOutcomeTheCodeAndTheDetail) {
+TEST(AcquireError, AcquireErrorKeepsOutcomeCodeAndDetail) {
   const AcquireError error(AcquireOutcome::unavailable, {Errc::not_ready, "redis://h: LOADING"});
   EXPECT_EQ(error.outcome(), AcquireOutcome::unavailable);
   EXPECT_EQ(error.code(), Errc::not_ready);
   EXPECT_STREQ(error.what(), "redis://h: LOADING");
 }
 
-TEST(LeaseLost, KeepsTheCodeAndTheDetail) {
+TEST(LeaseLost, LeaseLostKeepsCodeAndDetail) {
   const LeaseLost lost({Errc::lost, "lease \"k\""});
   EXPECT_EQ(lost.code(), Errc::lost);
   EXPECT_STREQ(lost.what(), "lease \"k\"");

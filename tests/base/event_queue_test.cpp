@@ -27,7 +27,7 @@ struct Listener : Observer {
 
 const std::string long_name(300, 'n');
 
-TEST(EventsInAQueue, AreToldOnceInOrderWithAllThatTheySay) {
+TEST(EventQueueDelivery, EventsAreDeliveredOnceInOrderWithAllFields) {
   EventQueue first, second, third;
   first.add(&Observer::lost, "a", {});
   first.add(&Observer::connected, {}, {}, std::make_shared<const Error>(Error{Errc::connect_failed, "failed"}));
@@ -48,7 +48,7 @@ TEST(EventsInAQueue, AreToldOnceInOrderWithAllThatTheySay) {
   EXPECT_EQ(listener.events.size(), 5U);
 }
 
-TEST(EventsInAQueue, AreBoundedRenewalsFirstAndWhatFindsNoRoomIsCounted) {
+TEST(EventQueueDelivery, FullQueueDropsRenewalsFirstAndCountsDrops) {
   EventQueue queue;
   for (std::size_t i = 0; i < EventQueue::max_renewals + 10; ++i) queue.add(&Observer::renewed, "r", {}, {}, true);
   EventQueue more;
@@ -68,7 +68,7 @@ TEST(EventsInAQueue, AreBoundedRenewalsFirstAndWhatFindsNoRoomIsCounted) {
   EXPECT_EQ(other.events.size(), EventQueue::max_events);
 }
 
-TEST(EventsInAQueue, ThatThereIsNoTimeForAreCounted) {
+TEST(EventQueueDelivery, EventsUndeliveredAtDeadlineAreCounted) {
   struct Slow : Listener {
     void lost(const Event& e) noexcept override {
       Listener::lost(e);
@@ -86,7 +86,7 @@ TEST(EventsInAQueue, ThatThereIsNoTimeForAreCounted) {
   EXPECT_EQ(listener.missing, 2U);
 }
 
-TEST(EventsInAQueue, AreNotToldWhenTheTimeIsOverNotEvenInTheMiddle) {
+TEST(EventQueueDelivery, DeliveryStopsMidBatchAtDeadline) {
   std::atomic<Deadline> until{Deadline::max()};
   EventQueue queue;
   queue.add(&Observer::lost, "a", {});

@@ -14,7 +14,7 @@ namespace {
 static_assert(std::is_nothrow_default_constructible_v<Fifo<int>> && std::is_nothrow_move_constructible_v<Fifo<int>> &&
               std::is_nothrow_move_assignable_v<Fifo<int>>);
 
-TEST(Fifo, HoldsWhatADequeWould) {
+TEST(Fifo, FifoBehavesLikeDeque) {
   std::mt19937 random;  // always the same numbers
   Fifo<int> fifo;
   std::deque<int> expected;

@@ -26,12 +26,12 @@ std::uint64_t up_to(const DurationHistogram& all, std::chrono::nanoseconds le) {
 
 const LeaseOptions lasting{.ttl = 10min, .op_timeout = 20s};
 
-class MetricsOfARun : public ::testing::Test {
+class MetricsEndToEnd : public ::testing::Test {
  protected:
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
 };
 
-TEST_F(MetricsOfARun, InMemoryAreExactToTheNanosecond) {
+TEST_F(MetricsEndToEnd, MemoryStoreMetricsAreExactToTheNanosecond) {
   ManualClock clock;
   Client client(std::make_shared<MemoryStore>(clock), {.drift = 0, .observer = metrics, .clock = &clock});
   std::vector<Lease> five;
@@ -77,7 +77,7 @@ TEST_F(MetricsOfARun, InMemoryAreExactToTheNanosecond) {
   EXPECT_EQ(s.hold_time.sum, 6s + 6s + 6s + (30s - 2ms) + (36s - 2ms));
 }
 
-TEST_F(MetricsOfARun, OverAServerMatchWhatWasDone) {
+TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnRealServer) {
   const RedisServer server;
   FaultProxy proxy(server.url());
   RawClient truth(server.url());
@@ -128,7 +128,7 @@ TEST_F(MetricsOfARun, OverAServerMatchWhatWasDone) {
   EXPECT_GE(s.connect_failed, 3U);
 }
 
-TEST_F(MetricsOfARun, AWaitIsSeenWhileItGoesOnAndEndsWhenItIsStopped) {
+TEST_F(MetricsEndToEnd, WaitIsCountedUntilItIsStopped) {
   Client client("memory:", {.observer = metrics});
   const Lease holder = lease_of(client.try_acquire("a"));
   std::jthread waiter([&](const std::stop_token& stop) {
@@ -146,7 +146,7 @@ TEST_F(MetricsOfARun, AWaitIsSeenWhileItGoesOnAndEndsWhenItIsStopped) {
   EXPECT_GE(s.wait_time.sum, 20ms);
 }
 
-TEST_F(MetricsOfARun, AWaitEndsWithAnExceptionTooAndNeverBeginsWithFlawedOptions) {
+TEST_F(MetricsEndToEnd, WaitEndsOnExceptionAndNeverStartsWithInvalidOptions) {
   const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
   store->before = [](std::string_view) { throw std::bad_alloc(); };
   Client client(store, {.observer = metrics});
@@ -157,7 +157,7 @@ TEST_F(MetricsOfARun, AWaitEndsWithAnExceptionTooAndNeverBeginsWithFlawedOptions
   EXPECT_EQ(metrics->snapshot().wait_time.count, 1U);
 }
 
-TEST_F(MetricsOfARun, AForkedChildStartsFromZero) {
+TEST_F(MetricsEndToEnd, AForkedChildStartsFromZero) {
   Client client("memory:", {.observer = metrics});
   const Lease parents = lease_of(client.try_acquire("a"));
   const auto statuses = run_children(1, [&](int) {
@@ -187,7 +187,7 @@ TEST(MetricsEvents, ABoundBelongsToItsBucket) {
   EXPECT_EQ(metrics.snapshot().acquire_time.buckets.front().count, 4U) << "less than nothing counts as nothing";
 }
 
-TEST(MetricsEvents, EachHasItsNumber) {
+TEST(MetricsEvents, EachEventHasItsCounter) {
   Metrics metrics;
   const Error doubt{Errc::unknown_outcome, {}}, refused{Errc::connect_failed, {}};
   for (const LossCause cause : {LossCause::deadline, LossCause::gone, LossCause::gone, LossCause::taken,
@@ -257,7 +257,7 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
   EXPECT_EQ(names.size(), 32U) << "a server has two places";
 }
 
-TEST(MetricsEvents, ALeaseEndsOnceWhateverIsToldBehindItsLoss) {
+TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   Metrics metrics;
   for (int i = 0; i < 6; ++i) metrics.acquired({.elapsed = 1ms});
   metrics.lost({.held = 1s, .loss = LossCause::deadline});
@@ -278,7 +278,7 @@ TEST(MetricsEvents, ALeaseEndsOnceWhateverIsToldBehindItsLoss) {
   EXPECT_EQ(s.lost_gone + s.lost_by_max_hold, 0U);
 }
 
-TEST(MetricsEvents, AGaugeStaysAtZeroAndForgetsEndsWithoutABeginning) {
+TEST(MetricsEvents, GaugeStaysAtZeroOnUnmatchedEnd) {
   Metrics metrics;
   for (int i = 0; i < 3; ++i) {
     metrics.lost({.held = 1s, .loss = LossCause::gone});
@@ -292,7 +292,7 @@ TEST(MetricsEvents, AGaugeStaysAtZeroAndForgetsEndsWithoutABeginning) {
   EXPECT_EQ(metrics.snapshot().waiting, 1U);
 }
 
-TEST(MetricsEvents, OfEightThreadsNoneIsLostAndEveryReadingAgreesWithItself) {
+TEST(MetricsEvents, ConcurrentEventsAreAllCountedInConsistentSnapshots) {
   Metrics metrics;
   constexpr std::uint64_t rounds = 20'000, threads = 8;
   std::atomic<std::uint64_t> working{threads};

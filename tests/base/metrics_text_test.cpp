@@ -65,7 +65,7 @@ std::string some_text(std::string_view labels = {}) {
   return metrics.to_prometheus(labels);
 }
 
-TEST(Promtool, AcceptsTheMetricsText) {
+TEST(Promtool, PromtoolAcceptsMetricsText) {
   EXPECT_EQ(promtool("metrics <", some_text("task=\"report\",of=\"a\"")), 0);
   EXPECT_EQ(promtool("metrics <", some_text()), 0);
   EXPECT_EQ(promtool("metrics <", Metrics().to_prometheus()), 0);
@@ -73,7 +73,7 @@ TEST(Promtool, AcceptsTheMetricsText) {
       << "this promtool sees nothing";
 }
 
-TEST(MetricsText, HasTheNumbersOfTheSnapshot) {
+TEST(MetricsText, MetricsTextMatchesSnapshot) {
   const std::string text = some_text();
   for (const char* line : {
            "# TYPE redlease_acquires_total counter\n",
@@ -103,7 +103,7 @@ TEST(MetricsText, HasTheNumbersOfTheSnapshot) {
 }
 
 // The node exporter drops a number that two files have under the same name and labels.
-TEST(MetricsText, OfTwoJobsHasNothingInCommonIfEachHasALabel) {
+TEST(MetricsText, LabelledJobsShareNoSeries) {
   const std::string text = some_text("task=\"report\",of=\"a\"");
   const auto samples = all_of(text, "\n(redlease_[^\n]+)"), plain = all_of(some_text(), "\n(redlease_[^\n]+)");
   ASSERT_EQ(samples.size(), plain.size());
@@ -113,7 +113,7 @@ TEST(MetricsText, OfTwoJobsHasNothingInCommonIfEachHasALabel) {
   }
 }
 
-TEST(MetricsText, IsTheSameInEveryLocale) {
+TEST(MetricsText, MetricsTextIsLocaleIndependent) {
   struct Commas : std::numpunct<char> {
     char do_decimal_point() const override { return ','; }
     char do_thousands_sep() const override { return '.'; }
@@ -133,7 +133,7 @@ std::set<std::string> names_in(const std::string& text) {
   return {names.begin(), names.end()};
 }
 
-TEST(MetricsText, IsAllThatTheDocumentsNameAndTheyNameAll) {
+TEST(MetricsText, MetricNamesMatchDocumentation) {
   const std::set<std::string> there = names_in(replaced(some_text(), "# [^\n]*\n", ""));
   for (const char* name : {"grafana-dashboard.json", "alerts.yml"}) {
     const std::set<std::string> asked = names_in(document(name));
@@ -151,7 +151,7 @@ TEST(Promtool, AlertsFireForTheSeriesOfAnOutage) {
   EXPECT_EQ(std::system("promtool test rules " REDLEASE_SOURCE_DIR "/tests/base/alerts_test.yml >&2"), 0);
 }
 
-TEST(Promtool, AcceptsTheQueriesOfAlertsAndDashboard) {
+TEST(Promtool, PromtoolAcceptsAlertAndDashboardQueries) {
   EXPECT_EQ(promtool("rules", document("alerts.yml")), 0);
   // The dashboard's queries as rules, with what Grafana would put in.
   std::string rules = "groups:\n- name: dashboard\n  rules:\n";

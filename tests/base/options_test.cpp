@@ -22,7 +22,7 @@ constexpr auto name_error = "name must be printable ASCII without spaces, at mos
 constexpr auto drift_error = "drift must be at least 0 and below 0.5";
 constexpr auto pair_error = "tls.cert_file and tls.key_file must be given together or not at all";
 
-TEST(LeaseOptions, DefaultsAreSound) { EXPECT_EQ(validate(LeaseOptions{}), sound); }
+TEST(LeaseOptions, DefaultLeaseOptionsAreValid) { EXPECT_EQ(validate(LeaseOptions{}), sound); }
 
 TEST(LeaseOptions, TtlIs10MsTo24Hours) {
   EXPECT_EQ(validate(LeaseOptions{.ttl = 10ms}), sound);
@@ -57,7 +57,7 @@ TEST(LeaseOptions, MaxHoldIsPositive) {
   EXPECT_EQ(validate(LeaseOptions{.max_hold = Millis::min()}), max_hold_error);
 }
 
-TEST(LeaseOptions, MinHoldIsPositiveAndAtMostADayWhateverTheOthersAre) {
+TEST(LeaseOptions, MinHoldIsPositiveAndAtMostADay) {
   for (const Millis minimum : {1ms, Millis(24h)}) {
     EXPECT_EQ(validate(LeaseOptions{.ttl = 1s, .max_hold = 10ms, .min_hold = minimum}), sound) << minimum.count();
   }
@@ -87,7 +87,7 @@ TEST(LeaseOptions, LabelHasAtMost256Bytes) {
   EXPECT_EQ(validate(LeaseOptions{.label = std::string(257, 'x')}), label_error);
 }
 
-TEST(LeaseOptions, OfSeveralFlawsTheFirstInOrderIsTold) {
+TEST(LeaseOptions, FirstInvalidOptionIsReported) {
   LeaseOptions all{.ttl = 1ms, .wait = -1ms, .op_timeout = 0ms, .max_hold = 0ms, .stop_before = -1ms};
   EXPECT_EQ(validate(all), ttl_error);
   all.ttl = 1s;
@@ -100,7 +100,7 @@ TEST(LeaseOptions, OfSeveralFlawsTheFirstInOrderIsTold) {
   EXPECT_EQ(validate(all), stop_before_error);
 }
 
-TEST(OpTimeout, IsAThirdOfTheTtlUpToOneSecondUnlessGiven) {
+TEST(OpTimeout, OpTimeoutDefaultsToThirdOfTtlUpToOneSecond) {
   EXPECT_EQ(op_timeout_of({.ttl = 10ms}), 3ms);
   EXPECT_EQ(op_timeout_of({.ttl = 2999ms}), 999ms);
   EXPECT_EQ(op_timeout_of({.ttl = 3s}), 1s);
@@ -112,16 +112,16 @@ TEST(OpTimeout, IsAThirdOfTheTtlUpToOneSecondUnlessGiven) {
   EXPECT_EQ(op_timeout_of({.ttl = Millis::min()}), 1ms) << "never 0, even for a ttl that validate() refuses";
 }
 
-TEST(ClientOptions, DefaultsAreSound) { EXPECT_EQ(validate(ClientOptions{}), sound); }
+TEST(ClientOptions, DefaultClientOptionsAreValid) { EXPECT_EQ(validate(ClientOptions{}), sound); }
 
-TEST(ClientOptions, OneConnectionIsTheLeast) {
+TEST(ClientOptions, AtLeastOneConnectionIsRequired) {
   EXPECT_EQ(validate(ClientOptions{.max_connections = 1}), sound);
   EXPECT_EQ(validate(ClientOptions{.max_connections = 0}), "max_connections must be between 1 and 65,535");
   EXPECT_EQ(validate(ClientOptions{.max_connections = 65'535}), std::nullopt);
   EXPECT_NE(validate(ClientOptions{.max_connections = std::size_t(-1)}), std::nullopt);
 }
 
-TEST(ClientOptions, NameIsWhatClientSetnameTakes) {
+TEST(ClientOptions, NameMustBeValidForClientSetname) {
   for (const auto* name : {"", "!", "~", "billing-7/eu"})
     EXPECT_EQ(validate(ClientOptions{.name = name}), sound) << name;
   EXPECT_EQ(validate(ClientOptions{.name = std::string(256, 'n')}), sound);
@@ -137,7 +137,7 @@ TEST(ClientOptions, PrefixLeavesRoomForAName) {
   EXPECT_EQ(validate(ClientOptions{.key_prefix = std::string(512, 'p')}), "key_prefix must have at most 511 bytes");
 }
 
-TEST(ClientOptions, DriftIsAShareBelowAHalf) {
+TEST(ClientOptions, DriftIsAFractionBelowOneHalf) {
   EXPECT_EQ(validate(ClientOptions{.drift = 0}), sound);
   EXPECT_EQ(validate(ClientOptions{.drift = 0.499}), sound);
   using Limit = std::numeric_limits<double>;

@@ -21,7 +21,7 @@ bool is_ready(int fd, short events, std::chrono::nanoseconds timeout = 30s) {
   return poll_for({&polled, 1}, timeout) == 1;
 }
 
-TEST(Poll, NeverTimesOutEarly) {
+TEST(Poll, PollNeverTimesOutEarly) {
   for (const auto timeout : {-5'000us, 900us, 1'900us}) {
     const auto start = time_since_boot();
     EXPECT_EQ(poll_for({}, timeout), 0);
@@ -65,7 +65,7 @@ TEST_F(NonBlockingSocket, ConnectToClosedPortIsRefused) { EXPECT_EQ(connect(clie
 
 TEST_F(NonBlockingSocket, ConnectToItselfIsRefused) { EXPECT_EQ(connect(server), std::errc::connection_refused); }
 
-TEST_F(NonBlockingSocket, TransfersWithoutBlockingOrSigpipe) {
+TEST_F(NonBlockingSocket, SocketTransfersWithoutBlockingOrSigpipe) {
   EXPECT_EQ(::fcntl(client.get(), F_GETFD), FD_CLOEXEC);
   ASSERT_EQ(::listen(server.get(), 1), 0);
   ASSERT_FALSE(connect(client));

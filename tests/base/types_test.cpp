@@ -31,7 +31,7 @@ std::string refusal(const auto& name) {
   }
 }
 
-TEST(LeaseKey, TakesAnyBytesAndAnyKindOfString) {
+TEST(LeaseKey, KeyAcceptsAnyBytesAndStringType) {
   const char* literal = "report:monthly";
   EXPECT_EQ(LeaseKey(literal).str(), "report:monthly");
   EXPECT_EQ(LeaseKey(std::string_view("a\0b", 3)).str(), std::string("a\0b", 3));
@@ -41,14 +41,14 @@ TEST(LeaseKey, TakesAnyBytesAndAnyKindOfString) {
   EXPECT_LT(LeaseKey("a"), LeaseKey("b"));
 }
 
-TEST(LeaseKey, RefusesEmptyNullAndOverlongNames) {
+TEST(LeaseKey, KeyRejectsEmptyNullAndOverlongNames) {
   const char* null = nullptr;
   EXPECT_EQ(refusal(""), "the name of a lease must not be empty");
   EXPECT_EQ(refusal(null), "the name of a lease must not be empty");
   EXPECT_EQ(refusal(std::string(513, 'x')), "the name of a lease must have at most 512 bytes; this one has 513");
 }
 
-TEST(LeaseKey, RefusesNamesThatCouldBeHelperKeys) {
+TEST(LeaseKey, KeyRejectsNamesThatCouldBeHelperKeys) {
   for (const auto* name : {"lease:meta", "x:lease:queue", "x:{x}lease:seen"}) {
     EXPECT_NE(refusal(name).find("must not end in lease:meta, lease:queue or lease:seen"), std::string::npos) << name;
   }
@@ -56,7 +56,7 @@ TEST(LeaseKey, RefusesNamesThatCouldBeHelperKeys) {
   for (const auto* name : {"lease:metal", "lease:meta ", "lease", "Lease:Meta"}) EXPECT_EQ(LeaseKey(name).str(), name);
 }
 
-TEST(Quoted, ShowsAnyNameOnOneLine) {
+TEST(Quoted, QuotedNameFitsOnOneLine) {
   EXPECT_EQ(in_quotes("stock:42"), "\"stock:42\"");
   EXPECT_EQ(in_quotes("a\"b\\"), "\"a\\\"b\\\\\"");
   EXPECT_EQ(in_quotes(std::string_view("\0\x7f\n", 3)), "\"\\x00\\x7f\\x0a\"");
@@ -70,7 +70,7 @@ TEST(OwnerToken, HandedOverTokensHave1To256Bytes) {
   EXPECT_THROW(OwnerToken(std::string(257, 't')), std::invalid_argument);
 }
 
-TEST(OwnerToken, IsClientIdAndNonceInHexadecimal) {
+TEST(OwnerToken, TokenIsClientIdAndNonceInHex) {
   const std::string token = OwnerToken::generate().str();
   ASSERT_EQ(token.size(), 16U + 1 + 32);
   EXPECT_EQ(token.find_first_not_of("0123456789abcdef"), 16U) << token;
@@ -118,7 +118,7 @@ std::string client_id_of_a_child() {
   return {id.begin(), id.end()};
 }
 
-TEST(OwnerToken, EveryForkedChildIsAClientOfItsOwn) {
+TEST(OwnerToken, ForkedChildGetsItsOwnClientId) {
   const std::string before = OwnerToken::generate().str().substr(0, 16);
   const std::string first = client_id_of_a_child();
   const std::string second = client_id_of_a_child();
@@ -126,7 +126,7 @@ TEST(OwnerToken, EveryForkedChildIsAClientOfItsOwn) {
   EXPECT_EQ(OwnerToken::generate().str().substr(0, 16), before);
 }
 
-TEST(ToString, NamesEveryValueAndDoesNotChokeOnOthers) {
+TEST(ToString, ToStringHandlesKnownAndUnknownValues) {
   EXPECT_EQ(to_string(AcquireOutcome::acquired), "acquired");
   EXPECT_EQ(to_string(AcquireOutcome::busy), "busy");
   EXPECT_EQ(to_string(AcquireOutcome::unknown), "unknown");
@@ -151,7 +151,7 @@ TEST(ToString, NamesEveryValueAndDoesNotChokeOnOthers) {
   }
 }
 
-TEST(FencingToken, IsWrittenAsANumber) {
+TEST(FencingToken, FencingTokenPrintsAsNumber) {
   std::ostringstream text;
   text << FencingToken{1885276733643311};
   EXPECT_EQ(text.str(), "1885276733643311");
@@ -171,7 +171,7 @@ unsigned slot(std::string_view key) {
   return crc & 16383U;
 }
 
-TEST(KeyNames, TheSlotFunctionOfThisTestIsRedis) {
+TEST(KeyNames, ReferenceSlotFunctionMatchesRedis) {
   EXPECT_EQ(slot("123456789"), 0x31C3U);
   EXPECT_EQ(slot("foo"), 12182U);
   EXPECT_EQ(slot("{foo}bar"), slot("foo"));
@@ -187,13 +187,13 @@ TEST(KeyNames, HelpersShareTheSlotOfTheirLease) {
   }
 }
 
-TEST(KeyNames, FormDependsOnAValidHashTag) {
+TEST(KeyNames, HelperKeyFormDependsOnValidHashTag) {
   EXPECT_EQ(helper_name("x", meta_suffix), "x:{x}lease:meta");
   EXPECT_EQ(helper_name("{t}x", queue_suffix), "{t}x:lease:queue");
   EXPECT_EQ(helper_name("{}x", seen_suffix), "{}x:{{}x}lease:seen");
 }
 
-TEST(KeyNames, AreAlsoThoseOfAKeyThatIsTooLongForALease) {
+TEST(KeyNames, OverlongKeyStillHasHelperKeyNames) {
   for (const std::size_t size : {LeaseKey::max_size, LeaseKey::max_size + 1, std::size_t{100'000}}) {
     const std::string key(size, 'x');
     const HelperNames names(key);
@@ -203,7 +203,7 @@ TEST(KeyNames, AreAlsoThoseOfAKeyThatIsTooLongForALease) {
   }
 }
 
-TEST(KeyNames, NoTwoLeasesShareAHelperAndNoLeaseIsOne) {
+TEST(KeyNames, HelperKeysCollideWithNoLeaseOrOtherHelper) {
   std::set<std::string> seen;
   const std::set<std::string> keys{"x",      "x:",      "x:{x}",     "{x}",   "{x}:",          "{}x",
                                    "{}x:{}", "x:{x}:{", "{x}:{{x}}", "a}b{c", "a}b{c:{a}b{c}", "{a"};

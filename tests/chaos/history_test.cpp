@@ -87,7 +87,7 @@ std::size_t violations(const std::vector<Event>& events) {
   return found;
 }
 
-TEST(ChaosHistory, OfACampaignIsCompleteAndShowsOneHolderAfterAnother) {
+TEST(ChaosHistory, CampaignHistoryIsCompleteAndShowsMutualExclusion) {
   const std::vector<Event> events = read(CHAOS_HISTORY);
   expect_complete(events);
   EXPECT_EQ(violations(events), 0U);
@@ -96,9 +96,9 @@ TEST(ChaosHistory, OfACampaignIsCompleteAndShowsOneHolderAfterAnother) {
   for (const char* what : {"acquire ok", "acquire fail", "release ok"}) EXPECT_GT(seen[what], 0) << what;
 }
 
-class ChaosHistoryOfDiaries : public ::testing::Test {
+class ChaosHistoryFromLogs : public ::testing::Test {
  protected:
-  ChaosHistoryOfDiaries() { std::filesystem::create_directory(dir_.path() + "/diaries"); }
+  ChaosHistoryFromLogs() { std::filesystem::create_directory(dir_.path() + "/diaries"); }
   std::vector<Event> history() const {
     write_history(dir_.path() + "/diaries", dir_.path() + "/edn");
     std::vector<Event> events = read(dir_.path() + "/edn");
@@ -113,7 +113,7 @@ class ChaosHistoryOfDiaries : public ::testing::Test {
   const std::string diary_{dir_.path() + "/diaries/one"};
 };
 
-TEST_F(ChaosHistoryOfDiaries, EndsTheCallsAndTheLeasesOfClientsThatWereKilled) {
+TEST_F(ChaosHistoryFromLogs, HistoryEndsCallsAndLeasesOfKilledClients) {
   const Deadline start = LeaseClock::now();
   const Deadline until = start + Millis(1);
   Diary killed(diary_, "hot/0", {});
@@ -136,7 +136,7 @@ TEST_F(ChaosHistoryOfDiaries, EndsTheCallsAndTheLeasesOfClientsThatWereKilled) {
   EXPECT_EQ(lost->fence, 7U);
 }
 
-TEST_F(ChaosHistoryOfDiaries, ShowTwoHoldersAndAFenceThatDoesNotGrow) {
+TEST_F(ChaosHistoryFromLogs, HistoryRevealsTwoHoldersAndNonIncreasingFence) {
   for (const char* seat : {"hot/0", "hot/1"}) {
     Diary diary(diary_, seat, {});
     diary.ask("hot");

@@ -47,7 +47,7 @@ class ClusterFailover : public ::testing::Test {
 };
 
 // Connecting and asking for the slots takes three round trips, and so more than the 300 ms that a node gets at first.
-TEST(ClusterFarAway, AlsoFindsTheNodeThatReplacesADeadOne) {
+TEST(HighLatencyCluster, DistantClientFindsReplacementOfDeadNode) {
   TestCluster cluster{3, true, nullptr, {}, true};
   for (std::size_t i = 0; i < cluster.size(); ++i) cluster.proxy(i).delay(90ms);
   Client client(cluster.url());
@@ -58,7 +58,7 @@ TEST(ClusterFarAway, AlsoFindsTheNodeThatReplacesADeadOne) {
   EXPECT_TRUE(eventually([&] { return again() == AcquireOutcome::acquired; }, 30s));
 }
 
-TEST_F(ClusterFailover, AfterADeathServiceIsBackWithinASecond) {
+TEST_F(ClusterFailover, ServiceResumesWithinASecondAfterNodeCrash) {
   LeaseGuard guard(client, key, {.ttl = 15s}), other(client, elsewhere, {.ttl = 1'500ms});
   const FencingToken fence = guard.fencing_token();
   std::atomic<bool> had_turn{false};
@@ -81,7 +81,7 @@ TEST_F(ClusterFailover, AfterADeathServiceIsBackWithinASecond) {
   EXPECT_GT(fence_of(taken(client, key)), to_integer(fence));
 }
 
-TEST_F(ClusterFailover, AHungNodeIsLeftAndNeverUsedAgain) {
+TEST_F(ClusterFailover, HungNodeIsAbandonedAndNeverUsedAgain) {
   Lease lease = taken(client, key, {.ttl = 60s});
   await_copy(key);
   cluster.node(0).pause();
@@ -96,7 +96,7 @@ TEST_F(ClusterFailover, AHungNodeIsLeftAndNeverUsedAgain) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
-TEST_F(ClusterFailover, InGoodOrderIsFollowedAtOnce) {
+TEST_F(ClusterFailover, GracefulFailoverIsFollowedImmediately) {
   LeaseGuard guard(client, key, {.ttl = 10s});
   EXPECT_TRUE(renewed_again(guard));
   const auto open = entries("/proc/self/fd");

@@ -16,7 +16,7 @@ namespace {
 
 using namespace testing_support;
 
-class Moving : public ::testing::Test {
+class ClusterSlotMigration : public ::testing::Test {
  protected:
   static TestCluster& shared() {
     static TestCluster cluster;
@@ -41,7 +41,7 @@ class Moving : public ::testing::Test {
   Client client{cluster.url()};
 };
 
-TEST_F(Moving, EachLeaseIsAtTheNodeThatHasItsSlot) {
+TEST_F(ClusterSlotMigration, EachLeaseIsAtTheNodeThatHasItsSlot) {
   Client other(cluster.url(2));  // knows only the last node at first
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const std::string name = cluster.key_at(i);
@@ -54,7 +54,7 @@ TEST_F(Moving, EachLeaseIsAtTheNodeThatHasItsSlot) {
   }
 }
 
-TEST_F(Moving, ALeaseGoesWithItsSlot) {
+TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
   LeaseGuard guard(client, key, {.ttl = 2s});
   Lease lease = taken(client, "{" + key + "}:other", {.ttl = 60s});
   const auto fence = to_integer(guard.fencing_token());
@@ -72,7 +72,7 @@ TEST_F(Moving, ALeaseGoesWithItsSlot) {
 }
 
 // The slot is between two nodes for longer than several ttls: with the lease's keys at the first, then at the second.
-TEST_F(Moving, ALeaseIsHeldAndGivenBackWhileItsSlotIsOnItsWay) {
+TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   const std::string names[]{key, "{" + key + "}:a", "{" + key + "}:b"};
   LeaseGuard guard(client, names[0], {.ttl = 1'200ms});
   LeaseGuard at_first(client, names[1], {.ttl = 1'200ms}), at_second(client, names[2], {.ttl = 1'200ms});
@@ -93,7 +93,7 @@ TEST_F(Moving, ALeaseIsHeldAndGivenBackWhileItsSlotIsOnItsWay) {
   EXPECT_EQ(client.try_acquire(names[1]).outcome(), AcquireOutcome::acquired);
 }
 
-TEST_F(Moving, AnAcquireWaitsForTheSlot) {
+TEST_F(ClusterSlotMigration, AcquireWaitsForSlotMigration) {
   cluster.begin_move(key, 2);
   const Stopwatch watch;
   std::jthread later([&] {
@@ -105,7 +105,7 @@ TEST_F(Moving, AnAcquireWaitsForTheSlot) {
   EXPECT_GE(watch.elapsed(), 150ms);
 }
 
-TEST_F(Moving, IfTheMoveDoesNotEndTheErrorNamesTheSlot) {
+TEST_F(ClusterSlotMigration, StuckMigrationErrorNamesTheSlot) {
   const Lease held = taken(client, key);
   cluster.begin_move(key, 2);
   for (const std::string& name : {key, "{" + key + "}:free"}) {
@@ -125,7 +125,7 @@ TEST_F(Moving, IfTheMoveDoesNotEndTheErrorNamesTheSlot) {
   cluster.end_move(key, 2);
 }
 
-TEST_F(Moving, WhoWaitsFollowsTheSlotAndKeepsTheOrder) {
+TEST_F(ClusterSlotMigration, WaitersFollowSlotAndKeepOrder) {
   Lease lease = taken(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
   std::vector<std::jthread> waiters;
@@ -150,7 +150,7 @@ TEST_F(Moving, WhoWaitsFollowsTheSlotAndKeepsTheOrder) {
 }
 
 // Nobody has told the waiters yet that the slot has moved.
-TEST_F(Moving, WhoWaitsIsNotStrandedByARelease) {
+TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
   Lease lease = taken(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
   std::vector<std::jthread> waiters;
@@ -171,7 +171,7 @@ TEST_F(Moving, WhoWaitsIsNotStrandedByARelease) {
   std::cout << "all had their turns after " << watch.elapsed_ms().count() << " ms\n";
 }
 
-TEST_F(Moving, AWaiterThatGivesUpLeavesNothing) {
+TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
   Lease lease = taken(client, key, {.ttl = 60s});
   std::jthread waiter([&] {
     EXPECT_EQ(without_doubt([&] { return client.acquire(key, {.wait = 2s}); }).outcome(), AcquireOutcome::busy);
@@ -185,7 +185,7 @@ TEST_F(Moving, AWaiterThatGivesUpLeavesNothing) {
 }
 
 // Each holder stores its fence and compares it with the last one. All leases are in one slot, which moves all the time.
-TEST_F(Moving, NoLeaseIsHeldTwiceAndNoneIsLostWhileTheSlotKeepsMoving) {
+TEST_F(ClusterSlotMigration, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
   struct Resource {
     std::string name;
     std::atomic<int> inside{0};
@@ -239,7 +239,7 @@ TEST_F(Moving, NoLeaseIsHeldTwiceAndNoneIsLostWhileTheSlotKeepsMoving) {
   for (const Resource& resource : resources) EXPECT_FALSE(stands(resource.name));
 }
 
-TEST_F(Moving, ADoubtIsWithdrawnWhereTheSlotIsNow) {
+TEST_F(ClusterSlotMigration, ClaimIsWithdrawnAtNewSlotOwner) {
   std::optional<Claim> claim;
   // The node refuses the request if it resumes more than 50 ms after the timeout.
   const auto granted_in_doubt = [&] {
@@ -257,7 +257,7 @@ TEST_F(Moving, ADoubtIsWithdrawnWhereTheSlotIsNow) {
   EXPECT_FALSE(stands(key));
 }
 
-TEST_F(Moving, NamesWithTwoSlotsAreRefused) {
+TEST_F(ClusterSlotMigration, NamesWithTwoSlotsAreRefused) {
   for (const std::string name : {"a{b", "{}job"}) {
     const Error error = error_of(client.acquire(name, {.wait = 5s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
@@ -266,7 +266,7 @@ TEST_F(Moving, NamesWithTwoSlotsAreRefused) {
 }
 
 // Without permission for CLUSTER SLOTS, the nodes' redirections are enough.
-TEST_F(Moving, AUserWhoMayNotListTheSlotsIsRedirected) {
+TEST_F(ClusterSlotMigration, AUserWhoMayNotListTheSlotsIsRedirected) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     RawClient(cluster.node(i).unix_url())
         .command({"ACL", "SETUSER", "plain", "on", ">" + secret, "~*", "&*", "+@all", "-cluster"});
@@ -283,7 +283,7 @@ TEST_F(Moving, AUserWhoMayNotListTheSlotsIsRedirected) {
   }
 }
 
-TEST_F(Moving, SeedsThatAreDownDelayNobody) {
+TEST_F(ClusterSlotMigration, SeedsThatAreDownDelayNobody) {
   const ClosedPort closed;
   const std::string down = "127.0.0.1:" + std::to_string(closed.port());
   const std::string up = "127.0.0.1:" + std::to_string(cluster.node(1).port());
@@ -297,7 +297,7 @@ TEST_F(Moving, SeedsThatAreDownDelayNobody) {
   expect_for_people(error, key, down);
 }
 
-TEST_F(Moving, ASeedThatHasLeftTheClusterDelaysNobody) {
+TEST_F(ClusterSlotMigration, ASeedThatHasLeftTheClusterDelaysNobody) {
   const RedisServer left({"cluster-enabled yes"});
   const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
   Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
@@ -308,7 +308,7 @@ TEST_F(Moving, ASeedThatHasLeftTheClusterDelaysNobody) {
 }
 
 // As on Kubernetes, where a pod's name goes with it.
-TEST_F(Moving, IfTheHostNameOfANodeIsGoneItsSlotsAreLookedUpAgain) {
+TEST_F(ClusterSlotMigration, SlotMapIsRefreshedIfNodeNameStopsResolving) {
   std::atomic<int> asked{0};
   const ScriptedServer seed([&](const ScriptedServer::Command& command) -> std::string {
     if (command.front() != "CLUSTER") return "+OK\r\n";
@@ -322,7 +322,7 @@ TEST_F(Moving, IfTheHostNameOfANodeIsGoneItsSlotsAreLookedUpAgain) {
   EXPECT_GE(asked, 2);
 }
 
-TEST_F(Moving, AWaitGoesOnIfOneSeedMayComeBack) {
+TEST_F(ClusterSlotMigration, WaitContinuesIfOneSeedMayRecover) {
   const RedisServer alone;  // in no cluster, which is an error that does not pass
   const ClosedPort closed;
   const std::string down = "127.0.0.1:" + std::to_string(closed.port());

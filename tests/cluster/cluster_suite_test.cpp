@@ -84,7 +84,7 @@ INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, LeaseStoreSuite, A
 namespace {
 
 // Behind the suite.
-TEST(ClusterWithTheDocumentedRules, NothingWasRefused) {
+TEST(ClusterWithTheDocumentedRules, DocumentedAclDeniesNoCommand) {
   (void)AsDocumentedUser::endpoint();
   for (std::size_t i = 0; i < served().size(); ++i) {
     const RawReply log = RawClient(served().node(i).unix_url()).command({"ACL", "LOG"});

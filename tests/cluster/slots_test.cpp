@@ -22,7 +22,7 @@ std::optional<std::vector<SlotRange>> ranges_in(const std::string& bytes) {
   return map ? std::optional(map->ranges) : std::nullopt;
 }
 
-TEST(Slots, TheHashTagIsWhatTheServerTakesForIt) {
+TEST(Slots, HashTagIsParsedAsByServer) {
   EXPECT_EQ(hashed_part("job"), "job");
   EXPECT_EQ(hashed_part("{tenant}:job"), "tenant");
   EXPECT_EQ(hashed_part("a{b}{c}"), "b");
@@ -33,7 +33,7 @@ TEST(Slots, TheHashTagIsWhatTheServerTakesForIt) {
   EXPECT_EQ(slot_of("123456789"), 0x31C3);  // the test value of the CRC
 }
 
-TEST(Slots, AreThoseOfARealNodeForNamesWithBraces) {
+TEST(Slots, SlotsOfNamesWithBracesMatchRealNode) {
   RedisServer server({"cluster-enabled yes"});
   RawClient node(server.unix_url());
   std::mt19937 random(17);
@@ -49,7 +49,7 @@ TEST(Slots, ALeaseFitsIfItsHelperKeysHaveItsHashTag) {
   for (const char* key : {"a{b", "a}b", "{}job", "a{}b{c}"}) EXPECT_FALSE(fits_one_slot(key)) << key;
 }
 
-TEST(Slots, AreReadFromAReplyWithReplicasAndMore) {
+TEST(Slots, SlotMapIsParsedFromReplyWithReplicasAndExtras) {
   const auto ranges = ranges_in(
       "*3\r\n"
       "*4\r\n:0\r\n:100\r\n*3\r\n$8\r\n10.0.0.1\r\n:7001\r\n$2\r\nid\r\n*3\r\n$8\r\n10.0.0.9\r\n:7009\r\n$2\r\nir\r\n"
@@ -64,7 +64,7 @@ TEST(Slots, AreReadFromAReplyWithReplicasAndMore) {
   EXPECT_EQ((*ranges)[2].primary, (NodeAddress{"", 7003}));
 }
 
-TEST(Slots, AReplyThatNoNodeGivesIsRefused) {
+TEST(Slots, MalformedSlotsReplyIsRejected) {
   for (const char* bytes :
        {"+OK\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n:0\r\n:1\r\n", "*1\r\n*3\r\n:0\r\n:16384\r\n*2\r\n$1\r\nh\r\n:1\r\n",
         "*1\r\n*3\r\n:5\r\n:4\r\n*2\r\n$1\r\nh\r\n:1\r\n"}) {

@@ -37,7 +37,7 @@ class Provider : public ::testing::Test {
   SecretStore secrets_;
 };
 
-TEST_F(Provider, IsCalledOnceForAllCallersAndOncePerRotation) {
+TEST_F(Provider, ProviderIsCalledOnceForAllCallersAndPerRotation) {
   Client client(server_.url(), secrets_.options());
   for (int version = 0; version < 3; ++version) {
     rotate(server_, secrets_->version = version);
@@ -51,7 +51,7 @@ TEST_F(Provider, IsCalledOnceForAllCallersAndOncePerRotation) {
   }
 }
 
-TEST_F(Provider, IsCalledAgainInTheBackgroundUntilTheClientEnds) {
+TEST_F(Provider, CredentialsRefreshInBackgroundUntilClientEnds) {
   {
     Client client(server_.url(), secrets_.options(Millis(150)));
     ASSERT_TRUE(works(client));
@@ -61,7 +61,7 @@ TEST_F(Provider, IsCalledAgainInTheBackgroundUntilTheClientEnds) {
   EXPECT_TRUE(eventually([&] { return !secrets_.provider_exists(); }, login_timeout));
 }
 
-TEST_F(Provider, IsNotHammeredWhileItFailsOrLags) {
+TEST_F(Provider, FailingOrSlowProviderIsRateLimited) {
   for (const bool throws : {true, false}) {
     const SecretStore wrong;
     wrong->version = 7;
@@ -83,7 +83,7 @@ TEST_F(Provider, RefusalEndsAWaitOnlyIfNoLoginHasEverWorked) {
   EXPECT_EQ(code_of(try_once(client)), Errc::not_ready);
 }
 
-TEST_F(Provider, HangingDelaysNoRenewalNoLossSignalAndNoDestructor) {
+TEST_F(Provider, HungProviderDelaysNoRenewalLossSignalOrDestructor) {
   {
     Client client(server_.url(), secrets_.options(Millis(100)));
     const LeaseGuard guard(client, "job", {.ttl = Millis(3'000), .wait = login_timeout});
@@ -123,7 +123,7 @@ TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
   EXPECT_EQ(run_children(1, child, login_timeout), std::vector<int>{0});
 }
 
-TEST_F(Provider, BelongsToTheEndpointOfAStoreThatIsHandedIn) {
+TEST_F(Provider, InjectedStoreTakesProviderFromItsEndpoint) {
   Endpoint endpoint = parse_endpoint(server_.url());
   endpoint.credentials = secrets_.options().credentials;
   const auto store = std::make_shared<RedisStore>(endpoint);

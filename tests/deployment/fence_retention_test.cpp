@@ -84,7 +84,7 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
 };
 INSTANTIATE_TEST_SUITE_P(Servers, FenceRetention, ::testing::Values(1U, 3U), ::testing::PrintToStringParamName());
 
-TEST_P(FenceRetention, CountsFromTheEndOfTheLease) { expect_retention(url, all); }
+TEST_P(FenceRetention, RetentionCountsFromEndOfLease) { expect_retention(url, all); }
 
 TEST_P(FenceRetention, CrashedHolderLeavesNothingAfterADay) {
   acquire_everywhere().abandon();
@@ -139,7 +139,7 @@ TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
   }
 }
 
-TEST(FenceRetentionAtOneServer, AlsoLimitsTheQueue) {
+TEST(SingleServerFenceRetention, RetentionAlsoLimitsTheQueue) {
   RedisServer server;
   Client client(server.unix_url(), retaining(1min));
   RawClient raw(server.unix_url());
@@ -151,7 +151,7 @@ TEST(FenceRetentionAtOneServer, AlsoLimitsTheQueue) {
   EXPECT_LE(Millis(raw.pttl(queue_of("order"))), 1min);
 }
 
-TEST(FenceRetentionAtAQuorum, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
+TEST(QuorumFenceRetention, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   QuorumServers servers(3);
   Client client(servers.url(), retaining(1s));
   Lease first = taken(client, "order", {.ttl = 1min, .op_timeout = 10s});
@@ -161,18 +161,18 @@ TEST(FenceRetentionAtAQuorum, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   EXPECT_EQ(first.renew(), RenewOutcome::lost);
 }
 
-TEST(FenceRetentionWithSentinels, CountsFromTheEndOfTheLease) {
+TEST(FenceRetentionWithSentinels, RetentionCountsFromEndOfLease) {
   SentinelGroup group(1);
   expect_retention(group.url(), {&group.server(group.primary())});
 }
 
-TEST(FenceRetentionAtACluster, CountsFromTheEndOfTheLease) {
+TEST(ClusterFenceRetention, RetentionCountsFromEndOfLease) {
   TestCluster cluster;
   expect_retention(cluster.url(), {&cluster.node(0), &cluster.node(1), &cluster.node(2)});
 }
 
 // With so long a ttl each renewal also extends meta.
-TEST(FenceRetentionAtACluster, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
+TEST(ClusterFenceRetention, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes) {
   TestCluster cluster;
   ManualClock clock;
   Client client(cluster.url(), {.clock = &clock});
@@ -203,7 +203,7 @@ TEST(FenceRetentionAtACluster, RenewalsWorkWhileLeaseAndMetaAreOnDifferentNodes)
   for (const std::string& meta : metas) EXPECT_GT(Millis(target.pttl(meta)), 3h) << meta;
 }
 
-TEST(FenceRetentionInMemory, CountsFromTheEndOfTheLease) {
+TEST(FenceRetentionInMemory, RetentionCountsFromEndOfLease) {
   ManualClock clock;
   Client client("memory:", {.clock = &clock, .fence_retention = 20min});
   Lease lease = taken(client, "order", {.ttl = 2h});
@@ -219,7 +219,7 @@ TEST(FenceRetentionInMemory, CountsFromTheEndOfTheLease) {
   EXPECT_GT(fence_of(taken(client, "order")), fence);
 }
 
-TEST(FenceRetentionOption, IsBetweenASecondAndAYear) {
+TEST(FenceRetentionOption, RetentionIsBetweenASecondAndAYear) {
   EXPECT_THROW(Client("memory:", retaining(999ms)), std::invalid_argument);
   EXPECT_THROW(Client("memory:", retaining(366 * 24h)), std::invalid_argument);
   EXPECT_NO_THROW(Client("memory:", retaining(365 * 24h)));

@@ -34,7 +34,7 @@ QuorumServers servers_with_own_clocks() {
   return QuorumServers(3);
 }
 
-TEST(QuorumFence, GrowsAfterDataLossHoweverLongConnectingTook) {
+TEST(QuorumFence, FenceGrowsAfterDataLossDespiteSlowConnect) {
   QuorumServers servers(3);
   for (const char* pause : {"5", "30", "80", "80", "300"}) {
     Client slow(servers.url(), without_quarantine()), fast(servers.url(), without_quarantine());
@@ -46,7 +46,7 @@ TEST(QuorumFence, GrowsAfterDataLossHoweverLongConnectingTook) {
   }
 }
 
-TEST(QuorumFence, GrowsAfterDataLossThoughTheClientsEstimateIsBehind) {
+TEST(QuorumFence, FenceGrowsAfterDataLossDespiteLaggingClockEstimate) {
   QuorumServers servers = servers_with_own_clocks();
   Client stale(servers.url(), without_quarantine()), fresh(servers.url(), without_quarantine());
   (void)next_fence(stale, "other");
@@ -67,7 +67,7 @@ TEST(QuorumRestart, LoadingServerIsJudgedAfterItHasLoaded) {
   EXPECT_EQ(failure_of(client.acquire("job", {.wait = 30s, .op_timeout = 3s})), "");
 }
 
-TEST(QuorumRelease, ReachesEveryServerAfterIdleConnectionsWereClosed) {
+TEST(QuorumRelease, ReleaseReachesEveryServerAfterIdleDisconnects) {
   QuorumServers servers(3);
   FaultProxy farther(servers[2].url());
   farther.on_new({.down = {.delay = 15ms}});
@@ -154,7 +154,7 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
   EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "");
 }
 
-TEST(QuorumDescriptors, RunningOutIsAnErrorThatPasses) {
+TEST(QuorumDescriptors, DescriptorExhaustionIsTransientError) {
   if (sanitized) GTEST_SKIP() << "sanitizers need descriptors themselves";
   QuorumServers servers(3);
   Client client(servers.url(), without_quarantine());

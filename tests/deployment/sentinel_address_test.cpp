@@ -60,7 +60,7 @@ TEST_F(SentinelBehindBalancer, RecreatedGroupIsUsedOnceThePrimaryIsGone) {
 }
 
 // Most groups call their primary mymaster.
-class SentinelOfAnotherGroup : public ::testing::Test {
+class ForeignSentinel : public ::testing::Test {
  protected:
   RedisServer primary, foreign;
   LoneSentinel one{primary}, two{primary}, three{primary};
@@ -78,14 +78,14 @@ class SentinelOfAnotherGroup : public ::testing::Test {
   }
 };
 
-TEST_F(SentinelOfAnotherGroup, IsOutvotedInTheSameEpoch) {
+TEST_F(ForeignSentinel, ForeignSentinelIsOutvotedInSameEpoch) {
   const LoneSentinel stranger(foreign);
   reused.retarget(stranger.url());
   distant.delay(50ms);
   EXPECT_TRUE(acquires_at(client, primary, 60s));
 }
 
-TEST_F(SentinelOfAnotherGroup, IsOutvotedAtAKnownAddressDespiteAHigherEpoch) {
+TEST_F(ForeignSentinel, ForeignSentinelAtKnownAddressIsOutvotedDespiteHigherEpoch) {
   ASSERT_TRUE(acquires_at(client, primary));
   query_again(distant);
   query_again(reused);
@@ -95,7 +95,7 @@ TEST_F(SentinelOfAnotherGroup, IsOutvotedAtAKnownAddressDespiteAHigherEpoch) {
   EXPECT_TRUE(acquires_at(client, primary));
 }
 
-TEST(SentinelMajority, LowersTheEpochAfterReconfiguration) {
+TEST(SentinelMajority, MajorityLowersEpochAfterReconfiguration) {
   const RedisServer former, primary;
   const LoneSentinel one(former, 5), other(former, 5);
   Client client(fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/mymaster", one.port(), other.port()));
@@ -139,7 +139,7 @@ class SentinelPrimaryAddress : public ::testing::Test {
   Client client{sentinel_url(network.port())};
 };
 
-TEST_F(SentinelPrimaryAddress, ReusedAfterAMissedFailoverGrantsNothing) {
+TEST_F(SentinelPrimaryAddress, AddressReusedAfterMissedFailoverGrantsNothing) {
   ASSERT_TRUE(acquires_at(client, server));
   const RedisServer promoted;
   const LoneSentinel informed(promoted, 2);

@@ -52,7 +52,7 @@ class SlowResolver : public testing::Test {
   }
 };
 
-TEST(Resolve, TakesLiteralsWithoutAsking) {
+TEST(Resolve, LiteralAddressNeedsNoLookup) {
   const auto v4 = resolve_blocking("127.0.0.1", 80, within(0ms), slow_lookup);
   ASSERT_TRUE(v4.has_value()) << v4.error().detail;
   ASSERT_EQ(v4.value().addresses.size(), 1U);
@@ -62,7 +62,7 @@ TEST(Resolve, TakesLiteralsWithoutAsking) {
   EXPECT_EQ(numeric_host(v6.value().addresses[0]), "::1");
 }
 
-TEST(Resolve, TellsWhichNameHasNoAddressAndWhy) {
+TEST(Resolve, LookupErrorReportsNameAndReason) {
   const auto none = resolve_blocking("nowhere.test", 80, within(5s), [](const std::string&) {
     return Found{EAI_NONAME, 0, {}};
   });
@@ -78,7 +78,7 @@ TEST(Resolve, TellsWhichNameHasNoAddressAndWhy) {
   EXPECT_FALSE(resolve_blocking("empty.test", 80, within(5s), [](const std::string&) { return Found{}; }).has_value());
 }
 
-TEST_F(SlowResolver, IsLeftBehindAtTheDeadline) {
+TEST_F(SlowResolver, SlowLookupIsAbandonedAtDeadline) {
   expect_takes(100ms, 150ms, [] {
     const auto late = resolve_blocking("slow.test", 80, within(100ms), slow_lookup);
     ASSERT_FALSE(late.has_value());
@@ -88,7 +88,7 @@ TEST_F(SlowResolver, IsLeftBehindAtTheDeadline) {
   EXPECT_TRUE(eventually([] { return asked >= 1; }));
 }
 
-TEST_F(SlowResolver, IsLeftBehindAtAStop) {
+TEST_F(SlowResolver, SlowLookupIsAbandonedOnStop) {
   std::stop_source source;
   Result<Resolved> result = Error{};
   std::jthread waiting(
@@ -102,7 +102,7 @@ TEST_F(SlowResolver, IsLeftBehindAtAStop) {
   EXPECT_EQ(result.error().code, Errc::cancelled);
 }
 
-TEST_F(SlowResolver, IsAskedOnceByAllWhoWantTheSameNameAtOnce) {
+TEST_F(SlowResolver, ConcurrentCallersShareOneLookup) {
   std::atomic<int> got{0};
   {
     std::vector<std::jthread> threads;
@@ -122,7 +122,7 @@ TEST_F(SlowResolver, IsAskedOnceByAllWhoWantTheSameNameAtOnce) {
   EXPECT_LT(asked, 40);
 }
 
-TEST_F(SlowResolver, LateAnswerOutdatesOnlyAddressesThatChanged) {
+TEST_F(SlowResolver, LateReplyInvalidatesOnlyChangedAddresses) {
   static std::atomic<bool> moved;
   const Lookup lookup = [](const std::string& host) {
     Found found = slow_lookup(host);
@@ -147,7 +147,7 @@ TEST_F(SlowResolver, LateAnswerOutdatesOnlyAddressesThatChanged) {
   }
 }
 
-TEST_F(SlowResolver, HangsInSixteenThreadsAtMost) {
+TEST_F(SlowResolver, HungLookupsUseAtMostSixteenThreads) {
   for (int i = 0; i < 16; ++i) {
     EXPECT_EQ(resolve_blocking("hung" + std::to_string(i) + ".test", 80, within(0ms), slow_lookup).error().code,
               Errc::timed_out);
@@ -164,7 +164,7 @@ TEST_F(SlowResolver, HangsInSixteenThreadsAtMost) {
   EXPECT_TRUE(eventually([] { return resolve_blocking("one.more.test", 80, within(5s), slow_lookup).has_value(); }));
 }
 
-TEST_F(SlowResolver, HangingWhileTheProcessExitsCrashesNothing) {
+TEST_F(SlowResolver, HungLookupDoesNotCrashProcessExit) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(
       {

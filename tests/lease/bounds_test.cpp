@@ -52,23 +52,23 @@ class Bounds : public ::testing::Test {
   Client client{listener.url()};
 };
 
-TEST_F(Bounds, OfTheTtl) {
+TEST_F(Bounds, InvalidTtlIsRejected) {
   for (const Millis ttl : {0ms, -1ms, Millis::min(), 9ms, Millis(24h) + 1ms, Millis::max()}) {
     expect_refused({.ttl = ttl}, "10 ms and 24 h");
   }
 }
 
-TEST_F(Bounds, OfTheWait) {
+TEST_F(Bounds, InvalidWaitIsRejected) {
   for (const Millis wait : {-1ms, Millis::min()}) expect_refused({.wait = wait}, "wait must not be negative");
 }
 
-TEST_F(Bounds, OfTheOpTimeout) {
+TEST_F(Bounds, InvalidOpTimeoutIsRejected) {
   for (const Millis limit : {0ms, -1ms, Millis::min(), 101ms, Millis::max()}) {
     expect_refused({.ttl = 300ms, .op_timeout = limit}, "1 ms and a third of ttl");
   }
 }
 
-TEST_F(Bounds, OfMaxHoldStopBeforeFloorAndLabel) {
+TEST_F(Bounds, InvalidMaxHoldStopBeforeFloorAndLabelAreRejected) {
   for (const Millis hold : {0ms, -1ms, Millis::min()}) expect_refused({.max_hold = hold}, "max_hold must be positive");
   for (const Millis hold : {0ms, -1ms, forever}) expect_refused({.min_hold = hold}, "min_hold must be positive");
   for (const Millis before : {-1ms, Millis::min(), 501ms, Millis::max()}) {
@@ -80,7 +80,7 @@ TEST_F(Bounds, OfMaxHoldStopBeforeFloorAndLabel) {
   expect_refused({.label = std::string(257, 'x')}, "256 bytes");
 }
 
-TEST_F(Bounds, OfNames) {
+TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {
     EXPECT_NE(refusal([&] { (void)client.try_acquire(name).outcome(); }), "") << name;
@@ -95,7 +95,7 @@ TEST_F(Bounds, OfNames) {
 }
 
 // NOLINTBEGIN(bugprone-use-after-move): that it is refused is the point
-TEST_F(Bounds, OfWhatWasMovedFrom) {
+TEST_F(Bounds, MovedFromArgumentsAreRejected) {
   Client prefixed(listener.url(), {.key_prefix = "app:"});
   LeaseKey key("k");
   const LeaseKey moved = std::move(key);
@@ -114,7 +114,7 @@ TEST_F(Bounds, OfWhatWasMovedFrom) {
 }
 // NOLINTEND(bugprone-use-after-move)
 
-TEST_F(Bounds, OfPrefixAndNameTogether) {
+TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
   Client prefixed(listener.url(), {.key_prefix = std::string(400, 'p')});
   const std::string name(113, 'n');
   for (const std::string& text :
@@ -129,7 +129,7 @@ TEST_F(Bounds, OfPrefixAndNameTogether) {
   EXPECT_NE(refusal([&] { (void)ending.try_acquire("meta").outcome(); }), "");
 }
 
-TEST_F(Bounds, OfTokensAndFences) {
+TEST_F(Bounds, InvalidTokensAndFencesAreRejected) {
   const char* null = nullptr;
   for (const char* text : {"", null}) EXPECT_TRUE(contains(refusal([&] { (void)OwnerToken(text); }), "empty"));
   EXPECT_TRUE(contains(refusal([] { OwnerToken(std::string(257, 'x')); }), "256"));
@@ -137,7 +137,7 @@ TEST_F(Bounds, OfTokensAndFences) {
                        "2^53 - 2"));
 }
 
-TEST_F(Bounds, OfClientOptions) {
+TEST_F(Bounds, InvalidClientOptionsAreRejected) {
   expect_refused_client({.max_connections = 0}, "max_connections must be between 1 and 65,535");
   for (const std::string& name : {std::string("with space"), std::string("line\n"), std::string(257, 'x')}) {
     expect_refused_client({.name = name}, "printable");
@@ -153,7 +153,7 @@ TEST_F(Bounds, OfClientOptions) {
   expect_refused_client({.tls = half}, "together");
 }
 
-TEST_F(Bounds, OfUrls) {
+TEST_F(Bounds, InvalidUrlsAreRejected) {
   const std::string host = "127.0.0.1:" + std::to_string(listener.port());
   for (const std::string& url :
        {std::string(), std::string("127.0.0.1"), std::string("http://") + host, std::string("redis://"),
@@ -172,13 +172,13 @@ TEST_F(Bounds, OfUrls) {
   EXPECT_TRUE(contains(refusal([&] { const Client never("redis+proxy://" + host); }), "redis+proxy"));
 }
 
-TEST_F(Bounds, OfAClientWithAStore) {
+TEST_F(Bounds, ClientRejectsNullStoreAndAcksWithInjectedStore) {
   EXPECT_NE(refusal([] { const Client never(std::shared_ptr<LeaseStore>{}); }), "");
   const auto store = std::make_shared<RedisStore>(parse_endpoint(listener.url()));
   EXPECT_TRUE(contains(refusal([&] { const Client never(store, {.acks = 1}); }), "Give acks to the constructor"));
 }
 
-TEST(BoundsWithin, EveryLimitItselfIsAccepted) {
+TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
   RedisServer& server = shared_server();
   Client client(
       server.unix_url(),
@@ -200,7 +200,7 @@ TEST(BoundsWithin, EveryLimitItselfIsAccepted) {
   }
 }
 
-TEST(BoundsWithin, ExtremeLimitsDoNotOverflow) {
+TEST(BoundaryValues, ExtremeLimitsDoNotOverflow) {
   RedisServer& server = shared_server();
   Client client(server.unix_url());
   EXPECT_EQ(client.acquire(fresh_key(), {.wait = Millis::max()}).outcome(), AcquireOutcome::acquired);

@@ -16,7 +16,7 @@ namespace {
 
 using namespace testing_support;
 
-class LateAnswer : public ::testing::Test {
+class LateLeaseReply : public ::testing::Test {
  protected:
   // Time passes while the store does this.
   void take_for(std::string_view what, LeaseClock::duration time) {
@@ -30,7 +30,7 @@ class LateAnswer : public ::testing::Test {
   Client client{store, {.clock = &clock}};
 };
 
-TEST_F(LateAnswer, OfARenewalDoesNotReviveALeaseWhoseDeadlineHasPassed) {
+TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
   Lease lease = taken(client, "key", {.ttl = 10s});
   clock.advance(5s);
   take_for("renew", 6s);
@@ -40,7 +40,7 @@ TEST_F(LateAnswer, OfARenewalDoesNotReviveALeaseWhoseDeadlineHasPassed) {
 }
 
 // The server may say that another holds it now. That is due to the deadline, and not to anybody who took it away.
-TEST_F(LateAnswer, OfAReleaseSaysThatTheDeadlineHasPassed) {
+TEST_F(LateLeaseReply, LateReleaseReplyReportsPassedDeadline) {
   for (const auto& [late, cause] : {std::pair(4s, LossCause::gone), std::pair(6s, LossCause::deadline)}) {
     Lease lease = taken(client, "key", {.ttl = 10s});
     clock.advance(5s);
@@ -51,7 +51,7 @@ TEST_F(LateAnswer, OfAReleaseSaysThatTheDeadlineHasPassed) {
   }
 }
 
-TEST_F(LateAnswer, OfAReleaseCountsTheLeaseAsHeldNoLonger) {
+TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
   const auto metrics = std::make_shared<Metrics>();
   Client counted(store, {.observer = metrics, .clock = &clock});
   for (const auto late : {4s, 6s}) {
@@ -70,7 +70,7 @@ TEST_F(LateAnswer, OfAReleaseCountsTheLeaseAsHeldNoLonger) {
 
 // The holder looks at the clock, and before it goes on, the Renewer learns that the lease is gone, and the deadline
 // passes.
-TEST(LossOfAGuard, HasOneCauseThoughItIsHeardWhileTheHolderLooks) {
+TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
   struct : Clock {
     Deadline now() const noexcept override {
       if (std::this_thread::get_id() == holder && meanwhile) std::exchange(meanwhile, nullptr)();
@@ -94,7 +94,7 @@ TEST(LossOfAGuard, HasOneCauseThoughItIsHeardWhileTheHolderLooks) {
 }
 
 // The first renewal of an adopted lease has no earlier deadline.
-TEST_F(LateAnswer, OfAnAdoptionIsNoLeaseIfItsOwnDeadlineHasPassed) {
+TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
   Lease giver = taken(client, "key", {.ttl = 10s});
   giver.abandon();
   class SlowAdoption final : public SpyStore {
@@ -117,7 +117,7 @@ TEST_F(LateAnswer, OfAnAdoptionIsNoLeaseIfItsOwnDeadlineHasPassed) {
 }
 
 // The call must not last for another op_timeout.
-TEST_F(LateAnswer, OfAnAcquireIsWithdrawnWithinTheLimitOfTheCall) {
+TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
   class SlowGrant final : public SpyStore {
    public:
     SlowGrant(std::shared_ptr<LeaseStore> to, ManualClock& clock) : SpyStore(std::move(to)), clock_(clock) {}
@@ -142,7 +142,7 @@ TEST_F(LateAnswer, OfAnAcquireIsWithdrawnWithinTheLimitOfTheCall) {
   EXPECT_EQ(slow->withdrawn, slow->asked);
 }
 
-TEST(LateRequest, ThatIsExecutedAfterTheReleaseIsWithdrawn) {
+TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {
   FaultProxy proxy(shared_server().url());
   RawClient truth(shared_server().url());
   Client client(proxy.url());

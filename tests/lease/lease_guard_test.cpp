@@ -21,7 +21,7 @@ class LeaseGuards : public ::testing::Test {
   Client client{server.unix_url(), {.clock = &clock}};
 };
 
-TEST_F(LeaseGuards, HoldsForItsScope) {
+TEST_F(LeaseGuards, GuardHoldsLeaseForItsScope) {
   {
     const LeaseGuard guard(client, key);
     EXPECT_TRUE(guard.owns());
@@ -37,7 +37,7 @@ TEST_F(LeaseGuards, HoldsForItsScope) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(LeaseGuards, AnExceptionInTheScopeReleasesBeforeTheHandlerRunsAndIsNotMasked) {
+TEST_F(LeaseGuards, GuardReleasesDuringUnwindingWithoutMaskingException) {
   for (const bool lost : {false, true}) {
     try {
       const LeaseGuard guard(client, key);
@@ -50,7 +50,7 @@ TEST_F(LeaseGuards, AnExceptionInTheScopeReleasesBeforeTheHandlerRunsAndIsNotMas
   }
 }
 
-TEST_F(LeaseGuards, TriedOnAHeldKeyOwnsNothingAndThrowsNothing) {
+TEST_F(LeaseGuards, TryGuardOnHeldKeyOwnsNothingAndDoesNotThrow) {
   const LeaseGuard holder(client, key);
   LeaseGuard tried(client, key, std::try_to_lock, {.ttl = 30s, .wait = forever});
   EXPECT_FALSE(tried);
@@ -64,7 +64,7 @@ TEST_F(LeaseGuards, TriedOnAHeldKeyOwnsNothingAndThrowsNothing) {
   EXPECT_FALSE(tried.last_error().code);
 }
 
-TEST_F(LeaseGuards, TriedOnAFreeKeyOwnsIt) {
+TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
   LeaseGuard guard(client, key, std::try_to_lock, {.ttl = 30s});
   EXPECT_TRUE(guard);
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
@@ -75,7 +75,7 @@ TEST_F(LeaseGuards, TriedOnAFreeKeyOwnsIt) {
   EXPECT_FALSE(guard.stop_token().stop_requested());
 }
 
-TEST_F(LeaseGuards, ReleasedByHandLeavesTheNextHolderAlone) {
+TEST_F(LeaseGuards, ManuallyReleasedGuardLeavesNextHolderAlone) {
   {
     LeaseGuard guard(client, key);
     EXPECT_EQ(guard.release(), ReleaseOutcome::released);
@@ -85,7 +85,7 @@ TEST_F(LeaseGuards, ReleasedByHandLeavesTheNextHolderAlone) {
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_F(LeaseGuards, ALossStopsTheWorkAndIsToldOnce) {
+TEST_F(LeaseGuards, LossStopsWorkAndNotifiesOnce) {
   std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
   options.on_lost = [&](LossCause cause) {
@@ -115,13 +115,13 @@ TEST_F(LeaseGuards, ALossStopsTheWorkAndIsToldOnce) {
   EXPECT_EQ(notified, 1);
 }
 
-TEST_F(LeaseGuards, ATokenAskedForAfterTheLossIsStopped) {
+TEST_F(LeaseGuards, StopTokenObtainedAfterLossIsStopped) {
   const LeaseGuard guard(client, key, {.ttl = 10s});
   pass_deadline(guard);
   EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }));
 }
 
-TEST_F(LeaseGuards, AnOnLostThatThrowsHarmsNobody) {
+TEST_F(LeaseGuards, ThrowingOnLostCallbackIsHarmless) {
   std::atomic<bool> thrown{false};
   LeaseOptions options{.ttl = 10s};
   options.on_lost = [&](LossCause) {
@@ -135,7 +135,7 @@ TEST_F(LeaseGuards, AnOnLostThatThrowsHarmsNobody) {
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
 }
 
-TEST_F(LeaseGuards, IsAskedFromSeveralThreadsAtOnce) {
+TEST_F(LeaseGuards, GuardCanBeQueriedConcurrently) {
   std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
   options.on_lost = [&](LossCause) { ++notified; };
@@ -153,7 +153,7 @@ TEST_F(LeaseGuards, IsAskedFromSeveralThreadsAtOnce) {
   EXPECT_TRUE(eventually([&] { return notified == 1; }));
 }
 
-TEST_F(LeaseGuards, StopsTheWorkBeforeTheDeadlineWhereAsked) {
+TEST_F(LeaseGuards, StopBeforeStopsWorkAheadOfDeadline) {
   std::atomic<bool> notified{false};
   LeaseOptions options{.ttl = 10s, .renew = false, .stop_before = 2s};
   options.on_lost = [&](LossCause) { notified = true; };
@@ -171,7 +171,7 @@ TEST_F(LeaseGuards, StopsTheWorkBeforeTheDeadlineWhereAsked) {
   EXPECT_TRUE(eventually([&] { return notified.load(); }));
 }
 
-TEST_F(LeaseGuards, NoDeadlineLiesBehindMaxHold) {
+TEST_F(LeaseGuards, DeadlineNeverExceedsMaxHold) {
   LeaseOptions options{.ttl = 30s};
   options.max_hold = 5s;
   const Deadline before = clock.now();
@@ -216,7 +216,7 @@ TEST_F(LeaseGuards, AMovedGuardHoldsAndTheOtherIsEmpty) {
   EXPECT_FALSE(stop.stop_requested());
 }
 
-TEST_F(LeaseGuards, MayLiveInAContainer) {
+TEST_F(LeaseGuards, GuardCanBeStoredInContainer) {
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 20; ++i) guards.emplace_back(client, key + std::to_string(i));
   for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
@@ -224,7 +224,7 @@ TEST_F(LeaseGuards, MayLiveInAContainer) {
   EXPECT_FALSE(truth.exists(key + "0"));
 }
 
-TEST_F(LeaseGuards, TakesOverAHeldLease) {
+TEST_F(LeaseGuards, GuardTakesOverHeldLease) {
   Lease lease = taken(client, key);
   const FencingToken fence = *lease.fencing_token();
   {
@@ -235,7 +235,7 @@ TEST_F(LeaseGuards, TakesOverAHeldLease) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(LeaseGuards, TakesOverAnAdoptedLeaseByRenewingItOnce) {
+TEST_F(LeaseGuards, GuardTakesOverAdoptedLeaseByRenewingOnce) {
   Lease giver = taken(client, key);
   giver.abandon();
   const LeaseGuard guard(client, client.adopt(key, giver.token()), {.ttl = 60s});
@@ -244,7 +244,7 @@ TEST_F(LeaseGuards, TakesOverAnAdoptedLeaseByRenewingItOnce) {
   EXPECT_GT(truth.pttl(key), 40'000) << "with the options given";
 }
 
-TEST_F(LeaseGuards, RefusesALeaseThatIsNotHeld) {
+TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   Lease gone = client.adopt(key, OwnerToken("nobody's"));
   EXPECT_THROW((void)LeaseGuard(client, std::move(gone)).owns(), LeaseLost);
   Lease released = taken(client, key);
@@ -260,7 +260,7 @@ TEST_F(LeaseGuards, RefusesALeaseThatIsNotHeld) {
   EXPECT_THROW((void)LeaseGuard(client, std::move(expired)).owns(), LeaseLost);
 }
 
-TEST_F(LeaseGuards, ThatCannotBeHadThrowsWithTheTruth) {
+TEST_F(LeaseGuards, FailedGuardThrowsWithActualOutcome) {
   const LeaseGuard holder(client, key, {.label = "the first"});
   Client real(server.unix_url());
   try {

@@ -30,7 +30,7 @@ class LeaseStates : public ::testing::Test {
   Monitor monitor{server.url()};
 };
 
-TEST_F(LeaseStates, Held) {
+TEST_F(LeaseStates, HeldLeaseRenewsAndReleases) {
   Lease lease = held();
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(lease.loss(), std::nullopt);
@@ -46,7 +46,7 @@ TEST_F(LeaseStates, Held) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(LeaseStates, HeldWhoseDeadlinePasses) {
+TEST_F(LeaseStates, HeldLeaseIsLostAtDeadline) {
   Lease lease = held();
   pass_deadline(lease);
   EXPECT_FALSE(lease.held());
@@ -62,7 +62,7 @@ TEST_F(LeaseStates, HeldWhoseDeadlinePasses) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
 }
 
-TEST_F(LeaseStates, HeldWhoseDeadlinePassesAndIsDropped) {
+TEST_F(LeaseStates, DestructorReleasesLeasePastItsDeadline) {
   {
     const Lease lease = held();
     pass_deadline(lease);
@@ -70,7 +70,7 @@ TEST_F(LeaseStates, HeldWhoseDeadlinePassesAndIsDropped) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(LeaseStates, Adopted) {
+TEST_F(LeaseStates, AdoptedLeaseIsHeldOnlyAfterRenewal) {
   Lease giver = held();
   giver.abandon();
   requests();
@@ -89,7 +89,7 @@ TEST_F(LeaseStates, Adopted) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_F(LeaseStates, AdoptedAndDroppedReleasesNothing) {
+TEST_F(LeaseStates, DroppedAdoptedLeaseReleasesNothing) {
   Lease giver = held();
   giver.abandon();
   requests();
@@ -98,7 +98,7 @@ TEST_F(LeaseStates, AdoptedAndDroppedReleasesNothing) {
   EXPECT_EQ(truth.get(key), giver.token().str());
 }
 
-TEST_F(LeaseStates, AdoptedAndReleasedIsAsTheServerFinds) {
+TEST_F(LeaseStates, ReleaseOfAdoptedLeaseReportsServerOutcome) {
   Lease giver = held();
   giver.abandon();
   EXPECT_EQ(client.adopt(key, OwnerToken("another")).release(), ReleaseOutcome::not_held);
@@ -106,7 +106,7 @@ TEST_F(LeaseStates, AdoptedAndReleasedIsAsTheServerFinds) {
   EXPECT_EQ(client.adopt(key, giver.token()).release(), ReleaseOutcome::not_held);
 }
 
-TEST_F(LeaseStates, AdoptedWithTheWrongTokenIsLostAtTheFirstRenewal) {
+TEST_F(LeaseStates, LeaseAdoptedWithWrongTokenIsLostAtFirstRenewal) {
   Lease owner = held();
   Lease taken = client.adopt(key, OwnerToken("another"));
   EXPECT_EQ(taken.renew(), RenewOutcome::lost);
@@ -119,7 +119,7 @@ TEST_F(LeaseStates, AdoptedWithTheWrongTokenIsLostAtTheFirstRenewal) {
   EXPECT_EQ(owner.renew(), RenewOutcome::renewed);
 }
 
-TEST_F(LeaseStates, AdoptedAndNotOursIsNoLossToAnybodyWhoCountsThem) {
+TEST_F(LeaseStates, FailedAdoptionIsNotCountedAsLoss) {
   Lease owner = held();
   const auto metrics = std::make_shared<Metrics>();
   Client other(server.unix_url(), {.observer = metrics});
@@ -130,7 +130,7 @@ TEST_F(LeaseStates, AdoptedAndNotOursIsNoLossToAnybodyWhoCountsThem) {
   EXPECT_EQ(seen.lost_taken + seen.lost_gone, 0U);
 }
 
-TEST_F(LeaseStates, HandedOverToAnotherProcessInThreeSteps) {
+TEST_F(LeaseStates, LeaseIsHandedToAnotherProcessInThreeSteps) {
   Lease giver = held();
   const std::string printed = giver.token().str();
   giver.abandon();
@@ -143,7 +143,7 @@ TEST_F(LeaseStates, HandedOverToAnotherProcessInThreeSteps) {
   EXPECT_EQ(taker.release(), ReleaseOutcome::released);
 }
 
-TEST_F(LeaseStates, LostSendsNothingMore) {
+TEST_F(LeaseStates, LostLeaseSendsNoMoreRequests) {
   Lease lease = held();
   truth.del(key);
   ASSERT_EQ(lease.renew(), RenewOutcome::lost);
@@ -156,7 +156,7 @@ TEST_F(LeaseStates, LostSendsNothingMore) {
   EXPECT_TRUE(next.held());
 }
 
-TEST_F(LeaseStates, Released) {
+TEST_F(LeaseStates, ReleasedLeaseIsNeitherHeldNorLost) {
   Lease lease = held();
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
   requests();
@@ -170,7 +170,7 @@ TEST_F(LeaseStates, Released) {
   EXPECT_EQ(requests(), 0U);
 }
 
-TEST_F(LeaseStates, ReleasedTwiceWithAnotherHolderInBetween) {
+TEST_F(LeaseStates, SecondReleaseLeavesNextHolderAlone) {
   Lease lease = held();
   lease.release();
   const Lease next = held();
@@ -183,7 +183,7 @@ TEST_F(LeaseStates, ReleasedTwiceWithAnotherHolderInBetween) {
   EXPECT_EQ(truth.get(key), next.token().str());
 }
 
-TEST_F(LeaseStates, MovedFrom) {
+TEST_F(LeaseStates, MovedFromLeaseIsEmpty) {
   Lease lease = held();
   Lease moved = std::move(lease);
   EXPECT_FALSE(lease.held());  // NOLINT(bugprone-use-after-move): that it is empty is the point
@@ -198,7 +198,7 @@ TEST_F(LeaseStates, MovedFrom) {
   EXPECT_THROW((void)LeaseGuard(client, std::move(lease)).owns(), LeaseLost);
 }
 
-TEST_F(LeaseStates, MovedOverReleasesWhatWasHeld) {
+TEST_F(LeaseStates, MoveAssignmentReleasesPreviousLease) {
   Lease lease = held();
   Lease other = taken(client, key + "other");
   lease = std::move(other);
@@ -211,7 +211,7 @@ TEST_F(LeaseStates, MovedOverReleasesWhatWasHeld) {
   EXPECT_TRUE(truth.exists(key + "other"));
 }
 
-TEST_F(LeaseStates, TakenOutOfAResultLeavesAnEmptyOneBehind) {
+TEST_F(LeaseStates, TakingLeaseFromResultLeavesEmptyLease) {
   AcquireResult result = client.try_acquire(key);
   const std::optional<Lease> first = std::move(result).lease();
   ASSERT_TRUE(first && first->held());
@@ -223,7 +223,7 @@ TEST_F(LeaseStates, TakenOutOfAResultLeavesAnEmptyOneBehind) {
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_F(LeaseStates, InspectShowsWhoHoldsItToEverybody) {
+TEST_F(LeaseStates, InspectShowsHolderToAnyClient) {
   const Lease lease = taken(client, key, {.label = "nightly run"});
   Client elsewhere(server.url());
   std::this_thread::sleep_for(20ms);
@@ -236,7 +236,7 @@ TEST_F(LeaseStates, InspectShowsWhoHoldsItToEverybody) {
   EXPECT_GT(info.remaining.value_or(0ms), 20s);
 }
 
-TEST_F(LeaseStates, ThousandNamesDoNotMeet) {
+TEST_F(LeaseStates, ThousandNamesDoNotCollide) {
   std::vector<Lease> leases;
   for (int i = 0; i < 1'000; ++i) leases.push_back(taken(client, key + std::to_string(i)));
   for (Lease& lease : leases) EXPECT_EQ(lease.release(), ReleaseOutcome::released);

@@ -35,7 +35,7 @@ struct Counts : Observer {
   void connected(const Event& e) noexcept override { check(e, false), ++connections; }
 };
 
-class ScriptedRun : public ::testing::Test {
+class ObservedLeaseCalls : public ::testing::Test {
  protected:
   RedisServer& server{shared_server()};
   RawClient truth{server.url()};
@@ -43,7 +43,7 @@ class ScriptedRun : public ::testing::Test {
   std::shared_ptr<Counts> seen{std::make_shared<Counts>()};
 };
 
-TEST_F(ScriptedRun, IsCountedExactly) {
+TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = seen});
   std::vector<Lease> five;
@@ -83,7 +83,7 @@ TEST_F(ScriptedRun, IsCountedExactly) {
   EXPECT_EQ(seen->wrong, 0);
 }
 
-TEST_F(ScriptedRun, ALossByTheDeadlineIsSeenToo) {
+TEST_F(ObservedLeaseCalls, ObserverIsNotifiedOfLossAtDeadline) {
   ManualClock clock;
   Client client(server.url(), {.observer = seen, .clock = &clock});
   Lease lease = taken(client, key);
@@ -92,7 +92,7 @@ TEST_F(ScriptedRun, ALossByTheDeadlineIsSeenToo) {
   EXPECT_EQ(seen->losses, 1);
 }
 
-TEST_F(ScriptedRun, ALeaseIsCountedDownOnceHoweverItEnds) {
+TEST_F(ObservedLeaseCalls, ALeaseIsCountedDownOnceHoweverItEnds) {
   ManualClock clock;
   const auto metrics = std::make_shared<Metrics>();
   Client client(server.url(), {.observer = metrics, .clock = &clock});
@@ -108,7 +108,7 @@ TEST_F(ScriptedRun, ALeaseIsCountedDownOnceHoweverItEnds) {
   EXPECT_EQ(metrics->snapshot().lost_by_deadline, 2U);
 }
 
-TEST_F(ScriptedRun, APrefixStandsBeforeEveryNameThatIsSent) {
+TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   Client client(server.url(), {.key_prefix = "prod:"});
   Monitor monitor(server.url());
   Lease lease = taken(client, key);
@@ -139,7 +139,7 @@ TEST_F(ScriptedRun, APrefixStandsBeforeEveryNameThatIsSent) {
   EXPECT_GT(checked, 30);
 }
 
-TEST_F(ScriptedRun, PrefixesAndNamesThatLookAlikeTogetherAreOneKeyAndOthersAreNot) {
+TEST_F(ObservedLeaseCalls, ConcatenatedPrefixAndNameIdentifyTheKey) {
   Client one(server.url(), {.key_prefix = "prod:"});
   Client two(server.url(), {.key_prefix = "prod2:"});
   Client none(server.url());
@@ -150,7 +150,7 @@ TEST_F(ScriptedRun, PrefixesAndNamesThatLookAlikeTogetherAreOneKeyAndOthersAreNo
       << "the key on the server is prefix + name";
 }
 
-TEST_F(ScriptedRun, NoEventTellsAPassword) {
+TEST_F(ObservedLeaseCalls, NoEventContainsAPassword) {
   struct Details : Observer {
     std::string all;
     void note(const Event& e) {

@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise10APlainStringKey : public OverBothWays {
+class Promise10Interop : public OverBothWays {
  protected:
   bool plain_lock(const std::string& name, const std::string& token, const std::string& px = "60000") {
     return truth.command({"SET", name, token, "NX", "PX", px}).text == "OK";
@@ -24,9 +24,9 @@ class Promise10APlainStringKey : public OverBothWays {
                .integer == 1;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise10APlainStringKey, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise10Interop, both_ways, name_of);
 
-TEST_P(Promise10APlainStringKey, HoldsTheTokenAloneWithTheTtl) {
+TEST_P(Promise10Interop, KeyHoldsOnlyTokenWithTtl) {
   const Lease lease = taken(client, key, limited(1s, 20s));
   EXPECT_EQ(truth.command({"TYPE", key}).text, "string");
   EXPECT_EQ(truth.get(key), lease.token().str());
@@ -36,12 +36,12 @@ TEST_P(Promise10APlainStringKey, HoldsTheTokenAloneWithTheTtl) {
   EXPECT_EQ(lease.token().str()[16], '.');
 }
 
-TEST_P(Promise10APlainStringKey, LeavesNothingButItsHelperBehind) {
+TEST_P(Promise10Interop, LeaseLeavesOnlyHelperKeyBehind) {
   taken(client, key).release();
   EXPECT_EQ(truth.keys("*" + key + "*"), std::vector<std::string>{meta_of(key)});
 }
 
-TEST_P(Promise10APlainStringKey, HelperKeysShareItsSlotAndBeginWithIt) {
+TEST_P(Promise10Interop, HelperKeysShareSlotAndPrefixOfLeaseKey) {
   for (const auto& [name, meta] : {std::pair(key + "plain", key + "plain:{" + key + "plain}lease:meta"),
                                    std::pair("{" + key + "}x", "{" + key + "}x:lease:meta"),
                                    std::pair(key + "{}", key + "{}:{" + key + "{}}lease:meta"),
@@ -52,7 +52,7 @@ TEST_P(Promise10APlainStringKey, HelperKeysShareItsSlotAndBeginWithIt) {
   }
 }
 
-TEST_P(Promise10APlainStringKey, APlainLockExcludesOursUntilItIsGivenBack) {
+TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(plain_lock(key, "plain"));
   const Busy busy = busy_of(client.try_acquire(key));
   EXPECT_EQ(busy.holder, "") << "it is not one of ours";
@@ -62,7 +62,7 @@ TEST_P(Promise10APlainStringKey, APlainLockExcludesOursUntilItIsGivenBack) {
   EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::acquired);
 }
 
-TEST_P(Promise10APlainStringKey, OursExcludesAPlainLockAndItsUnlock) {
+TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
   Lease lease = taken(client, key);
   EXPECT_FALSE(plain_lock(key, "plain"));
   EXPECT_FALSE(plain_unlock(key, "plain"));
@@ -71,7 +71,7 @@ TEST_P(Promise10APlainStringKey, OursExcludesAPlainLockAndItsUnlock) {
   EXPECT_TRUE(plain_lock(key, "plain"));
 }
 
-TEST_P(Promise10APlainStringKey, ANeverExpiringKeyIsBusyWithoutATimeAndIsNeverStolen) {
+TEST_P(Promise10Interop, KeyWithoutExpiryIsBusyWithoutTtlAndNeverStolen) {
   truth.set(key, "for ever");
   EXPECT_EQ(busy_of(client.try_acquire(key)).remaining, std::nullopt);
   const AcquireResult result = without_doubt([&] { return client.acquire(key, {.ttl = 1'200ms, .wait = 1'400ms}); });
@@ -84,13 +84,13 @@ TEST_P(Promise10APlainStringKey, ANeverExpiringKeyIsBusyWithoutATimeAndIsNeverSt
   EXPECT_EQ(info.holder, "");
 }
 
-TEST_P(Promise10APlainStringKey, AnEmptyValueIsSomebodysLockToo) {
+TEST_P(Promise10Interop, EmptyValueCountsAsForeignLock) {
   truth.command({"SET", key, "", "PX", "60000"});
   EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(truth.get(key), "");
 }
 
-TEST_P(Promise10APlainStringKey, AForeignHolderBehindOneOfOursIsNotShownAsOurs) {
+TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
   Lease ours = taken(client, key, {.label = "mine"});
   truth.command({"SET", key, "plain", "PX", "60000"});
   const LeaseInfo info = client.inspect(key).value();
@@ -102,7 +102,7 @@ TEST_P(Promise10APlainStringKey, AForeignHolderBehindOneOfOursIsNotShownAsOurs) 
   ours.abandon();
 }
 
-TEST_P(Promise10APlainStringKey, AnotherTypeOfKeyIsRefusedAtOnceAndLeftAsItWas) {
+TEST_P(Promise10Interop, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
   const std::vector<std::vector<std::string>> makers{{"HSET", key, "f", "v"},
                                                      {"RPUSH", key, "v"},
                                                      {"SADD", key, "v"},
@@ -124,7 +124,7 @@ TEST_P(Promise10APlainStringKey, AnotherTypeOfKeyIsRefusedAtOnceAndLeftAsItWas) 
   }
 }
 
-TEST_P(Promise10APlainStringKey, AHelperKeyOfTheWrongTypeDoesNotKeepAReleaseFromDeleting) {
+TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
   Lease lease = taken(client, key);
   truth.del(meta_of(key));
   truth.command({"RPUSH", meta_of(key), "v"});
@@ -137,7 +137,7 @@ TEST_P(Promise10APlainStringKey, AHelperKeyOfTheWrongTypeDoesNotKeepAReleaseFrom
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise10APlainStringKey, BreakLeaseTakesAPlainLockButNoLongText) {
+TEST_P(Promise10Interop, BreakLeaseTakesAPlainLockButNoLongText) {
   ASSERT_TRUE(plain_lock(key, "plain"));
   EXPECT_TRUE(client.break_lease(key).value());
   EXPECT_FALSE(truth.exists(key));
@@ -148,7 +148,7 @@ TEST_P(Promise10APlainStringKey, BreakLeaseTakesAPlainLockButNoLongText) {
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_P(Promise10APlainStringKey, OneAtomicCommandAndDeclaredKeysOnly) {
+TEST_P(Promise10Interop, ScriptsTouchOnlyDeclaredKeys) {
   Monitor monitor(server.url());
   Lease lease = taken(client, key);
   lease.renew();
@@ -165,7 +165,7 @@ TEST_P(Promise10APlainStringKey, OneAtomicCommandAndDeclaredKeysOnly) {
   }
 }
 
-TEST_P(Promise10APlainStringKey, EachCallIsOneRequest) {
+TEST_P(Promise10Interop, EachCallIsOneRequest) {
   taken(client, key).renew();
   Monitor monitor(server.url());
   Lease lease = taken(client, key);
@@ -178,7 +178,7 @@ TEST_P(Promise10APlainStringKey, EachCallIsOneRequest) {
   EXPECT_EQ(names, (std::vector<std::string>{"EVALSHA", "EVALSHA", "EVALSHA"}));
 }
 
-TEST_P(Promise10APlainStringKey, PlainLocksAndOursTakeTurns) {
+TEST_P(Promise10Interop, PlainLocksAndLeasesTakeTurns) {
   int inside = 0;
   int entries = 0;
   std::atomic<int> maximum{0};

@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise1NobodyIsToldYoursInError : public OverBothWays {
+class Promise1Validity : public OverBothWays {
  protected:
   // A Client on a store that can be looked into, both on a clock that the test moves.
   ManualClock clock;
@@ -19,9 +19,9 @@ class Promise1NobodyIsToldYoursInError : public OverBothWays {
       std::make_shared<RedisStore>(parse_endpoint(url), 4, nullptr, static_cast<const Clock&>(clock)))};
   Client spied{spy, {.clock = &clock}};
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise1NobodyIsToldYoursInError, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise1Validity, both_ways, name_of);
 
-TEST_P(Promise1NobodyIsToldYoursInError, CountsFromBeforeTheRequestLeftAndNotFromTheReply) {
+TEST_P(Promise1Validity, ValidityCountsFromRequestNotReply) {
   FaultProxy proxy(url);
   Client slow(proxy.url());
   ASSERT_TRUE(reachable(slow));
@@ -36,7 +36,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, CountsFromBeforeTheRequestLeftAndNotFro
   EXPECT_LE(counted_from, after - 150ms) << "counted from the reply";
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, ARenewalCountsFromBeforeItLeftToo) {
+TEST_P(Promise1Validity, RenewedValidityCountsFromRequest) {
   FaultProxy proxy(url);
   Client slow(proxy.url());
   Lease lease = taken(slow, key, limited(3s));
@@ -50,7 +50,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, ARenewalCountsFromBeforeItLeftToo) {
   EXPECT_LE(counted_from, LeaseClock::now() - 150ms);
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, TheHolderCountsLessThanTheServerByTheDriftMargin) {
+TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   for (const double drift : {0.0, 0.01, 0.4}) {
     Client drifting(url, {.drift = drift});
     const Deadline before = LeaseClock::now();
@@ -66,7 +66,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, TheHolderCountsLessThanTheServerByTheDr
   }
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, WhoIsHeldKnowsOfTheEndBeforeTheServerGrantsToAnother) {
+TEST_P(Promise1Validity, HolderSeesLossBeforeServerGrantsToAnother) {
   for (int round = 0; round < 5; ++round) {
     const Lease lease = taken(client, key, limited(100ms, 300ms));
     // As fast as it can, another asks; the moment it is granted, the first must know.
@@ -80,7 +80,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, WhoIsHeldKnowsOfTheEndBeforeTheServerGr
   }
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, TheLossIsAnEventOfTheClockAndNeedsNoServer) {
+TEST_P(Promise1Validity, LossAtDeadlineNeedsNoServer) {
   Lease lease = taken(client, key, limited(100ms, 400ms));
   Stopped stopped(server);
   while (LeaseClock::now() < lease.deadline()) {
@@ -95,7 +95,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, TheLossIsAnEventOfTheClockAndNeedsNoSer
   EXPECT_EQ(lease.loss(), LossCause::deadline);
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, WithNothingLeftItIsNotHeld) {
+TEST_P(Promise1Validity, LeaseWithNoTimeRemainingIsNotHeld) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   clock.advance(lease.deadline() - clock.now() - 1ns);
   EXPECT_TRUE(lease.held());
@@ -107,7 +107,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, WithNothingLeftItIsNotHeld) {
   EXPECT_EQ(lease.loss(), LossCause::deadline);
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
+TEST_P(Promise1Validity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   Millis last = lease.remaining();
   EXPECT_EQ(last, 10s - 100ms - 2ms);
@@ -119,7 +119,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, RemainingOnlyFallsAndIsZeroAfterTheLoss
   EXPECT_EQ(last, 0ms);
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
+TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
   Lease lease = taken(spied, key, limited(1s));
   int releases = 0;
   spy->before = [&](std::string_view verb) {
@@ -142,7 +142,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, HeldIsFalseBeforeTheFirstByteOfARelease
   EXPECT_EQ(releases, 2);
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, AGrantWhoseTimeIsOverWhenItIsReadIsGivenBackAndNotTold) {
+TEST_P(Promise1Validity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
   spy->behind = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
@@ -152,7 +152,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, AGrantWhoseTimeIsOverWhenItIsReadIsGive
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, AGrantThatCameTooLateAndCannotBeGivenBackIsUnknown) {
+TEST_P(Promise1Validity, LateGrantThatCannotBeReleasedIsUnknown) {
   ASSERT_TRUE(reachable(spied));
   std::optional<Stopped> stopped;
   spy->behind = [&](std::string_view verb) {
@@ -171,7 +171,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, AGrantThatCameTooLateAndCannotBeGivenBa
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, ARenewalWhoseAnswerIsReadBehindTheDeadlineIsLost) {
+TEST_P(Promise1Validity, RenewalReplyAfterDeadlineMeansLoss) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   spy->behind = [&](std::string_view verb) {
     if (verb == "renew") clock.advance(10s);
@@ -182,7 +182,7 @@ TEST_P(Promise1NobodyIsToldYoursInError, ARenewalWhoseAnswerIsReadBehindTheDeadl
   expect_for_people(lease.last_error(), key, "");
 }
 
-TEST_P(Promise1NobodyIsToldYoursInError, ARenewalBehindTheDeadlineSendsNothing) {
+TEST_P(Promise1Validity, RenewalAfterDeadlineSendsNothing) {
   int renewals = 0;
   Lease lease = taken(spied, key, limited(1s, 10s));
   spy->before = [&](std::string_view verb) { renewals += verb == "renew"; };

@@ -7,10 +7,10 @@ namespace {
 
 using namespace testing_support;
 
-class Promise2FourOutcomesNeverMerged : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, Promise2FourOutcomesNeverMerged, both_ways, name_of);
+class Promise2Outcomes : public OverBothWays {};
+INSTANTIATE_TEST_SUITE_P(Over, Promise2Outcomes, both_ways, name_of);
 
-TEST_P(Promise2FourOutcomesNeverMerged, AFreeKeyIsAcquired) {
+TEST_P(Promise2Outcomes, AFreeKeyIsAcquired) {
   AcquireResult result = client.try_acquire(key);
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_EQ(result.busy(), nullptr);
@@ -20,7 +20,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, AFreeKeyIsAcquired) {
   EXPECT_EQ(truth.get(key), lease.token().str());
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, AHeldKeyIsBusyAndTellsByWhomAndHowLong) {
+TEST_P(Promise2Outcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
   const Lease lease = taken(client, key, {.ttl = 30s, .label = "nightly run"});
   Client other(url);
   const Busy busy = busy_of(other.try_acquire(key));
@@ -30,7 +30,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, AHeldKeyIsBusyAndTellsByWhomAndHowLong) 
   EXPECT_TRUE(busy.holder.ends_with(":" + std::to_string(::getpid()) + " nightly run")) << busy.holder;
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
+TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   for (const bool executed : {true, false}) {
@@ -45,7 +45,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, ARequestWithoutAReplyIsUnknownWhateverTh
   }
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, ARefusalIsUnavailableAndNothingIsOnTheServer) {
+TEST_P(Promise2Outcomes, ARefusalIsUnavailableAndNothingIsOnTheServer) {
   truth.command({"LPUSH", key, "no lease"});
   const Error error = error_of(client.try_acquire(key));
   EXPECT_EQ(error.code, Errc::not_a_lease);
@@ -53,7 +53,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, ARefusalIsUnavailableAndNothingIsOnTheSe
   EXPECT_FALSE(truth.exists(meta_of(key)));
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, NobodyThereIsUnavailable) {
+TEST_P(Promise2Outcomes, UnreachableServerIsUnavailable) {
   FaultProxy proxy(url);
   proxy.refuse();
   Client nobody(proxy.url());
@@ -63,7 +63,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, NobodyThereIsUnavailable) {
   EXPECT_TRUE(contains(error.detail, "nothing was sent")) << error.detail;
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, AGuardNeverRunsItsScopeWithoutTheLease) {
+TEST_P(Promise2Outcomes, AGuardNeverRunsItsScopeWithoutTheLease) {
   const Lease lease = taken(client, key);
   Client other(url);
   bool ran = false;
@@ -79,7 +79,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, AGuardNeverRunsItsScopeWithoutTheLease) 
   EXPECT_FALSE(ran);
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, AGuardTellsUnknownAndUnavailableApartAndWithdraws) {
+TEST_P(Promise2Outcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   ASSERT_TRUE(reachable(cut_off));
@@ -103,7 +103,7 @@ TEST_P(Promise2FourOutcomesNeverMerged, AGuardTellsUnknownAndUnavailableApartAnd
   }
 }
 
-TEST_P(Promise2FourOutcomesNeverMerged, ABareErrorFromWithinAScriptIsUnknown) {
+TEST_P(Promise2Outcomes, ABareErrorFromWithinAScriptIsUnknown) {
   // It does run scripts, so that this may come from the middle of one.
   ScriptedServer odd([](const ScriptedServer::Command& command) -> std::string {
     if (command[0] == "TIME") return "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";

@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise3ATokenIsOneAcquisition : public OverBothWays {
+class Promise3OwnerToken : public OverBothWays {
  protected:
   // EVALSHA or EVAL with so many keys and a token behind them. An acquire has four.
   static std::vector<std::string> tokens_of(const std::vector<MonitorLine>& lines, const std::string& keys) {
@@ -23,9 +23,9 @@ class Promise3ATokenIsOneAcquisition : public OverBothWays {
     return tokens;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise3ATokenIsOneAcquisition, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
 
-TEST_P(Promise3ATokenIsOneAcquisition, EachAcquireHasAFreshOne) {
+TEST_P(Promise3OwnerToken, EachAcquireUsesFreshToken) {
   std::set<std::string> tokens;
   for (int i = 0; i < 50; ++i) {
     Lease lease = taken(client, key);
@@ -35,7 +35,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, EachAcquireHasAFreshOne) {
   }
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, ABusyAnswerSpendsTheTokenToo) {
+TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
   truth.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
   for (int i = 0; i < 5; ++i) busy_of(client.try_acquire(key));
@@ -45,7 +45,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ABusyAnswerSpendsTheTokenToo) {
 }
 
 // Both requests have one token. The withdrawal takes back what the first got, and the second comes later.
-TEST_P(Promise3ATokenIsOneAcquisition, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
+TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Claim claim = unanswered(doubtful, proxy, key);
@@ -70,7 +70,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryThatArrivesAfterTheWithdrawalIsWith
       << "nobody holds it for " << truth.pttl(key) << " ms";
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, ARetryBehindTheDoubtfulCommandFindsItsOwnWithTheSameFence) {
+TEST_P(Promise3OwnerToken, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Claim claim = unanswered(doubtful, proxy, key);
@@ -86,7 +86,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryBehindTheDoubtfulCommandFindsItsOwn
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, ARetryKeepsItsDoubtWhileNoAnswerComes) {
+TEST_P(Promise3OwnerToken, RetryStaysUnknownWithoutReply) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -102,7 +102,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryKeepsItsDoubtWhileNoAnswerComes) {
   EXPECT_EQ(lease_of(std::move(claim).retry(deadline_in(5s))).token(), token);
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, ARetryWithoutItsConnectionWithdrawsTheTokenAndTriesAFreshOne) {
+TEST_P(Promise3OwnerToken, RetryAfterDisconnectWithdrawsAndUsesFreshToken) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Claim claim = unanswered(doubtful, proxy, key);
@@ -129,7 +129,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, ARetryWithoutItsConnectionWithdrawsTheTok
   EXPECT_TRUE(withdrawn);
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, AWithdrawnTokenIsNeverSentAgain) {
+TEST_P(Promise3OwnerToken, AWithdrawnTokenIsNeverSentAgain) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Claim claim = unanswered(doubtful, proxy, key);
@@ -148,7 +148,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, AWithdrawnTokenIsNeverSentAgain) {
   for (const auto& line : monitor.lines()) EXPECT_FALSE(contains(line.line, token)) << line.line;
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, AnAbandonedClaimLeavesItsTokenToBeHandedOver) {
+TEST_P(Promise3OwnerToken, AnAbandonedClaimLeavesItsTokenToBeHandedOver) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Claim claim = unanswered(doubtful, proxy, key);
@@ -161,7 +161,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, AnAbandonedClaimLeavesItsTokenToBeHandedO
   EXPECT_EQ(truth.get(key), token.str());
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, AReleasedLeaseSendsNothingMore) {
+TEST_P(Promise3OwnerToken, AReleasedLeaseSendsNothingMore) {
   Lease lease = taken(client, key);
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
   Monitor monitor(server.url());
@@ -170,7 +170,7 @@ TEST_P(Promise3ATokenIsOneAcquisition, AReleasedLeaseSendsNothingMore) {
   EXPECT_TRUE(monitor.lines().empty());
 }
 
-TEST_P(Promise3ATokenIsOneAcquisition, OneClientDoesNotReenterItsOwnLease) {
+TEST_P(Promise3OwnerToken, OneClientDoesNotReenterItsOwnLease) {
   const Lease lease = taken(client, key);
   EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
 }

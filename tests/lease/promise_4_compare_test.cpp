@@ -9,10 +9,10 @@ namespace {
 
 using namespace testing_support;
 
-class Promise4ReleaseAndRenewCompareTheToken : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, Promise4ReleaseAndRenewCompareTheToken, both_ways, name_of);
+class Promise4TokenComparison : public OverBothWays {};
+INSTANTIATE_TEST_SUITE_P(Over, Promise4TokenComparison, both_ways, name_of);
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, AnExpiredHolderLeavesTheNextOneAlone) {
+TEST_P(Promise4TokenComparison, ExpiredHolderLeavesNextHolderAlone) {
   Lease late = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
   const Lease current = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
@@ -22,7 +22,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, AnExpiredHolderLeavesTheNextOneAl
   EXPECT_TRUE(current.held());
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, ADestructorLeavesTheNextOneAlone) {
+TEST_P(Promise4TokenComparison, DestructorLeavesNextHolderAlone) {
   {
     const Lease robbed = taken(client, key);
     truth.command({"SET", key, "another", "PX", "60000"});
@@ -30,7 +30,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, ADestructorLeavesTheNextOneAlone)
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, ARenewalTellsGoneFromTaken) {
+TEST_P(Promise4TokenComparison, RenewalDistinguishesGoneFromTaken) {
   Lease gone = taken(client, key);
   truth.del(key);
   EXPECT_EQ(gone.renew(), RenewOutcome::lost);
@@ -51,7 +51,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, ARenewalTellsGoneFromTaken) {
   EXPECT_EQ(robbed.loss(), LossCause::taken);
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, AReleaseTellsGoneFromTaken) {
+TEST_P(Promise4TokenComparison, ReleaseDistinguishesGoneFromTaken) {
   Lease gone = taken(client, key);
   truth.del(key);
   EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
@@ -67,7 +67,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, AReleaseTellsGoneFromTaken) {
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, AnotherTypeOfKeyCountsAsTaken) {
+TEST_P(Promise4TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   for (const bool by_renewal : {true, false}) {
     Lease lease = taken(client, key);
     truth.del(key);
@@ -84,7 +84,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, AnotherTypeOfKeyCountsAsTaken) {
   }
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, TwoHandlesOfOneThreadAreTwoOwners) {
+TEST_P(Promise4TokenComparison, TwoHandlesOfOneThreadAreTwoOwners) {
   Lease first = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
   const Lease second = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
@@ -94,7 +94,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, TwoHandlesOfOneThreadAreTwoOwners
   EXPECT_EQ(truth.get(key), second.token().str());
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, RenewalsAreNotAddedUp) {
+TEST_P(Promise4TokenComparison, RenewalsAreNotAddedUp) {
   Lease lease = taken(client, key, limited(500ms, 2s));
   for (int i = 0; i < 50; ++i) ASSERT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_LE(truth.pttl(key), 2'000);
@@ -102,7 +102,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, RenewalsAreNotAddedUp) {
   EXPECT_TRUE(lease.held());
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, NoRenewalShortensWhatTheServerHolds) {
+TEST_P(Promise4TokenComparison, RenewalNeverShortensServerTtl) {
   Lease lease = taken(client, key, limited(500ms, 10s));
   truth.command({"PEXPIRE", key, "60000"});
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
@@ -110,7 +110,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, NoRenewalShortensWhatTheServerHol
   EXPECT_LE(lease.remaining(), 10s);
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, AKeyThatSomebodyMadePersistGetsItsExpiryBack) {
+TEST_P(Promise4TokenComparison, PersistedKeyRegainsExpiry) {
   Lease lease = taken(client, key, limited(500ms, 10s));
   truth.command({"PERSIST", key});
   ASSERT_EQ(truth.pttl(key), -1);
@@ -119,14 +119,14 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, AKeyThatSomebodyMadePersistGetsIt
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, AnExpiryThatTheServersClockBroughtForwardIsALoss) {
+TEST_P(Promise4TokenComparison, EarlyExpiryByServerClockIsALoss) {
   Lease lease = taken(client, key);
   truth.command({"PEXPIREAT", key, "1"});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_EQ(lease.loss(), LossCause::gone);
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
+TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
   const auto flush = [&] { truth.command({"SCRIPT", "FLUSH"}); };
   for (int i = 0; i < 5; ++i) {
     flush();
@@ -152,7 +152,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, ScriptsMayBeFlushedBetweenAnyTwoC
   }
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, TheServerKeepsExactlyTheTtlAskedFor) {
+TEST_P(Promise4TokenComparison, TheServerKeepsExactlyTheTtlAskedFor) {
   std::mt19937 random(4);
   std::uniform_int_distribution<int> millis(1'000, 86'400'000);
   for (int i = 0; i < 30; ++i) {
@@ -165,7 +165,7 @@ TEST_P(Promise4ReleaseAndRenewCompareTheToken, TheServerKeepsExactlyTheTtlAskedF
   }
 }
 
-TEST_P(Promise4ReleaseAndRenewCompareTheToken, NothingOfOursEverStandsWithoutAnExpiry) {
+TEST_P(Promise4TokenComparison, NoKeyEverExistsWithoutExpiry) {
   std::mt19937 random(5);
   std::vector<Lease> leases;
   const std::vector<std::string> names{key + "a", key + "b", "{" + key + "}c"};

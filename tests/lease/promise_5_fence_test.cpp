@@ -8,7 +8,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise5AFenceWithEveryAcquire : public OverBothWays {
+class Promise5Fencing : public OverBothWays {
  protected:
   std::uint64_t grant(Client& by) {
     Lease lease = lease_of(by.acquire(key, {.ttl = 30s, .wait = 10s}));
@@ -16,11 +16,11 @@ class Promise5AFenceWithEveryAcquire : public OverBothWays {
     return fence_of(lease);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise5AFenceWithEveryAcquire, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise5Fencing, both_ways, name_of);
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
-TEST_P(Promise5AFenceWithEveryAcquire, GrowsThroughReleaseExpiryBreakFlushAndTheLossOfItsHelper) {
+TEST_P(Promise5Fencing, FenceGrowsAcrossReleaseExpiryBreakFlushAndHelperLoss) {
   std::uint64_t last = 0;
   const auto expect_grown = [&](const char* through) {
     const std::uint64_t next = grant(client);
@@ -49,7 +49,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, GrowsThroughReleaseExpiryBreakFlushAndThe
   }
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, GrowsThroughARestartWithoutPersistence) {
+TEST_P(Promise5Fencing, FenceGrowsAcrossRestartWithoutPersistence) {
   RedisServer mortal;
   Client of_mortal(url_of(mortal));
   std::uint64_t last = grant(of_mortal);
@@ -61,7 +61,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, GrowsThroughARestartWithoutPersistence) {
   }
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, GrowsOverAThousandGrants) {
+TEST_P(Promise5Fencing, FenceGrowsOverThousandGrants) {
   std::uint64_t last = 0;
   for (int i = 0; i < 1'000; ++i) {
     const std::uint64_t next = grant(client);
@@ -70,7 +70,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, GrowsOverAThousandGrants) {
   }
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, IsCapturedAtTheGrantAndNeverReadAgain) {
+TEST_P(Promise5Fencing, FenceIsCapturedAtGrantAndNeverReread) {
   Lease lease = taken(client, key);
   const std::uint64_t fence = fence_of(lease);
   truth.set(meta_of(key), "1 nonsense 1 x");
@@ -80,7 +80,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, IsCapturedAtTheGrantAndNeverReadAgain) {
   EXPECT_EQ(fence_of(lease), fence) << "a late writer must still show the old one";
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, NonsenseInTheHelperKeyDoesNotStopIt) {
+TEST_P(Promise5Fencing, FenceSurvivesCorruptHelperKey) {
   const std::uint64_t before = grant(client);
   for (const std::string nonsense : {"", "x", "-5 a b", "12", "99999999999999999999 a 1 b", "\xff\xff"}) {
     truth.command({"SET", meta_of(key), nonsense, "PX", "100000"});
@@ -97,7 +97,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, NonsenseInTheHelperKeyDoesNotStopIt) {
   EXPECT_GT(grant(client), before);
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, AFloorHealsAResourceThatHasSeenMore) {
+TEST_P(Promise5Fencing, FloorRaisesFenceAboveWhatResourceHasSeen) {
   const std::uint64_t floor = (std::uint64_t{1} << 52) - 1;
   LeaseOptions raised;
   raised.fence_floor = FencingToken{23};
@@ -114,7 +114,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, AFloorHealsAResourceThatHasSeenMore) {
   EXPECT_GT(grant(client), high) << "without the floor of its own";
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, GoesUpToTheLastExactNumberAndNoFurther) {
+TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
   truth.command({"SET", meta_of(key), std::to_string(highest - 1) + " t 1 h", "PX", "100000"});
   EXPECT_EQ(grant(client), highest);
   const Error error = error_of(client.try_acquire(key));
@@ -125,12 +125,12 @@ TEST_P(Promise5AFenceWithEveryAcquire, GoesUpToTheLastExactNumberAndNoFurther) {
   EXPECT_TRUE(truth.get(meta_of(key))->starts_with(std::to_string(highest))) << "regressed or rounded";
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, IsAboutTheServersClock) {
+TEST_P(Promise5Fencing, FenceApproximatesServerClock) {
   const auto seconds = std::stoull(truth.command({"TIME"}).elements.at(0).text);
   EXPECT_GE(grant(client) >> 20, seconds);
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, AnAdoptedLeaseKeepsTheFenceOfItsGrant) {
+TEST_P(Promise5Fencing, AnAdoptedLeaseKeepsTheFenceOfItsGrant) {
   Lease giver = taken(client, key);
   giver.abandon();
   Client elsewhere(url);
@@ -144,7 +144,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, AnAdoptedLeaseKeepsTheFenceOfItsGrant) {
   EXPECT_EQ(adopted.fencing_token(), giver.fencing_token());
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, AdoptingWhatTheServerForgotMakesANewAndHigherFence) {
+TEST_P(Promise5Fencing, AdoptingWhatTheServerForgotMakesANewAndHigherFence) {
   Lease giver = taken(client, key);
   giver.abandon();
   truth.del(meta_of(key));
@@ -153,7 +153,7 @@ TEST_P(Promise5AFenceWithEveryAcquire, AdoptingWhatTheServerForgotMakesANewAndHi
   EXPECT_GT(fence_of(adopted), fence_of(giver));
 }
 
-TEST_P(Promise5AFenceWithEveryAcquire, AStaleWriterIsRefusedByIt) {
+TEST_P(Promise5Fencing, FenceRejectsStaleWriter) {
   Lease stale = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
   const Lease current = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));

@@ -10,15 +10,15 @@ namespace {
 
 using namespace testing_support;
 
-class Promise6EveryDoubtEnds : public OverBothWays {
+class Promise6UnknownOutcomes : public OverBothWays {
  protected:
   void expect_gone_within_a_second(const std::string& name) {
     EXPECT_TRUE(eventually([&] { return !truth.exists(name); }, 1s)) << truth.get(name).value_or("");
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise6EveryDoubtEnds, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise6UnknownOutcomes, both_ways, name_of);
 
-TEST_P(Promise6EveryDoubtEnds, AServerThatStandsStillIsUnknownWithinTheLimitAndLeavesNoOrphan) {
+TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan) {
   const Millis took = best_of_three(350ms, [&] {
     EXPECT_TRUE(reachable(client));
     Stopped stopped(server);
@@ -38,7 +38,7 @@ TEST_P(Promise6EveryDoubtEnds, AServerThatStandsStillIsUnknownWithinTheLimitAndL
   EXPECT_EQ(truth.get(key), next.token().str());
 }
 
-TEST_P(Promise6EveryDoubtEnds, TheWithdrawalGoesBehindTheDoubtfulRequestOnItsConnection) {
+TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -58,7 +58,7 @@ TEST_P(Promise6EveryDoubtEnds, TheWithdrawalGoesBehindTheDoubtfulRequestOnItsCon
   EXPECT_EQ(ours[1].client, ours[0].client) << "on another connection it might have overtaken the acquire";
 }
 
-TEST_P(Promise6EveryDoubtEnds, AnOrphanIsWithdrawnByTokenAndTheNextHoldersKeyIsLeftAlone) {
+TEST_P(Promise6UnknownOutcomes, OrphanWithdrawalLeavesNextHolderAlone) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   std::optional<Claim> claim = unanswered(doubtful, proxy, key);
@@ -72,7 +72,7 @@ TEST_P(Promise6EveryDoubtEnds, AnOrphanIsWithdrawnByTokenAndTheNextHoldersKeyIsL
   EXPECT_EQ(truth.get(key), next.token().str());
 }
 
-TEST_P(Promise6EveryDoubtEnds, AClaimWhoseConnectionBrokeIsWithdrawnOnAnother) {
+TEST_P(Promise6UnknownOutcomes, AClaimWhoseConnectionBrokeIsWithdrawnOnAnother) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -86,7 +86,7 @@ TEST_P(Promise6EveryDoubtEnds, AClaimWhoseConnectionBrokeIsWithdrawnOnAnother) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise6EveryDoubtEnds, ARequestThatArrivesAfterItsNotAfterIsRefused) {
+TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -109,7 +109,7 @@ TEST_P(Promise6EveryDoubtEnds, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   EXPECT_EQ(std::move(claim).withdraw(deadline_in(5s)), ReleaseOutcome::not_held);
 }
 
-TEST_P(Promise6EveryDoubtEnds, AClaimThatLivesThroughAStandstillIsRetriedWithOneFence) {
+TEST_P(Promise6UnknownOutcomes, ClaimRetriedAfterServerPauseGetsOneFence) {
   ASSERT_TRUE(reachable(client));
   Stopped stopped(server);
   Claim claim = claim_of(client.try_acquire(key, limited(150ms)));
@@ -125,7 +125,7 @@ TEST_P(Promise6EveryDoubtEnds, AClaimThatLivesThroughAStandstillIsRetriedWithOne
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise6EveryDoubtEnds, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
+TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -139,7 +139,7 @@ TEST_P(Promise6EveryDoubtEnds, AWithdrawalOnAnotherConnectionWaitsUntilTheServer
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";
 }
 
-TEST_P(Promise6EveryDoubtEnds, AWithdrawalWithTooLittleTimeSaysThatItDoesNotKnow) {
+TEST_P(Promise6UnknownOutcomes, WithdrawalWithTooLittleTimeReportsUnknown) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -156,7 +156,7 @@ TEST_P(Promise6EveryDoubtEnds, AWithdrawalWithTooLittleTimeSaysThatItDoesNotKnow
   EXPECT_EQ(outcome, ReleaseOutcome::unknown) << to_string(outcome);
 }
 
-TEST_P(Promise6EveryDoubtEnds, AnUnknownRenewalLeavesTheDeadlineWhereItWasAndMayBeTriedAgain) {
+TEST_P(Promise6UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Lease lease = taken(doubtful, key, limited(1s));
@@ -173,7 +173,7 @@ TEST_P(Promise6EveryDoubtEnds, AnUnknownRenewalLeavesTheDeadlineWhereItWasAndMay
   EXPECT_FALSE(lease.last_error().code);
 }
 
-TEST_P(Promise6EveryDoubtEnds, AnUnknownReleaseIsCarriedOutByTheServerOnceItGoesOn) {
+TEST_P(Promise6UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
   const Millis took = best_of_three(250ms, [&] {
     Lease lease = taken(client, key, limited(200ms));
     Stopped stopped(server);
@@ -189,7 +189,7 @@ TEST_P(Promise6EveryDoubtEnds, AnUnknownReleaseIsCarriedOutByTheServerOnceItGoes
   EXPECT_IN_TIME(took, 250ms);
 }
 
-TEST_P(Promise6EveryDoubtEnds, NeverConnectedToAServerThatStandsStillIsUnavailable) {
+TEST_P(Promise6UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
   const Stopped stopped(server);
   const Millis took = best_of_three(250ms, [&] {
     Client fresh(url);

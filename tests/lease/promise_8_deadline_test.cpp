@@ -45,7 +45,7 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise8OneDeadlinePerCall, both_ways, name_of);
 
-TEST_P(Promise8OneDeadlinePerCall, ADribblingServerStretchesNothing) {
+TEST_P(Promise8OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
     Faults dribbling;
     dribbling.down.dribble = 1;
@@ -54,14 +54,14 @@ TEST_P(Promise8OneDeadlinePerCall, ADribblingServerStretchesNothing) {
   });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ABlackHoleStretchesNothing) {
+TEST_P(Promise8OneDeadlinePerCall, BlackHoleDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
     proxy.withhold_requests();
     proxy.withhold_replies();
   });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ADribblingHandshakeCountsToo) {
+TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   Faults dribbling;
   dribbling.down.dribble = 1;
   dribbling.down.every = 25ms;
@@ -78,7 +78,7 @@ TEST_P(Promise8OneDeadlinePerCall, ADribblingHandshakeCountsToo) {
   EXPECT_IN_TIME(took, 500ms);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ADribblingConnectionThatIsFastEnoughStillServes) {
+TEST_P(Promise8OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
   Faults dribbling;
   dribbling.down.dribble = 3;
   dribbling.down.every = 1ms;
@@ -87,7 +87,7 @@ TEST_P(Promise8OneDeadlinePerCall, ADribblingConnectionThatIsFastEnoughStillServ
   EXPECT_EQ(taken(fresh, key, limited(5s)).release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, AReplyAfterTheTimeOutIsNeverTheAnswerToTheNextCall) {
+TEST_P(Promise8OneDeadlinePerCall, ReplyAfterTimeoutIsNeverMatchedToNextCall) {
   truth.command({"SET", key + "held", "another", "PX", "60000"});
   for (int i = 0; i < 4; ++i) {
     const std::string free = key + "free" + std::to_string(i);
@@ -105,7 +105,7 @@ TEST_P(Promise8OneDeadlinePerCall, AReplyAfterTheTimeOutIsNeverTheAnswerToTheNex
   }
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ALateReplyToARenewalIsNotBelievedByTheNextCallEither) {
+TEST_P(Promise8OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
   Lease lease = taken(proxied, key, limited(100ms));
   Faults late;
   late.down.delay = 500ms;
@@ -139,7 +139,7 @@ TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond
   expect_in_time("fenced_set", [&] { return fenced_set(client, key, "v", FencingToken{1}).error(); });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, AClosedPortIsToldAtOnce) {
+TEST_P(Promise8OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   proxy.refuse();
   proxy.cut_all();
   Client nobody(proxy.url());
@@ -148,7 +148,7 @@ TEST_P(Promise8OneDeadlinePerCall, AClosedPortIsToldAtOnce) {
   EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, SlowButWithinTheLimitIsSuccess) {
+TEST_P(Promise8OneDeadlinePerCall, SlowReplyWithinTimeoutSucceeds) {
   Faults slow;
   slow.up.delay = 50ms;
   slow.down.delay = 50ms;

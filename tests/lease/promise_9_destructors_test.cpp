@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise9DestructorsAreQuietAndBounded : public OverBothWays {
+class Promise9Destructors : public OverBothWays {
  protected:
   static constexpr Millis op_timeout = 600ms;
   template <class Destroy>
@@ -20,12 +20,12 @@ class Promise9DestructorsAreQuietAndBounded : public OverBothWays {
     EXPECT_IN_TIME(watch.elapsed_ms(), op_timeout + 200ms) << what;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise9DestructorsAreQuietAndBounded, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Promise9Destructors, both_ways, name_of);
 
 static_assert(std::is_nothrow_destructible_v<Lease> && std::is_nothrow_destructible_v<Claim> &&
               std::is_nothrow_destructible_v<LeaseGuard> && std::is_nothrow_destructible_v<Client>);
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, OnAServerThatStandsStill) {
+TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
   auto other = std::make_unique<Client>(url);
   const LeaseOptions options = limited(op_timeout);
   std::optional<Lease> lease = taken(client, key + "1", options);
@@ -42,7 +42,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, OnAServerThatStandsStill) {
   expect_within_one_op_timeout("Lease without its Client", [&] { of_other.reset(); });
 }
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, OnAServerThatIsGone) {
+TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerIsDown) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   const LeaseOptions options = limited(op_timeout);
@@ -58,7 +58,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, OnAServerThatIsGone) {
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
 }
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, ALeaseOutlivesItsClientAndStillGivesItselfBack) {
+TEST_P(Promise9Destructors, LeaseOutlivesClientAndStillReleases) {
   auto mortal = std::make_unique<Client>(url);
   Lease released = taken(*mortal, key + "1");
   std::optional<Lease> dropped = taken(*mortal, key + "2");
@@ -73,7 +73,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, ALeaseOutlivesItsClientAndStillGiv
   for (const char* suffix : {"1", "2", "3"}) EXPECT_FALSE(truth.exists(key + suffix));
 }
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, AClaimOutlivesItsClientAndStillWithdraws) {
+TEST_P(Promise9Destructors, AClaimOutlivesItsClientAndStillWithdraws) {
   FaultProxy proxy(url);
   auto mortal = std::make_unique<Client>(proxy.url());
   ASSERT_TRUE(reachable(*mortal));
@@ -85,7 +85,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, AClaimOutlivesItsClientAndStillWit
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, AKnownLossCostsNothingAtTheEnd) {
+TEST_P(Promise9Destructors, DestroyingLostLeaseCostsNothing) {
   std::optional<Lease> lease = taken(client, key, limited(1s));
   truth.del(key);
   ASSERT_EQ(lease->renew(), RenewOutcome::lost);
@@ -95,7 +95,7 @@ TEST_P(Promise9DestructorsAreQuietAndBounded, AKnownLossCostsNothingAtTheEnd) {
   EXPECT_IN_TIME(watch.elapsed_ms(), 900ms) << "nothing was left to send";
 }
 
-TEST_P(Promise9DestructorsAreQuietAndBounded, NothingIsPrintedAndNoSignalIsRaised) {
+TEST_P(Promise9Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   // SIGPIPE's default would end this program.
   struct sigaction before {};
   ASSERT_EQ(::sigaction(SIGPIPE, nullptr, &before), 0);

@@ -12,7 +12,7 @@ namespace {
 
 using namespace testing_support;
 
-class AcquireWithAWait : public OverBothWays {
+class BlockingAcquire : public OverBothWays {
  protected:
   void hold(Millis ttl) { truth.command({"SET", key, "another", "PX", std::to_string(ttl.count())}); }
 
@@ -36,9 +36,9 @@ class AcquireWithAWait : public OverBothWays {
     return std::chrono::duration_cast<Millis>(back - asked);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, AcquireWithAWait, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
 
-TEST_P(AcquireWithAWait, GetsWhatIsReleasedMeanwhile) {
+TEST_P(BlockingAcquire, WaiterAcquiresReleasedLease) {
   Lease lease = taken(client, key);
   Client other(url);
   const Stopwatch watch;
@@ -52,7 +52,7 @@ TEST_P(AcquireWithAWait, GetsWhatIsReleasedMeanwhile) {
   EXPECT_GT(fence_of(next), fence_of(lease));
 }
 
-TEST_P(AcquireWithAWait, GetsWhatExpiresMeanwhileAndNotMuchLater) {
+TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
   // The best of three: that is the plan's doing, the rest is the machine's.
   Millis best = 1h;
   for (int run = 0; run < 3 && best > 60ms; ++run) {
@@ -66,7 +66,7 @@ TEST_P(AcquireWithAWait, GetsWhatExpiresMeanwhileAndNotMuchLater) {
   EXPECT_IN_TIME(best, 60ms);
 }
 
-TEST_P(AcquireWithAWait, TellsBusyAtItsDeadlineNeitherLateNorEarly) {
+TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   hold(60s);
   Millis best = 1h;
   for (int run = 0; run < 3 && best > 360ms; ++run) {
@@ -81,7 +81,7 @@ TEST_P(AcquireWithAWait, TellsBusyAtItsDeadlineNeitherLateNorEarly) {
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_P(AcquireWithAWait, OfNothingTriesOnceAndAtOnce) {
+TEST_P(BlockingAcquire, ZeroWaitTriesOnceImmediately) {
   hold(60s);
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
@@ -92,12 +92,12 @@ TEST_P(AcquireWithAWait, OfNothingTriesOnceAndAtOnce) {
   EXPECT_LE(requests, 3U) << "one try each (and once the script's text)";
 }
 
-TEST_P(AcquireWithAWait, MayWaitLongerThanTheTtl) {
+TEST_P(BlockingAcquire, WaitMayExceedTtl) {
   const AcquireResult result = client.acquire(key, {.ttl = 100ms, .wait = 60s});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
+TEST_P(BlockingAcquire, EachCallHasItsOwnWait) {
   hold(60s);
   for (const Millis wait : {100ms, 300ms, 600ms}) {
     const Stopwatch watch;
@@ -107,7 +107,7 @@ TEST_P(AcquireWithAWait, EachCallHasItsOwnWait) {
   }
 }
 
-TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
+TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
   hold(60s);
   Millis best = 1h;
   for (int run = 0; run < 6 && best > 500ms; ++run) {
@@ -123,7 +123,7 @@ TEST_P(AcquireWithAWait, AStopEndsItsSleep) {
   EXPECT_IN_TIME(best, 500ms);
 }
 
-TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
+TEST_P(BlockingAcquire, StopWithPendingRequestIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
   Millis best = 1h;
   for (int run = 0; run < 3 && best > 500ms; ++run) {
@@ -140,7 +140,7 @@ TEST_P(AcquireWithAWait, AStopWithTheCommandOutIsUnknownAndWithdrawn) {
   EXPECT_IN_TIME(best, 500ms);
 }
 
-TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
+TEST_P(BlockingAcquire, AStopWhileConnectingIsUnavailable) {
   const BlackHole hole;
   Client lost(hole.listener().url());
   Millis best = 1h;
@@ -152,7 +152,7 @@ TEST_P(AcquireWithAWait, AStopWhileConnectingIsUnavailable) {
   EXPECT_IN_TIME(best, 500ms);
 }
 
-TEST_P(AcquireWithAWait, AStopBeforeTheCallSendsNothing) {
+TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
   std::stop_source source;
@@ -163,7 +163,7 @@ TEST_P(AcquireWithAWait, AStopBeforeTheCallSendsNothing) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(AcquireWithAWait, NobodyWhoStoppedAcquiresLater) {
+TEST_P(BlockingAcquire, StoppedWaiterNeverAcquiresLater) {
   hold(60s);
   std::stop_source source;
   std::atomic<int> acquired{0};
@@ -184,14 +184,14 @@ TEST_P(AcquireWithAWait, NobodyWhoStoppedAcquiresLater) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(AcquireWithAWait, WhatCannotPassIsToldAtOnce) {
+TEST_P(BlockingAcquire, PermanentErrorEndsWaitImmediately) {
   truth.command({"RPUSH", key, "v"});
   const Stopwatch watch;
   EXPECT_EQ(error_of(client.acquire(key, long_wait(forever))).code, Errc::not_a_lease);
   EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
 }
 
-TEST_P(AcquireWithAWait, ARefusedConnectionIsWaitedThrough) {
+TEST_P(BlockingAcquire, WaitContinuesAfterRefusedConnection) {
   FaultProxy proxy(url);
   proxy.refuse();
   Client early(proxy.url());
@@ -203,7 +203,7 @@ TEST_P(AcquireWithAWait, ARefusedConnectionIsWaitedThrough) {
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_P(AcquireWithAWait, ARefusedConnectionIsTheLastTruthOfAWaitThatEnds) {
+TEST_P(BlockingAcquire, TimedOutWaitReportsRefusedConnection) {
   FaultProxy proxy(url);
   proxy.refuse();
   Client early(proxy.url());
@@ -212,7 +212,7 @@ TEST_P(AcquireWithAWait, ARefusedConnectionIsTheLastTruthOfAWaitThatEnds) {
   EXPECT_GE(watch.elapsed_ms(), 170ms);
 }
 
-TEST_P(AcquireWithAWait, ADoubtIsHealedByARetryWithTheSameToken) {
+TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -230,7 +230,7 @@ TEST_P(AcquireWithAWait, ADoubtIsHealedByARetryWithTheSameToken) {
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-TEST_P(AcquireWithAWait, ADoubtThatIsLeftAtTheEndIsToldAsSuch) {
+TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -248,7 +248,7 @@ TEST_P(AcquireWithAWait, ADoubtThatIsLeftAtTheEndIsToldAsSuch) {
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
 
-TEST_P(AcquireWithAWait, TheFirstTryAlwaysGetsItsOpTimeout) {
+TEST_P(BlockingAcquire, TheFirstTryAlwaysGetsItsOpTimeout) {
   FaultProxy proxy(url);
   Faults slow;
   slow.down.delay = 50ms;
@@ -258,7 +258,7 @@ TEST_P(AcquireWithAWait, TheFirstTryAlwaysGetsItsOpTimeout) {
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_P(AcquireWithAWait, AWaitThatAllWaitersShareGivesEachItsTurn) {
+TEST_P(BlockingAcquire, AWaitThatAllWaitersShareGivesEachItsTurn) {
   std::atomic<int> turns{0};
   {
     std::vector<std::jthread> crew;

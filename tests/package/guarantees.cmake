@@ -44,16 +44,16 @@ endfunction()
 
 # First a page with an error of each kind, so that a check which sees nothing is noticed.
 file(WRITE ${WORK}/page.md "| yes [1](#tests), [2](#tests) | no [4](#tests), [5](#tests) |\n"
-  "| 1 `HistoryJudge.SeesALeaseWithoutAnExpiry`<br>2 `HistoryJudge.SeesALease` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 3 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 1 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/safety_history_test.cpp) |\n"
-  "| 5 `HistoryJudge.AcceptsAndCountsWhatIsRight` | [a](../tests/safety/none.cpp) |\n")
+  "| 1 `AofHistoryChecker.CheckerDetectsLeaseWithoutExpiry`<br>2 `AofHistoryChecker.SeesALease` | [a](../tests/safety/safety_history_test.cpp) |\n"
+  "| 3 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/safety_history_test.cpp) |\n"
+  "| 1 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/safety_history_test.cpp) |\n"
+  "| 5 `AofHistoryChecker.CheckerAcceptsAndCountsValidHistory` | [a](../tests/safety/none.cpp) |\n")
 errors_of(${WORK}/page.md found)
 set(expected
-  "tests/safety/safety_history_test.cpp has no test HistoryJudge, SeesALease"
+  "tests/safety/safety_history_test.cpp has no test AofHistoryChecker, SeesALease"
   "[3](#tests) is not used"
   "[1](#tests) is two tests"
-  "tests/safety/none.cpp has no test HistoryJudge, AcceptsAndCountsWhatIsRight"
+  "tests/safety/none.cpp has no test AofHistoryChecker, CheckerAcceptsAndCountsValidHistory"
   "[4](#tests) is no test")
 if(NOT found STREQUAL expected)
   list(JOIN found "\n" found)

@@ -67,7 +67,7 @@ Roll contest(Contenders& contenders, Millis length) {
   }
 }
 
-TEST(SafetyAmongLanguages, PausedAndKilledInsideTheyAndOursExcludeEachOther) {
+TEST(SafetyAmongLanguages, PeerLocksAndLeasesExcludeEachOtherDespitePausesAndKills) {
   const unsigned seed = number("REDLEASE_PEERS_SEED", 1);
   std::vector<Contender> all = ours();
   for (Contender& other : others()) all.push_back(std::move(other));
@@ -103,7 +103,7 @@ TEST(SafetyAmongLanguages, ALockThatDeletesWithoutComparingIsFound) {
   EXPECT_FALSE(roll.violations.empty());
 }
 
-TEST(SafetyAmongLanguages, TheJudgeKnowsWhoWasInsideAndUntilWhen) {
+TEST(SafetyAmongLanguages, CheckerTracksHoldersAndTheirDeadlines) {
   const auto violations = [](const std::string& lines) { return judge_roll(lines).violations.size(); };
   EXPECT_EQ(violations("in 1 10 50\nout 1 20\nin 2 21 60\n"), 0U);
   EXPECT_EQ(violations("in 1 10 50\nin 2 21 60\n"), 1U) << "he did not leave";

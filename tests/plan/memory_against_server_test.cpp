@@ -235,7 +235,7 @@ class MemoryModel {
   std::int64_t now_{beginning};
 };
 
-TEST(AgainstServer, AMemoryStoreKeepsTheRulesOfAServer) {
+TEST(ServerConformance, AMemoryStoreKeepsTheRulesOfAServer) {
   AgainstServer<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
                                            "queued", "refused", "released", "renewed", "written"});
 }

@@ -51,7 +51,7 @@ TEST(Orphans, TheFirstWithdrawalIsSentWhenItIsDue) {
   EXPECT_EQ(bench.send(start + 30ms), 0) << "it is on its way";
 }
 
-TEST(Orphans, AfterAFailurePausesGrowFrom50MsTo5S) {
+TEST(Orphans, BackoffAfterFailureGrowsFrom50MsTo5S) {
   Bench bench;
   const auto ticket = bench.add();
   Deadline now = start;
@@ -69,7 +69,7 @@ TEST(Orphans, AfterAFailurePausesGrowFrom50MsTo5S) {
   }
 }
 
-TEST(Orphans, WithoutAnAnswerThePausesGrowTooAndBeginAfterOpTimeout) {
+TEST(Orphans, BackoffWithoutReplyStartsAfterOpTimeoutAndGrows) {
   Bench bench;
   bench.add();
   Deadline now = start;
@@ -114,7 +114,7 @@ TEST(Orphans, NotHeldIsNotFinalBeforeRefusedAfter) {
   EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, refused_after + 1ms));
 }
 
-TEST(Orphans, ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal) {
+TEST(Orphans, LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal) {
   Bench bench;
   const Deadline refused_after = start + 120ms;
   const auto ticket = bench.add(refused_after);
@@ -126,7 +126,7 @@ TEST(Orphans, ALateAnswerToAWithdrawalFromBeforeRefusedAfterIsNotFinal) {
   EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, start + 170ms));
 }
 
-TEST(Orphans, AnAnswerToAnyWithdrawalSentAfterRefusedAfterIsFinal) {
+TEST(Orphans, ReplyToWithdrawalSentAfterRefusedAfterIsFinal) {
   Bench bench;
   const auto ticket = bench.add(start + 10ms);
   bench.send(start);
@@ -186,7 +186,7 @@ TEST(Orphans, AForgottenOrphanIsNotWithdrawnButTheOthersAre) {
   EXPECT_TRUE(bench.all.empty());
 }
 
-TEST(Orphans, HurryMakesAllWithdrawalsDueAndTheFirstAnswerFinal) {
+TEST(Orphans, HurryMakesAllWithdrawalsDueAndFirstReplyFinal) {
   Bench bench;
   const auto ticket = bench.add(start + 1min);
   bench.add();
@@ -199,7 +199,7 @@ TEST(Orphans, HurryMakesAllWithdrawalsDueAndTheFirstAnswerFinal) {
   EXPECT_TRUE(bench.all.on_gone(ticket, bench.number, false, start + 11ms)) << "there is no time to wait for more";
 }
 
-TEST(Orphans, AnswersForUnknownTicketsAreIgnored) {
+TEST(Orphans, RepliesForUnknownTicketsAreIgnored) {
   Bench bench;
   bench.add();
   EXPECT_FALSE(bench.all.on_gone(99, 1, true, start));

@@ -233,7 +233,7 @@ class QueueModel {
   bool begun_{false}, no_publish_{}, no_count_{};
 };
 
-TEST(AgainstServer, TheQueueOfTheWorldsDoesWhatTheScriptsDo) {
+TEST(ServerConformance, SimulatedQueueMatchesScripts) {
   AgainstServer<QueueModel>().run(5'000,
                                   {"busy", "granted", "lost", "not held", "queued", "released", "renewed", "too late"});
 }

@@ -20,7 +20,7 @@ std::string run(std::uint64_t seed, QueueTally& tally, std::vector<std::string>*
   return QueueSimulation(seed, tally, trace).run();
 }
 
-TEST(QueueWorlds, NoTwoClientsHoldTheLeaseAtOnceAndAllWaitersGetTheirTurns) {
+TEST(QueueSimulations, MutualExclusionHoldsAndAllWaitersAreServed) {
   QueueTally t;
   if (!run_simulations(ordinary, run, &QueueTally::granted, t)) return;
   // It must all have happened, and often.

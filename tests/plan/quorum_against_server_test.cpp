@@ -140,7 +140,7 @@ class QuorumModel {
   std::int64_t now_{beginning};
 };
 
-TEST(AgainstServer, TheServersOfTheQuorumWorldsDoWhatTheScriptsDo) {
+TEST(ServerConformance, SimulatedQuorumServersMatchScripts) {
   AgainstServer<QuorumModel>().run(3'000, {"busy", "granted", "granted since", "not held", "not raised", "not renewed",
                                            "put back", "raised", "released", "renewed", "too late"});
 }

@@ -161,7 +161,7 @@ void play_on(Play play, const Plan& plan, std::array<std::uint64_t, 8>& ends) {
   if (!more) ++ends[static_cast<std::size_t>(play.round.outcome())];
 }
 
-TEST(QuorumRound, DecidesAsDefinedForAllAnswersOfThreeServersInAnyOrder) {
+TEST(QuorumRound, RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder) {
   std::array<std::uint64_t, 8> ends{};
   for (std::size_t number = 0; number < firsts * firsts * firsts; ++number) {
     const Plan plan{static_cast<First>(number % firsts), static_cast<First>(number / firsts % firsts),
@@ -175,7 +175,7 @@ TEST(QuorumRound, DecidesAsDefinedForAllAnswersOfThreeServersInAnyOrder) {
   }
 }
 
-TEST(QuorumRound, DecidesAsDefinedForManyAnswersOfFiveServers) {
+TEST(QuorumRound, RoundMatchesSpecForManyRepliesOfFiveServers) {
   std::array<std::uint64_t, 8> ends{};
   Dice dice(5);
   for (int game = 0; game < 50'000; ++game) {
@@ -256,7 +256,7 @@ TEST(QuorumRound, AnUncontendedRoundWaitsForASlowServer) {
 }
 
 // By all that may still come, or that may have happened unseen.
-TEST(QuorumBallot, CountsAsDefined) {
+TEST(QuorumBallot, BallotCountsVotesAsSpecified) {
   for (const std::size_t nodes : {3U, 5U}) {
     std::size_t combinations = 1;
     for (std::size_t i = 0; i < nodes; ++i) combinations *= 5;

@@ -22,7 +22,7 @@ std::string run(std::uint64_t seed, QuorumTally& tally, std::vector<std::string>
   return QuorumSimulation(seed, tally, Without::nothing, trace).run();
 }
 
-TEST(QuorumWorlds, NoTwoClientsHoldTheLeaseAtOnceAndFencesGrow) {
+TEST(QuorumSimulations, MutualExclusionHoldsAndFencesGrow) {
   QuorumTally t;
   if (!run_simulations(ordinary, run, &QuorumTally::acquired, t)) return;
   // It must all have happened, and often.
@@ -36,7 +36,7 @@ TEST(QuorumWorlds, NoTwoClientsHoldTheLeaseAtOnceAndFencesGrow) {
 }
 
 // The rules of the scripts and of the store are not in a plan that could be changed for a test, but in the model.
-TEST(QuorumWorlds, FindWhatGoesWrongWithoutARule) {
+TEST(QuorumSimulations, SimulationDetectsDisabledRules) {
   using enum QuorumWeather;
   struct Rule {
     Without without;

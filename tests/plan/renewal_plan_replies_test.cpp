@@ -30,7 +30,7 @@ TEST(RenewalPlan, ARequestThatWasNotExecutedIsSentAgainAtOnce) {
   EXPECT_EQ(plan.next().at, start + 3s + 5ms);
 }
 
-TEST(RenewalPlan, ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin) {
+TEST(RenewalPlan, RenewalCountsFromRequestTimeMinusMargin) {
   const RenewalConfig t = config();
   RenewalPlan plan = fresh(t);
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 3s), start + 3s + 1ms, start + 3s + 900ms));
@@ -40,7 +40,7 @@ TEST(RenewalPlan, ARenewalCountsFromBeforeItsRequestWasSentLessTheMargin) {
   EXPECT_GE(plan.next().at, start + 6s);
 }
 
-TEST(RenewalPlan, AnAnswerAtOrAfterTheDeadlineDoesNotCount) {
+TEST(RenewalPlan, ReplyAtOrAfterDeadlineIsIgnored) {
   for (const Span late : {Span(0), Span(1ns), Span(1h)}) {
     RenewalPlan plan = fresh(config());
     const Deadline end = plan.deadline();
@@ -54,7 +54,7 @@ TEST(RenewalPlan, AnAnswerAtOrAfterTheDeadlineDoesNotCount) {
   EXPECT_TRUE(plan.on_renewed(plan.sent(start + 9s), start + 9s, plan.deadline() - 1ns));
 }
 
-TEST(RenewalPlan, AnAnswerCountsEvenIfItsRenewalWasGivenUp) {
+TEST(RenewalPlan, ReplyToTimedOutRenewalStillCounts) {
   RenewalPlan plan = fresh(config());
   const auto number = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
@@ -63,7 +63,7 @@ TEST(RenewalPlan, AnAnswerCountsEvenIfItsRenewalWasGivenUp) {
   EXPECT_GE(plan.next().at, start + 6s) << "no hurry any more";
 }
 
-TEST(RenewalPlan, AnAnswerDoesNotCountOnceALaterRenewalWasAnswered) {
+TEST(RenewalPlan, ReplyIsIgnoredAfterReplyToLaterRenewal) {
   RenewalPlan plan = fresh(config());
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
@@ -78,7 +78,7 @@ TEST(RenewalPlan, AnAnswerDoesNotCountOnceALaterRenewalWasAnswered) {
   EXPECT_FALSE(plan.loss());
 }
 
-TEST(RenewalPlan, AnAnswerToAnEarlierRenewalDoesNotEndTheWaitForTheLaterOne) {
+TEST(RenewalPlan, ReplyToEarlierRenewalLeavesLaterOnePending) {
   RenewalPlan plan = fresh(config());
   const auto first = plan.sent(start + 3s);
   plan.gave_up(start + 4s);
@@ -91,7 +91,7 @@ TEST(RenewalPlan, AnAnswerToAnEarlierRenewalDoesNotEndTheWaitForTheLaterOne) {
   EXPECT_EQ(plan.deadline(), full(config(), start + 5s));
 }
 
-TEST(RenewalPlan, ALeaseIsLostAsSoonAsTheServerAnswersNotHeld) {
+TEST(RenewalPlan, NotHeldReplyLosesLeaseImmediately) {
   for (const LossCause cause : {LossCause::gone, LossCause::taken}) {
     RenewalPlan plan = fresh(config());
     const auto first = plan.sent(start + 3s);

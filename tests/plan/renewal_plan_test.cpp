@@ -44,7 +44,7 @@ Course fail_on(RenewalPlan plan) {
   return course;
 }
 
-TEST(RenewalPlan, TheFirstRenewalIsDueAfterAThirdOfTheTtlWithTenPercentOfJitter) {
+TEST(RenewalPlan, FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter) {
   for (const Millis ttl : {10ms, 50ms, 10'000ms, 86'400'000ms}) {
     double sum = 0;
     Span low = Span::max(), high{};
@@ -103,7 +103,7 @@ TEST(RenewalPlan, TheFirstRenewalIsDueBeforeTheWorkIsAskedToStop) {
   }
 }
 
-TEST(RenewalPlan, IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause) {
+TEST(RenewalPlan, WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced) {
   for (const Span margin : {6'900us, 4'900us}) {  // of a drift of 0.49 and of 0.29
     RenewalConfig t = config(10ms);
     t.margin = margin;
@@ -123,7 +123,7 @@ TEST(RenewalPlan, IfNoTimeIsLeftTheWorkIsAskedToStopAtOnceAndRenewalsKeepAPause)
   }
 }
 
-TEST(RenewalPlan, AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline) {
+TEST(RenewalPlan, FailedRenewalIsRetriedWithBackoffBeforeDeadline) {
   for (const Millis ttl : {10ms, 30ms, 1'000ms, 86'400'000ms}) {
     RenewalConfig t = config(ttl);
     RenewalPlan plan = fresh(t);
@@ -147,7 +147,7 @@ TEST(RenewalPlan, AFailedRenewalIsTriedAgainWithGrowingPausesBeforeTheDeadline) 
   }
 }
 
-TEST(RenewalPlan, AnUnansweredRenewalIsGivenUpAfterOpTimeoutAndTriedAgain) {
+TEST(RenewalPlan, RenewalWithoutReplyIsRetriedAfterOpTimeout) {
   for (const Millis ttl : {10ms, 20ms, 30'000ms, 86'400'000ms}) {
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
       RenewalPlan plan = fresh(config(ttl), seed);
@@ -191,7 +191,7 @@ TEST(RenewalPlan, ARenewalThatFailsShortlyBeforeTheDeadlineIsNotTriedAgain) {
   EXPECT_EQ(plan.next().at, plan.deadline() - 5ms);
 }
 
-TEST(RenewalPlan, AfterASuccessfulRenewalThePausesAreShortAgain) {
+TEST(RenewalPlan, SuccessfulRenewalResetsBackoff) {
   RenewalPlan plan = fresh(config());
   for (int i = 0; i < 3; ++i) plan.on_failed(plan.sent(start + 4s), start + 4s);
   ASSERT_TRUE(plan.on_renewed(plan.sent(start + 5s), start + 5s, start + 5s));
@@ -242,7 +242,7 @@ TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
   }
 }
 
-TEST(RenewalPlan, TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed) {
+TEST(RenewalPlan, StopIsRequestedBeforeDeadlineAndRenewalsContinue) {
   RenewalConfig t = config();
   t.stop_before = 5s;  // half of the ttl, the most there may be
   const Course course = fail_on(fresh(t));
@@ -259,7 +259,7 @@ TEST(RenewalPlan, TheWorkIsAskedToStopBeforeTheDeadlineAndTheLeaseIsStillRenewed
   EXPECT_EQ(plan.signal().at, full(t, start + 5s));
 }
 
-TEST(RenewalPlan, ARenewalAlsoMovesTheTimeAtWhichTheWorkIsAskedToStop) {
+TEST(RenewalPlan, RenewalPostponesStopRequest) {
   RenewalConfig t = config();
   t.stop_before = 2s;
   RenewalPlan plan = fresh(t);

@@ -20,7 +20,7 @@ std::string run(std::uint64_t seed, Tally& tally, std::vector<std::string>* trac
   return Simulation(seed, tally, trace).run();
 }
 
-TEST(Worlds, NoTwoClientsHoldTheLeaseAtOnceAndEveryLossIsSignalled) {
+TEST(LeaseSimulation, MutualExclusionHoldsAndEveryLossIsSignalled) {
   Tally tally;
   if (!run_simulations(ordinary, run, &Tally::grants, tally)) return;
   // It must all have happened, and often.

@@ -18,7 +18,7 @@ std::optional<Deadline> granted(WaitPlan& plan, LeaseClock::duration received_af
   return plan.on_grant(start + received_after, server_start + made_after / microseconds(1));
 }
 
-TEST(WaitPlan, AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade) {
+TEST(WaitPlan, GrantCountsFromEarliestPossibleTime) {
   WaitPlan plan = in_line(long_wait());
   EXPECT_EQ(granted(plan, 1'001ms, 1s), start + 990ms);
   WaitPlan::Config config = long_wait();
@@ -27,7 +27,7 @@ TEST(WaitPlan, AGrantCountsFromTheEarliestTimeAtWhichItCanHaveBeenMade) {
   EXPECT_EQ(granted(exact, 1'001ms, 1s), start + 1s);
 }
 
-TEST(WaitPlan, TheTimeOfAGrantIsMeasuredFromTheLatestRequestNotFromItsAnswer) {
+TEST(WaitPlan, GrantTimeCountsFromLatestRequestNotItsReply) {
   WaitPlan plan = in_line(long_wait());
   plan.on_round_trip(500ms);
   plan.on_queued(start + 1'500ms, position_at(1s));  // sent at 1 s, answered at once, received half a second later
@@ -44,7 +44,7 @@ TEST(WaitPlan, AGrantCountsFromNoLaterThanTheArrivalOfItsMessage) {
   EXPECT_LE(*from, start + 1s);
 }
 
-TEST(WaitPlan, AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks) {
+TEST(WaitPlan, GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls) {
   WaitPlan plan = in_line(long_wait());
   plan.on_queued(start + 1s, position_at(1s));
   EXPECT_EQ(wants(plan, start + 1s), "to listen");
@@ -52,7 +52,7 @@ TEST(WaitPlan, AGrantMessageOfAnEarlierTurnIsNotBelievedAndTheWaiterAsks) {
   EXPECT_EQ(wants(plan, start + 1'001ms), "to ask for a place");
 }
 
-TEST(WaitPlan, AGrantMessageIsNotBelievedIfTheServersClockWasSetForward) {
+TEST(WaitPlan, GrantMessageIsDistrustedAfterServerClockJumpsForward) {
   WaitPlan plan = in_line(long_wait());
   EXPECT_TRUE(granted(plan, 1s, 1'009ms)) << "so far the clocks may differ";
   WaitPlan other = in_line(long_wait());
@@ -60,7 +60,7 @@ TEST(WaitPlan, AGrantMessageIsNotBelievedIfTheServersClockWasSetForward) {
   EXPECT_EQ(wants(other, start + 1s), "to ask for a place");
 }
 
-TEST(WaitPlan, AGrantMessageIsNotBelievedIfLessThanTwoThirdsOfTheTtlAreLeft) {
+TEST(WaitPlan, GrantMessageIsDistrustedBelowTwoThirdsOfTtl) {
   // It counts from 990 ms; of 12 s, 8 are left 4 s less the margin later.
   WaitPlan plan = in_line(long_wait());
   plan.on_round_trip(2s);  // so it is not late
@@ -72,7 +72,7 @@ TEST(WaitPlan, AGrantMessageIsNotBelievedIfLessThanTwoThirdsOfTheTtlAreLeft) {
 }
 
 // The server's clock may have been set forward by as much as the message is late: then its time shows neither.
-TEST(WaitPlan, AGrantMessageThatComesLateIsNotBelieved) {
+TEST(WaitPlan, LateGrantMessageIsDistrusted) {
   for (const LeaseClock::duration trip : {0ms, 60ms}) {
     const LeaseClock::duration room = 20ms + 2 * trip;
     WaitPlan plan = in_line(long_wait());
@@ -85,7 +85,7 @@ TEST(WaitPlan, AGrantMessageThatComesLateIsNotBelieved) {
   }
 }
 
-TEST(WaitPlan, AGrantMessageIsNotBelievedBeforeTheWaiterHasAPlaceInTheQueue) {
+TEST(WaitPlan, GrantMessageIsDistrustedBeforeWaiterIsQueued) {
   WaitPlan plan(long_wait());
   EXPECT_EQ(granted(plan, 1s, 1s), std::nullopt);
   plan.on_busy(start, 1h);
@@ -95,7 +95,7 @@ TEST(WaitPlan, AGrantMessageIsNotBelievedBeforeTheWaiterHasAPlaceInTheQueue) {
   EXPECT_EQ(wants(plan, start + 1s), "to ask for a place");
 }
 
-TEST(WaitPlan, AGrantMessageIsNotBelievedAfterAFailedRequest) {
+TEST(WaitPlan, GrantMessageIsDistrustedAfterFailedRequest) {
   WaitPlan plan = in_line(long_wait());
   plan.on_failure(start + 500ms);
   EXPECT_EQ(granted(plan, 501ms, 501ms), std::nullopt);
@@ -104,7 +104,7 @@ TEST(WaitPlan, AGrantMessageIsNotBelievedAfterAFailedRequest) {
   EXPECT_TRUE(granted(plan, 600ms, 590ms)) << "the server has told again";
 }
 
-TEST(WaitPlan, AGrantMessageIsNotBelievedAfterTheInboxWasLostOrReplaced) {
+TEST(WaitPlan, GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced) {
   const auto lose = [](WaitPlan& plan) { plan.on_unsubscribed(start); };
   const auto not_had = [&](WaitPlan& plan) {
     lose(plan);
@@ -158,7 +158,7 @@ TEST(WaitPlan, ExtremeTimesSaturate) {
   }
 }
 
-TEST(WaitPlan, AWaiterPausesAfterAnyAnswerButNotForLongerThanAHeartbeat) {
+TEST(WaitPlan, WaiterSleepsAfterAnyReplyForAtMostAHeartbeat) {
   constexpr std::size_t maximum = std::numeric_limits<std::size_t>::max();
   for (const Millis ttl : {Millis(10ms), Millis(12s), Millis(24h)}) {
     for (const std::optional<Millis> remaining :
@@ -204,7 +204,7 @@ TEST(WaitPlan, AGrantMessageWithAnExtremeTimeNeverCountsFromTheFuture) {
   }
 }
 
-TEST(WaitPlan, AGrantMessageWithAShortTtlIsBelievedIfItComesInTime) {
+TEST(WaitPlan, TimelyGrantMessageWithShortTtlIsTrusted) {
   WaitPlan::Config config = long_wait();
   config.ttl = 10ms;
   config.margin = 2'100us;

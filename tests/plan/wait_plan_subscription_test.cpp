@@ -22,7 +22,7 @@ WaitPlan reserving(const WaitPlan::Config& config) {
   return plan;
 }
 
-TEST(WaitPlan, AWaiterOpensAnInboxOnlyIfAnotherHoldsTheLeaseAndThereIsAQueue) {
+TEST(WaitPlan, WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue) {
   for (const bool queue : {true, false}) {
     WaitPlan::Config config = long_wait();
     config.queue = queue;
@@ -36,7 +36,7 @@ TEST(WaitPlan, AWaiterOpensAnInboxOnlyIfAnotherHoldsTheLeaseAndThereIsAQueue) {
   }
 }
 
-TEST(WaitPlan, AWaiterWithANewInboxAsksForAPlaceInTheQueueAtOnce) {
+TEST(WaitPlan, WaiterEnqueuesImmediatelyAfterSubscribing) {
   WaitPlan plan(long_wait());
   plan.on_busy(start, 1h);
   plan.on_subscribed(start + 1ms);
@@ -46,7 +46,7 @@ TEST(WaitPlan, AWaiterWithANewInboxAsksForAPlaceInTheQueueAtOnce) {
   EXPECT_TRUE(plan.in_queue());
 }
 
-TEST(WaitPlan, TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready) {
+TEST(WaitPlan, FirstRequestEnqueuesIfAlreadySubscribed) {
   WaitPlan::Config config = long_wait();
   config.subscribed = true;
   WaitPlan plan(config);
@@ -55,7 +55,7 @@ TEST(WaitPlan, TheFirstRequestAsksForAPlaceIfAnInboxIsOpenAlready) {
   EXPECT_TRUE(plan.in_queue()) << "it may have got one";
 }
 
-TEST(WaitPlan, AWaiterThatMayHaveAPlaceKeepsAskingForItAfterItLostItsInbox) {
+TEST(WaitPlan, WaiterKeepsRequestingItsPositionAfterSubscriptionLoss) {
   WaitPlan::Config config = long_wait();
   config.subscribed = true;
   WaitPlan plan(config);
@@ -66,7 +66,7 @@ TEST(WaitPlan, AWaiterThatMayHaveAPlaceKeepsAskingForItAfterItLostItsInbox) {
   EXPECT_EQ(wants(plan, start), "to ask for a place");
 }
 
-TEST(WaitPlan, AWaiterTriesToOpenAnInboxForAtMostAHeartbeatAndThenAsks) {
+TEST(WaitPlan, WaiterTriesToSubscribeForAtMostAHeartbeatThenPolls) {
   WaitPlan plan = in_line(long_wait());
   plan.on_unsubscribed(start);
   ASSERT_EQ(wants(plan, start), "a subscription");
@@ -75,7 +75,7 @@ TEST(WaitPlan, AWaiterTriesToOpenAnInboxForAtMostAHeartbeatAndThenAsks) {
   EXPECT_EQ(wants(plan, start + 2s), "to ask for a place");
 }
 
-TEST(WaitPlan, AWaiterThatLostItsInboxOpensANewOneBeforeItAsks) {
+TEST(WaitPlan, WaiterResubscribesBeforeNextRequest) {
   WaitPlan plan = in_line(long_wait());
   const Deadline due = start + 2s;
   plan.on_unsubscribed(due);
@@ -85,7 +85,7 @@ TEST(WaitPlan, AWaiterThatLostItsInboxOpensANewOneBeforeItAsks) {
   EXPECT_TRUE(plan.in_queue());
 }
 
-TEST(WaitPlan, AWaiterThatCannotOpenAnInboxAsksAtOnceAndTriesAgainLater) {
+TEST(WaitPlan, WaiterPollsAfterFailedSubscribeAndRetriesLater) {
   WaitPlan plan = in_line(long_wait());
   plan.on_unsubscribed(start);
   plan.on_unsubscribed(start);
@@ -98,7 +98,7 @@ TEST(WaitPlan, AWaiterThatCannotOpenAnInboxAsksAtOnceAndTriesAgainLater) {
   EXPECT_EQ(wants(plan, start + pause), "a subscription");
 }
 
-TEST(WaitPlan, PausesBetweenAttemptsToOpenAnInboxGrowThoughTheServerAnswers) {
+TEST(WaitPlan, SubscribeBackoffGrowsThoughServerReplies) {
   WaitPlan plan = in_line(long_wait());
   plan.on_unsubscribed(start);
   int asked = 0;
@@ -112,7 +112,7 @@ TEST(WaitPlan, PausesBetweenAttemptsToOpenAnInboxGrowThoughTheServerAnswers) {
   EXPECT_LE(asked, 20);
 }
 
-TEST(WaitPlan, AWaiterThatGetsNoInboxForAHeartbeatGoesOnWithoutOne) {
+TEST(WaitPlan, WaiterContinuesUnsubscribedAfterAHeartbeat) {
   WaitPlan plan = in_line(long_wait());
   plan.on_unsubscribed(start);
   plan.on_unsubscribed(start + 1s);
@@ -122,7 +122,7 @@ TEST(WaitPlan, AWaiterThatGetsNoInboxForAHeartbeatGoesOnWithoutOne) {
   EXPECT_EQ(wants(plan, start + 3s), "to ask for its turn to be kept");
 }
 
-TEST(WaitPlan, TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne) {
+TEST(WaitPlan, UnsubscribedTimeCountsFromLastSubscription) {
   WaitPlan plan = in_line(long_wait());
   for (int i = 0; i < 10; ++i) {
     const Deadline now = start + i * 1s;
@@ -134,7 +134,7 @@ TEST(WaitPlan, TimeWithoutAnInboxCountsOnlySinceTheWaiterLastHadOne) {
   }
 }
 
-TEST(WaitPlan, AWaiterThatGetsNoInboxForAHeartbeatTriesAgainAfterSixHeartbeats) {
+TEST(WaitPlan, UnsubscribedWaiterRetriesAfterSixHeartbeats) {
   WaitPlan plan = in_line(long_wait());
   for (const auto after : {0s, 0s, 2s}) plan.on_unsubscribed(start + after);
   for (const auto after : {14s, 26s}) {
@@ -147,7 +147,7 @@ TEST(WaitPlan, AWaiterThatGetsNoInboxForAHeartbeatTriesAgainAfterSixHeartbeats) 
   EXPECT_EQ(wants(plan, start + 38s), "to ask for a place");
 }
 
-TEST(WaitPlan, AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn) {
+TEST(WaitPlan, WaiterDeniedSubscriptionRequestsReservation) {
   WaitPlan plan(long_wait());
   plan.on_busy(start, 1h);
   plan.on_subscription_refused(start);
@@ -159,7 +159,7 @@ TEST(WaitPlan, AWaiterThatIsRefusedAnInboxAsksTheServerToReserveItsTurn) {
   }
 }
 
-TEST(WaitPlan, AnInboxThatTheServerCannotReachIsReplacedOnlyOnce) {
+TEST(WaitPlan, UnreachableSubscriptionIsReplacedOnlyOnce) {
   WaitPlan plan = in_line(long_wait());
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
@@ -174,7 +174,7 @@ TEST(WaitPlan, AnInboxThatTheServerCannotReachIsReplacedOnlyOnce) {
   EXPECT_EQ(wants(plan, start), "to listen") << "it was to be without";
 }
 
-TEST(WaitPlan, AnInboxIsReplacedAgainIfTheServerCouldReachItMeanwhile) {
+TEST(WaitPlan, SubscriptionIsReplacedAgainIfReachableInBetween) {
   WaitPlan plan = in_line(long_wait());
   QueuePosition unsubscribed = position_at({});
   unsubscribed.subscribed = false;
@@ -187,7 +187,7 @@ TEST(WaitPlan, AnInboxIsReplacedAgainIfTheServerCouldReachItMeanwhile) {
   }
 }
 
-TEST(WaitPlan, TheLossOfAnInboxDoesNotMatterToAWaiterThatGoesOnWithoutOne) {
+TEST(WaitPlan, PollingWaiterIgnoresSubscriptionLoss) {
   WaitPlan plan = reserving(long_wait());
   plan.on_unsubscribed(start);
   EXPECT_EQ(wants(plan, start), "to ask for its turn to be kept");
@@ -195,7 +195,7 @@ TEST(WaitPlan, TheLossOfAnInboxDoesNotMatterToAWaiterThatGoesOnWithoutOne) {
   EXPECT_EQ(wants(plan, start), "to listen");
 }
 
-TEST(WaitPlan, TheFirstWaiterPollsWithGrowingPausesIfItHasNoInbox) {
+TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
   WaitPlan plan = reserving(long_wait());
   LeaseClock::duration shortest = 1h, longest{}, last{};
   Deadline now = start;
@@ -237,7 +237,7 @@ TEST(WaitPlan, WaiterSubscribesAtTheFirstReplyAfterAnOutage) {
   EXPECT_EQ(wants(plan, start + 3'250ms), "a subscription") << "one failure is retried with backoff";
 }
 
-TEST(WaitPlan, AWaiterThatGetsAHintAsksAtOnce) {
+TEST(WaitPlan, HintTriggersImmediateRequest) {
   WaitPlan plan = in_line(long_wait());
   EXPECT_EQ(wants(plan, start + 1ms), "to listen");
   plan.on_hint(start + 1ms);

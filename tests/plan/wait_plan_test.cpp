@@ -42,7 +42,7 @@ constexpr auto failure = [](WaitPlan& plan, Deadline now) { plan.on_failure(now)
 constexpr auto busy_for_long = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, 1h); };
 constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, std::nullopt); };
 
-TEST(WaitPlan, AWaiterAsksAtOnceEvenIfItsTimeIsOver) {
+TEST(WaitPlan, WaiterSendsFirstRequestEvenPastDeadline) {
   for (const bool queue : {false, true}) {
     for (const Deadline give_up : {Deadline::max(), start, Deadline::min()}) {
       WaitPlan::Config config = no_queue(1, give_up);
@@ -52,7 +52,7 @@ TEST(WaitPlan, AWaiterAsksAtOnceEvenIfItsTimeIsOver) {
   }
 }
 
-TEST(WaitPlan, AVeryShortWaitIsOneRequestThatTakesNoPlaceInTheQueue) {
+TEST(WaitPlan, VeryShortWaitSendsOneRequestWithoutQueueing) {
   for (const Pause wait : {Pause(0), Pause(1ms), Pause(20ms)}) {
     WaitPlan::Config config = long_wait();
     config.give_up = start + wait;
@@ -65,7 +65,7 @@ TEST(WaitPlan, AVeryShortWaitIsOneRequestThatTakesNoPlaceInTheQueue) {
   }
 }
 
-TEST(WaitPlan, WithoutAQueueAWaiterPollsAndOpensNoInbox) {
+TEST(WaitPlan, WaiterWithoutQueuePollsAndDoesNotSubscribe) {
   WaitPlan plan(no_queue(1));
   for (Deadline now = start; now < start + 1min; now += pause_of(plan, now)) {
     ASSERT_EQ(wants(plan, now), "to ask once");
@@ -75,7 +75,7 @@ TEST(WaitPlan, WithoutAQueueAWaiterPollsAndOpensNoInbox) {
   EXPECT_FALSE(plan.in_queue());
 }
 
-TEST(WaitPlan, PausesGrowBy60PercentWith25PercentOfJitter) {
+TEST(WaitPlan, BackoffGrowsBy60PercentWith25PercentJitter) {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     double middle = 10e6;
     for (const Pause pause : pauses(WaitPlan(long_wait(seed)), 12, failure)) {
@@ -86,7 +86,7 @@ TEST(WaitPlan, PausesGrowBy60PercentWith25PercentOfJitter) {
   }
 }
 
-TEST(WaitPlan, PausesStayBetween7And250Ms) {
+TEST(WaitPlan, BackoffStaysBetween7And250Ms) {
   for (const Pause pause : pauses(WaitPlan(no_queue(7)), 10'000, busy_for_ever)) {
     EXPECT_LE(pause, Pause(WaitPlan::max_interval));
     EXPECT_GE(pause, 7ms);
@@ -103,7 +103,7 @@ TEST(WaitPlan, JitterFillsItsRange) {
   EXPECT_NEAR(static_cast<double>(below) / static_cast<double>(steady.size()), 0.5, 0.05);
 }
 
-TEST(WaitPlan, WithoutAQueueAWaiterAsksJustAfterTheHoldersTtlEnds) {
+TEST(WaitPlan, WaiterWithoutQueuePollsJustAfterHolderExpires) {
   std::set<Pause> seen;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     WaitPlan plan(no_queue(seed));
@@ -117,13 +117,13 @@ TEST(WaitPlan, WithoutAQueueAWaiterAsksJustAfterTheHoldersTtlEnds) {
   EXPECT_LT(*seen.rbegin(), 42ms);
 }
 
-TEST(WaitPlan, ALongTtlOfTheHolderDoesNotLengthenThePause) {
+TEST(WaitPlan, LongHolderTtlDoesNotLengthenBackoff) {
   WaitPlan plan(no_queue(3));
   plan.on_busy(start, 1h);
   EXPECT_LE(pause_of(plan, start), 13ms);
 }
 
-TEST(WaitPlan, AWaiterAsksAfter2To12MsIfNothingIsLeftOfTheHoldersTtl) {
+TEST(WaitPlan, WaiterPollsAfter2To12MsIfHolderTtlIsZero) {
   for (const Millis remaining : {0ms, -5ms, Millis::min()}) {
     WaitPlan polls(no_queue(3));
     for (int i = 0; i < 100; ++i) {
@@ -137,7 +137,7 @@ TEST(WaitPlan, AWaiterAsksAfter2To12MsIfNothingIsLeftOfTheHoldersTtl) {
   }
 }
 
-TEST(WaitPlan, APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl) {
+TEST(WaitPlan, QueueEntryLastsThreeHeartbeatsOfASixthOfTtl) {
   const auto lifetime = [](Millis ttl) {
     WaitPlan::Config config = long_wait();
     config.ttl = ttl;
@@ -150,7 +150,7 @@ TEST(WaitPlan, APlaceInTheQueueLastsForThreeHeartbeatsOfASixthOfTheTtl) {
   EXPECT_EQ(lifetime(24h), 3 * 5s);
 }
 
-TEST(WaitPlan, AWaiterInTheQueueAsksAgainAfter90To100PercentOfAHeartbeat) {
+TEST(WaitPlan, QueuedWaiterPollsAfter90To100PercentOfHeartbeat) {
   std::set<Pause> seen;
   for (std::uint64_t seed = 0; seed < 500; ++seed) seen.insert(pause_of(in_line(long_wait(seed)), start));
   EXPECT_GE(*seen.begin(), 1'800ms);
@@ -169,7 +169,7 @@ TEST(WaitPlan, TheHeartbeatDoesNotDependOnTheNumberOfWaitersAhead) {
   }
 }
 
-TEST(WaitPlan, WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds) {
+TEST(WaitPlan, WaitersStaggerRequestsWhenHolderExpires) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{1}, std::size_t{16}, std::size_t{20}}) {
     std::set<Pause> seen;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
@@ -186,7 +186,7 @@ TEST(WaitPlan, WaitersAskOneAfterAnotherWhenTheHoldersTtlEnds) {
   }
 }
 
-TEST(WaitPlan, AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead) {
+TEST(WaitPlan, WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{500}, std::size_t{100'000}}) {
     for (std::uint64_t seed = 0; seed < 100; ++seed) {
       QueuePosition position = position_at({}, 0ms, ahead);
@@ -196,7 +196,7 @@ TEST(WaitPlan, AWaiterAsksAgainAtOnceIfTheLeaseIsFreeHoweverManyAreAhead) {
   }
 }
 
-TEST(WaitPlan, WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften) {
+TEST(WaitPlan, WaitersPollForeignHolderFasterAndTheFirstFastest) {
   for (const std::size_t ahead : {std::size_t{0}, std::size_t{3}}) {
     std::set<Pause> seen;
     for (std::uint64_t seed = 0; seed < 500; ++seed) {
@@ -215,7 +215,7 @@ TEST(WaitPlan, WaitersAskMoreOftenIfTheHolderIsForeignAndTheFirstMostOften) {
   EXPECT_GE(pause_of(in_line(long_wait(), far), start), 1'800ms) << "those far behind show no more than that they live";
 }
 
-TEST(WaitPlan, AfterFailedRequestsThePausesGrowUntilTheServerAnswers) {
+TEST(WaitPlan, BackoffGrowsAfterFailuresUntilServerReplies) {
   WaitPlan plan = in_line(long_wait());
   for (int i = 0; i < 20; ++i) plan.on_failure(start);
   EXPECT_GE(pause_of(plan, start), 150ms);
@@ -253,7 +253,7 @@ TEST(WaitPlan, TheLastRequestLeavesTimeForTwoRoundTrips) {
   EXPECT_EQ(wants(plan, start), "to ask for the last time") << "longer than the wait";
 }
 
-TEST(WaitPlan, AWaiterStopsOpeningAnInboxWhenItsLastRequestIsDue) {
+TEST(WaitPlan, WaiterStopsSubscribingWhenLastRequestIsDue) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
   WaitPlan plan(config);
@@ -272,7 +272,7 @@ TEST(WaitPlan, AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue) {
   EXPECT_TRUE(plan.in_queue());
 }
 
-TEST(WaitPlan, AWaiterGivesUpWhenItsTimeIsOverAndMayStillBeInTheQueue) {
+TEST(WaitPlan, TimedOutWaiterGivesUpAndMayStillBeQueued) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
   const WaitPlan plan = in_line(config);
@@ -297,7 +297,7 @@ TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSent20To22MsBeforeTheEnd) {
   }
 }
 
-TEST(WaitPlan, NoRequestIsSentIfItsAnswerWouldComeTooLate) {
+TEST(WaitPlan, NoRequestIsSentIfReplyWouldBeTooLate) {
   for (const Pause left : {Pause(22ms), Pause(21ms), Pause(5ms), Pause(0), Pause(-1h)}) {
     WaitPlan plan(no_queue(9, start + 1h));
     plan.on_failure(start + 1h - left);

@@ -34,7 +34,7 @@ class ForkedLease : public ::testing::Test {
   Client client{server.url()};
 };
 
-TEST_F(ForkedLease, IsInertInTheChildAndUntouchedInTheParent) {
+TEST_F(ForkedLease, LeaseIsInertInChildAndUntouchedInParent) {
   Lease lease = acquire(client, "parents");
   LeaseGuard guard(client, "guarded", lasting);
   Monitor monitor(server.unix_url());
@@ -68,7 +68,7 @@ TEST_F(ForkedLease, IsInertInTheChildAndUntouchedInTheParent) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released) << guard.last_error().detail;
 }
 
-TEST_F(ForkedLease, IsNotForAGuardOfTheChildToTakeOver) {
+TEST_F(ForkedLease, ChildGuardCannotTakeOverInheritedLease) {
   Lease lease = acquire(client, "parents");
   expect_well_in_child([&] {
     Client own(server.url());
@@ -84,7 +84,7 @@ TEST_F(ForkedLease, IsNotForAGuardOfTheChildToTakeOver) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
 }
 
-TEST_F(ForkedLease, SurvivesTheChildsExitWithItsStatics) {
+TEST_F(ForkedLease, LeaseSurvivesChildExitWithStaticDestructors) {
   static std::optional<Client> parents;
   static std::optional<LeaseGuard> held;
   parents.emplace(server.unix_url());
@@ -108,7 +108,7 @@ TEST_F(ForkedLease, SurvivesTheChildsExitWithItsStatics) {
   parents.reset();
 }
 
-TEST_F(ForkedLease, OfUnknownOutcomeStaysTheParentsToSettle) {
+TEST_F(ForkedLease, OnlyParentResolvesInheritedClaim) {
   FaultProxy proxy(server.url());
   Client doubtful(proxy.url());
   (void)acquire(doubtful, "so that the server knows the script");
@@ -128,7 +128,7 @@ TEST_F(ForkedLease, OfUnknownOutcomeStaysTheParentsToSettle) {
   EXPECT_EQ(raw.get("doubtful"), lease->token().str());
 }
 
-TEST_F(ForkedLease, ChildStartsAfreshOnTheSameClientAndGrandchildAgain) {
+TEST_F(ForkedLease, ChildAndGrandchildStartFreshOnSameClient) {
   Lease mine = acquire(client, "parents");
   expect_well_in_child([&] {
     Lease childs = acquire(client, "childs");
@@ -169,7 +169,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
   EXPECT_EQ(child.wait(), std::vector<int>{0});
 }
 
-TEST_F(ForkedLease, LeaksNoDescriptorThroughExec) {
+TEST_F(ForkedLease, NoDescriptorLeaksThroughExec) {
   // Forked without a word to us, as posix_spawn and system() may: only close-on-exec protects.
   const auto sockets_after_exec = [] {
     std::FILE* listing = ::popen("ls -l /proc/self/fd | grep -c socket:", "r");

@@ -68,7 +68,7 @@ TEST(Fork, ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn) {
   EXPECT_EQ(::recv(pair.peer, &byte, 1, 0), 1);
 }
 
-TEST(Fork, ChildsDestructorDoesNotCloseANumberThatWasGivenOutAnew) {
+TEST(Fork, ChildDestructorDoesNotCloseReusedDescriptor) {
   auto pair = std::make_unique<Pair>();
   const int number = pair->ours.get();
   EXPECT_EQ(in_child([&] {
@@ -91,7 +91,7 @@ TEST(Fork, ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother) {
             0);
 }
 
-TEST(OwnedFd, IsShutDownSoThatACopyElsewhereKeepsNothingAlive) {
+TEST(OwnedFd, SocketIsShutDownDespiteDuplicateDescriptor) {
   Pair pair;
   const int copy = ::dup(pair.ours.get());
   ASSERT_GE(copy, 0);
@@ -101,7 +101,7 @@ TEST(OwnedFd, IsShutDownSoThatACopyElsewhereKeepsNothingAlive) {
   ::close(copy);
 }
 
-TEST(OwnedFd, ClosesWhatItOwnsAndMovesWithoutClosing) {
+TEST(OwnedFd, DescriptorClosesOnDestructionButNotOnMove) {
   Pair pair;
   const int number = pair.ours.get();
   {
@@ -115,7 +115,7 @@ TEST(OwnedFd, ClosesWhatItOwnsAndMovesWithoutClosing) {
   EXPECT_EQ(OwnedFd{-1}.get(), -1);
 }
 
-TEST(Fork, WhileOtherThreadsOpenAndCloseSocketsClosesNothingOfStrangers) {
+TEST(Fork, ForkDuringSocketChurnClosesNoForeignDescriptor) {
   std::array<int, 2> stranger{-1, -1};
   ASSERT_EQ(::pipe2(stranger.data(), O_CLOEXEC), 0);
   std::atomic<bool> stop{false};
@@ -142,7 +142,7 @@ TEST(Fork, WhileOtherThreadsOpenAndCloseSocketsClosesNothingOfStrangers) {
   ::close(stranger[1]);
 }
 
-TEST(PerProcess, GivesTheChildAValueOfItsOwn) {
+TEST(PerProcess, ChildGetsItsOwnPerProcessValue) {
   int made = 0;
   PerProcess<int> value([&] { return new int(++made); });
   EXPECT_EQ(value.get(), 1);

@@ -30,7 +30,7 @@ class ProcessEnd : public ::testing::Test {
   RawClient raw{server.unix_url()};
 };
 
-TEST_F(ProcessEnd, ByExitGivesBackWhatAStaticGuardHoldsAndTheClientGoesAfterIt) {
+TEST_F(ProcessEnd, ExitReleasesStaticGuardDestroyedBeforeClient) {
   expect_well_in_child([&] {
     static Client client(server.unix_url());
     static const LeaseGuard guard(client, "static", lasting);
@@ -41,7 +41,7 @@ TEST_F(ProcessEnd, ByExitGivesBackWhatAStaticGuardHoldsAndTheClientGoesAfterIt) 
   EXPECT_TRUE(raw.exists("static:{static}lease:meta")) << "nobody ever held it";
 }
 
-TEST_F(ProcessEnd, ByExitGivesBackThoughTheStaticClientGoesFirst) {
+TEST_F(ProcessEnd, ExitReleasesThoughStaticClientIsDestroyedFirst) {
   expect_well_in_child([&] {
     static std::optional<LeaseGuard> guard;
     static std::optional<Lease> lease;
@@ -55,7 +55,7 @@ TEST_F(ProcessEnd, ByExitGivesBackThoughTheStaticClientGoesFirst) {
   EXPECT_TRUE(raw.exists("static:{static}lease:meta")) << "nobody ever held it";
 }
 
-TEST_F(ProcessEnd, ByQuickExitLeavesTheLeaseToItsTtl) {
+TEST_F(ProcessEnd, QuickExitLeavesLeaseToExpire) {
   const LeaseOptions brief{.ttl = Millis(3'000)};
   expect_well_in_child([&] {
     static Client client(server.unix_url());
@@ -68,7 +68,7 @@ TEST_F(ProcessEnd, ByQuickExitLeavesTheLeaseToItsTtl) {
   EXPECT_TRUE(eventually([&] { return !raw.exists("static"); }));
 }
 
-TEST_F(ProcessEnd, ByExitDoesNotWaitForAThreadThatWaitsForALease) {
+TEST_F(ProcessEnd, ExitDoesNotBlockOnWaitingThread) {
   raw.set("held for ever", "another's");
   const Stopwatch watch;
   expect_well_in_child([&] {

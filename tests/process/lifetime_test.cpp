@@ -53,7 +53,7 @@ class Lifetime : public ::testing::Test {
   Client client{server.url()};
 };
 
-TEST_F(Lifetime, LeavingTheScopeByAnExceptionGivesBackBeforeItIsCaught) {
+TEST_F(Lifetime, UnwindingReleasesBeforeExceptionIsCaught) {
   try {
     const LeaseGuard guard(client, "scope", lasting);
     const Lease lease = acquire(client, "bare");
@@ -100,7 +100,7 @@ TEST_F(Lifetime, LeasesOutliveTheirClientAndStillRenewAndRelease) {
   EXPECT_FALSE(raw.exists("bare"));
 }
 
-TEST_F(Lifetime, EndsWithinOneOpTimeoutWhenTheServerStandsStill) {
+TEST_F(Lifetime, DestructionTakesAtMostOneOpTimeoutWhenServerHangs) {
   constexpr Millis op_timeout{500};
   constexpr Millis bound = op_timeout + Millis(50);
   const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = op_timeout};
@@ -128,7 +128,7 @@ TEST_F(Lifetime, EndsWithinOneOpTimeoutWhenTheServerStandsStill) {
   server.resume();
 }
 
-TEST_F(Lifetime, OfALeaseKnownToBeLostEndsAtOnceAndSendsNothing) {
+TEST_F(Lifetime, LostLeaseIsDestroyedImmediatelyWithoutRequest) {
   const auto known_to_be = [&](const std::string& fate) {
     Lease lease = acquire(client, fate);
     if (fate == "gone") raw.del(fate);
@@ -152,7 +152,7 @@ TEST_F(Lifetime, OfALeaseKnownToBeLostEndsAtOnceAndSendsNothing) {
   }
 }
 
-TEST_F(Lifetime, ThousandsOfClientsLeasesAndGuardsLeaveNoDescriptorAndNoThread) {
+TEST_F(Lifetime, ThousandsOfClientsAndLeasesLeakNoDescriptorOrThread) {
   const auto cycle = [&](int i) {
     Client mortal(i % 2 == 0 ? server.url() : server.unix_url());
     const Lease lease = acquire(mortal, "bare");
@@ -170,7 +170,7 @@ TEST_F(Lifetime, ThousandsOfClientsLeasesAndGuardsLeaveNoDescriptorAndNoThread) 
   EXPECT_EQ(open_files(), files);
 }
 
-TEST_F(Lifetime, HoldingAndRenewingByHandNeedNoThreadAndNoneIsLeftBehindAWait) {
+TEST_F(Lifetime, ManualRenewalNeedsNoThreadAndWaitLeavesNone) {
   const auto before = threads();
   Lease lease = acquire(client, "held");
   LeaseOptions waiting = lasting;
@@ -180,7 +180,7 @@ TEST_F(Lifetime, HoldingAndRenewingByHandNeedNoThreadAndNoneIsLeftBehindAWait) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST_F(Lifetime, KeepingNeedsOneThreadHoweverManyAreKeptAndNoneBehindTheLast) {
+TEST_F(Lifetime, RenewerUsesOneThreadThatEndsWithLastGuard) {
   const auto before = threads();
   {
     std::vector<LeaseGuard> guards;

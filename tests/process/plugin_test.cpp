@@ -47,13 +47,13 @@ class Plugin {
   Run* run_;
 };
 
-class InAPlugin : public ::testing::TestWithParam<int> {
+class PluginLoading : public ::testing::TestWithParam<int> {
  protected:
   RedisServer server;
   RawClient raw{server.unix_url()};
 };
 
-TEST_P(InAPlugin, ItLoadsWorksAndUnloadsAgainAndAgain) {
+TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
   Client host(server.unix_url());
   const auto run_all = [&] {
     const Plugin first(REDLEASE_TEST_PLUGIN, GetParam());
@@ -80,7 +80,7 @@ TEST_P(InAPlugin, ItLoadsWorksAndUnloadsAgainAndAgain) {
   EXPECT_EQ(entries("/proc/self/task"), threads);
 }
 
-INSTANTIATE_TEST_SUITE_P(Flags, InAPlugin,
+INSTANTIATE_TEST_SUITE_P(Flags, PluginLoading,
                          ::testing::Values(RTLD_NOW | RTLD_LOCAL, RTLD_NOW | RTLD_GLOBAL, RTLD_LAZY | RTLD_LOCAL),
                          [](const auto& flags) {
                            return std::string((flags.param & RTLD_GLOBAL) != 0 ? "Global" : "Local") +

@@ -34,7 +34,7 @@ class MinHoldQueue : public QueueTest {
   static constexpr Millis minimum{20s};
 };
 
-TEST_F(MinHoldQueue, TheFirstAreToldThatItEndsSoonerAndKeepTheirPlaces) {
+TEST_F(MinHoldQueue, EarlyReleaseNotifiesFirstWaitersAndKeepsOrder) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c"), d(store, key, "d");
   for (TestWaiter* waiter : {&a, &b, &c, &d}) waiter->enqueue();
@@ -46,7 +46,7 @@ TEST_F(MinHoldQueue, TheFirstAreToldThatItEndsSoonerAndKeepTheirPlaces) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(MinHoldQueue, TheDeadAreNotToldInPlaceOfTheLiving) {
+TEST_F(MinHoldQueue, EarlyReleaseNotifiesLiveWaitersNotDeadOnes) {
   hold();
   for (int i = 0; i < 5; ++i)
     plant(RawAcquire{.token = "dead" + std::to_string(i), .subscription = "nobody"}.member(), "1");
@@ -57,7 +57,7 @@ TEST_F(MinHoldQueue, TheDeadAreNotToldInPlaceOfTheLiving) {
   expect_hinted(alive);
 }
 
-TEST_F(MinHoldQueue, ItCostsTheSameForFourWaitersAndForTwoThousand) {
+TEST_F(MinHoldQueue, EarlyReleaseCostIsIndependentOfQueueLength) {
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:inbox:listener"});
   std::vector<std::string> few, many;
@@ -80,7 +80,7 @@ TEST_F(MinHoldQueue, ItCostsTheSameForFourWaitersAndForTwoThousand) {
   EXPECT_EQ(std::count(few.begin(), few.end(), "PUBLISH"), 3);
 }
 
-TEST_F(MinHoldQueue, OnceItIsOverTheReleaseHandsOver) {
+TEST_F(MinHoldQueue, ReleaseAfterMinHoldHandsOver) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -101,7 +101,7 @@ TEST_F(MinHoldQueue, BreakHandsOverAtOnce) {
   EXPECT_EQ(holder(), a.token());
 }
 
-TEST_F(MinHoldQueue, ALateQuestionTakesNoPlaceAndLengthensNothing) {
+TEST_F(MinHoldQueue, LateRequestNeitherEnqueuesNorExtendsLease) {
   hold();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   for (const std::string how : {"q", "l"}) {
@@ -113,7 +113,7 @@ TEST_F(MinHoldQueue, ALateQuestionTakesNoPlaceAndLengthensNothing) {
   EXPECT_TRUE(members().empty());
 }
 
-TEST_F(MinHoldQueue, WithoutItsMetaItStaysForTheWholeMinimumAtMost) {
+TEST_F(MinHoldQueue, LeaseWithoutMetaKeyLastsAtMostFullMinHold) {
   hold();
   truth.del(meta);
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
@@ -121,7 +121,7 @@ TEST_F(MinHoldQueue, WithoutItsMetaItStaysForTheWholeMinimumAtMost) {
   EXPECT_GT(truth.pttl(key), minimum.count() / 2);
 }
 
-TEST_F(MinHoldQueue, TheMarkLeavesTheFenceItsTime) {
+TEST_F(MinHoldQueue, EarlyReleaseKeepsFenceRetention) {
   const std::uint64_t granted = hold();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
   EXPECT_EQ(fence(), granted);
@@ -130,7 +130,7 @@ TEST_F(MinHoldQueue, TheMarkLeavesTheFenceItsTime) {
 }
 
 // Through a Client: the key's whole ttl is 30 s, and a waiter asks every 5 s unless it is told.
-TEST_F(MinHoldQueue, AWaiterIsServedWhenItIsOver) {
+TEST_F(MinHoldQueue, WaiterIsServedWhenMinHoldEnds) {
   constexpr Millis min_hold = 2s;
   Client client(server.url());
   for (const bool first_leaves : {false, true}) {

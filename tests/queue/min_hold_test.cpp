@@ -38,7 +38,7 @@ TEST_F(MinHold, ALeaseThatIsReleasedEarlyIsNotHeldAndStaysBusy) {
   expect_still_held(lease.token().str());
 }
 
-TEST_F(MinHold, DestructorsReleaseAsReleaseDoes) {
+TEST_F(MinHold, DestructorsRespectMinHold) {
   std::string token;
   {
     const Lease lease = taken(client, key, short_job());
@@ -53,7 +53,7 @@ TEST_F(MinHold, DestructorsReleaseAsReleaseDoes) {
   expect_still_held(token);
 }
 
-TEST_F(MinHold, AGuardIsReleasedAsALeaseIs) {
+TEST_F(MinHold, GuardReleaseRespectsMinHold) {
   LeaseGuard guard = guarded(client, key, short_job());
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   EXPECT_FALSE(guard.held());
@@ -61,7 +61,7 @@ TEST_F(MinHold, AGuardIsReleasedAsALeaseIs) {
   expect_still_held(guard.token().str());
 }
 
-TEST_F(MinHold, ALeaseThatWasHeldForLongerIsFreeAtOnce) {
+TEST_F(MinHold, LeaseHeldPastMinHoldIsFreedImmediately) {
   LeaseGuard guard = guarded(client, key, short_job(3s, 300ms));
   pause_for(400ms);
   EXPECT_TRUE(eventually([&] { return events->renewals > 0; }));
@@ -69,7 +69,7 @@ TEST_F(MinHold, ALeaseThatWasHeldForLongerIsFreeAtOnce) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(MinHold, AProcessThatDiesLeavesTheKeyForAsLong) {
+TEST_F(MinHold, CrashedHolderLeavesKeyForMinHold) {
   taken(client, key, short_job()).abandon();  // nothing more is sent, as by one that died
   EXPECT_GT(truth.pttl(key), minimum.count() / 2);
   truth.del(key);
@@ -77,7 +77,7 @@ TEST_F(MinHold, AProcessThatDiesLeavesTheKeyForAsLong) {
   EXPECT_GT(truth.pttl(key), minimum.count() / 2) << "a short minimum shortens no ttl";
 }
 
-TEST_F(MinHold, TheObserverIsToldOfTheReleaseAtOnce) {
+TEST_F(MinHold, ObserverIsNotifiedOfReleaseImmediately) {
   const auto metrics = std::make_shared<Metrics>();
   Client counted(server.url(), {.observer = metrics});
   EXPECT_EQ(taken(counted, key, short_job()).release(), ReleaseOutcome::released);
@@ -85,12 +85,12 @@ TEST_F(MinHold, TheObserverIsToldOfTheReleaseAtOnce) {
   EXPECT_EQ(metrics->snapshot().held, 0U);
 }
 
-TEST_F(MinHold, TheHolderCountsItsTtlAllTheSame) {
+TEST_F(MinHold, MinHoldDoesNotExtendHolderDeadline) {
   const Lease lease = taken(client, key, short_job(3s));
   EXPECT_LT(lease.remaining(), 3s);
 }
 
-TEST_F(MinHold, AWaiterThatIsServedHasItToo) {
+TEST_F(MinHold, MinHoldAppliesToServedWaiter) {
   Lease first = taken(client, key);
   std::jthread next([&] {
     LeaseOptions options = short_job();
@@ -103,7 +103,7 @@ TEST_F(MinHold, AWaiterThatIsServedHasItToo) {
   EXPECT_GT(truth.pttl(key), minimum.count() / 2);
 }
 
-TEST_F(MinHold, AGuardThatTakesALeaseOverKeepsItsMinimumOrHasOneOfItsOwn) {
+TEST_F(MinHold, GuardInheritsOrOverridesMinHoldOfLease) {
   for (const bool own : {false, true}) {
     Lease lease = taken(client, key, own ? with_ttl(3s) : short_job());
     const std::string token = lease.token().str();
@@ -113,7 +113,7 @@ TEST_F(MinHold, AGuardThatTakesALeaseOverKeepsItsMinimumOrHasOneOfItsOwn) {
   }
 }
 
-TEST_F(MinHold, CountsFromTheGrantWhereALeaseWasHandedOver) {
+TEST_F(MinHold, MinHoldCountsFromGrantAfterHandOver) {
   Lease first = taken(client, key, with_ttl(30s));
   const OwnerToken token = first.token();
   first.abandon();
@@ -128,9 +128,9 @@ TEST_F(MinHold, CountsFromTheGrantWhereALeaseWasHandedOver) {
 }
 
 // The background, over a connection that fails.
-class MinHoldInDoubt : public MinHold {
+class MinHoldFaults : public MinHold {
  protected:
-  MinHoldInDoubt() {
+  MinHoldFaults() {
     Lease lease = taken(client, "first", short_job());  // so that the server knows the scripts
     (void)lease.renew();
     (void)lease.release();
@@ -139,7 +139,7 @@ class MinHoldInDoubt : public MinHold {
   Client cut_off{proxy.url(), {.observer = events}};
 };
 
-TEST_F(MinHoldInDoubt, AReleaseThatCouldNotBeSentIsMadeUpForNoSooner) {
+TEST_F(MinHoldFaults, RetryOfUnsentReleaseRespectsMinHold) {
   std::string token;
   {
     const LeaseGuard guard = guarded(cut_off, key, short_job());
@@ -154,7 +154,7 @@ TEST_F(MinHoldInDoubt, AReleaseThatCouldNotBeSentIsMadeUpForNoSooner) {
   expect_still_held(token);
 }
 
-TEST_F(MinHoldInDoubt, AReleaseThatWasNotAnsweredIsMadeSureOfAndTakesNothingBack) {
+TEST_F(MinHoldFaults, RetryOfUnconfirmedReleaseRespectsMinHold) {
   Lease lease = taken(cut_off, key, short_job());
   proxy.withhold_replies();
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
@@ -162,7 +162,7 @@ TEST_F(MinHoldInDoubt, AReleaseThatWasNotAnsweredIsMadeSureOfAndTakesNothingBack
   expect_still_held(lease.token().str());
 }
 
-TEST_F(MinHoldInDoubt, ALostLeaseIsGivenBackNoSooner) {
+TEST_F(MinHoldFaults, ReleaseOfLostLeaseRespectsMinHold) {
   const LeaseGuard guard = guarded(cut_off, key, short_job(600ms));
   proxy.refuse();
   proxy.cut_all();
@@ -172,7 +172,7 @@ TEST_F(MinHoldInDoubt, ALostLeaseIsGivenBackNoSooner) {
   expect_still_held(guard.token().str());
 }
 
-TEST_F(MinHoldInDoubt, AnAcquireThatNobodyWasToldOfKeepsNothing) {
+TEST_F(MinHoldFaults, WithdrawnAcquireIgnoresMinHold) {
   ASSERT_TRUE(reachable(cut_off));
   proxy.withhold_replies();
   LeaseOptions options = short_job();
@@ -188,7 +188,7 @@ TEST_F(MinHoldInDoubt, AnAcquireThatNobodyWasToldOfKeepsNothing) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(MinHoldInDoubt, ARenewalThatComesBehindTheReleaseLengthensNothing) {
+TEST_F(MinHoldFaults, RenewalAfterReleaseDoesNotExtendLease) {
   LeaseOptions options = short_job(30s, 10s);
   options.op_timeout = 1s;
   Lease lease = taken(cut_off, key, options);
@@ -203,7 +203,7 @@ TEST_F(MinHoldInDoubt, ARenewalThatComesBehindTheReleaseLengthensNothing) {
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
-TEST_F(MinHoldInDoubt, AGuardLosesWhatSomebodyElseHasGivenBackWithItsToken) {
+TEST_F(MinHoldFaults, GuardLosesLeaseReleasedElsewhereWithItsToken) {
   const LeaseGuard guard = guarded(client, key, short_job(3s));
   Lease same = client.adopt(key, guard.token(), short_job());
   EXPECT_EQ(same.release(), ReleaseOutcome::released);
@@ -224,7 +224,7 @@ TEST_F(MinHold, ALeaseOfAnotherClientIsTakenOverByAdopting) {
 }
 
 // A store of the program's own, which knows nothing of it.
-TEST(MinHoldElsewhere, AStoreThatCannotDoItLeavesTheKeyToItsTtl) {
+TEST(MinHoldUnsupported, StoreWithoutMinHoldSupportLeavesKeyToExpire) {
   const auto memory = std::make_shared<MemoryStore>();
   Client client(std::make_shared<SpyStore>(memory));
   EXPECT_EQ(taken(client, "key", short_job()).release(), ReleaseOutcome::released);

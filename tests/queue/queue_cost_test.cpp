@@ -71,7 +71,7 @@ class QueueCost : public QueueTest {
   int last{0};
 };
 
-TEST_F(QueueCost, AReleaseRunsTheSameCommandsForTwoWaitersAndForTwoThousand) {
+TEST_F(QueueCost, ReleaseRunsSameCommandsFor2And2000Waiters) {
   const std::vector<std::string> for_two = commands_of_a_release(2);
   const std::vector<std::string> for_many = commands_of_a_release(2'000);
   EXPECT_EQ(for_two, for_many);
@@ -79,7 +79,7 @@ TEST_F(QueueCost, AReleaseRunsTheSameCommandsForTwoWaitersAndForTwoThousand) {
   EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 1'999) << "each was handed to one";
 }
 
-TEST_F(QueueCost, AReleaseTakesNoMoreThanTwiceAsLongForTwoThousandWaitersAsForTwo) {
+TEST_F(QueueCost, ReleaseTimeAtMostDoublesFrom2To2000Waiters) {
   release(holder());
   hold("again");  // the server knows the script
   double best = 1e9;
@@ -92,7 +92,7 @@ TEST_F(QueueCost, AReleaseTakesNoMoreThanTwiceAsLongForTwoThousandWaitersAsForTw
   EXPECT_LE(best, 2);
 }
 
-TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) {
+TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
   const auto commands = [&](std::size_t size) {
     fill(size);
     TestWaiter late(store, key, "late");
@@ -112,7 +112,7 @@ TEST_F(QueueCost, AnAskRunsTheSameCommandsBehindTwoWaitersAndBehindTwoThousand) 
   EXPECT_LE(behind_two.size(), 9U) << ::testing::PrintToString(behind_two);
 }
 
-TEST_F(QueueCost, InspectTellsTheWaitersInOrderByHolderAndLabel) {
+TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
   TestWaiter a(store, key, "label of a"), b(store, key, "");
   a.enqueue();
   b.enqueue();
@@ -125,7 +125,7 @@ TEST_F(QueueCost, InspectTellsTheWaitersInOrderByHolderAndLabel) {
   EXPECT_LT(info.waiting[0].waited, 10s);
 }
 
-TEST_F(QueueCost, InspectTellsHowLongEachHasWaited) {
+TEST_F(QueueCost, InspectReportsWaitingTimes) {
   plant(RawAcquire{.token = "x"}.member(), seconds_ago(100));
   plant(RawAcquire{.token = "y"}.member(), seconds_ago(50));
   const LeaseInfo info = store.inspect(key, ample()).value();
@@ -136,7 +136,7 @@ TEST_F(QueueCost, InspectTellsHowLongEachHasWaited) {
   EXPECT_LT(info.waiting[1].waited, 60s);
 }
 
-TEST_F(QueueCost, InspectTellsTheFirstHundredAndCountsAll) {
+TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
   fill(150);
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 150U);
@@ -146,14 +146,14 @@ TEST_F(QueueCost, InspectTellsTheFirstHundredAndCountsAll) {
   EXPECT_EQ(info.queue[99], "host:1 w100");
 }
 
-TEST_F(QueueCost, InspectTakesEntriesThatAreNone) {
+TEST_F(QueueCost, InspectToleratesMalformedEntries) {
   for (const std::string odd : {"", " ", "x", "a b c", "a b c d e ", "a b c d e f g h"}) plant(odd, seconds_ago(1));
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 6U);
   EXPECT_EQ(info.queue.size(), 6U);
 }
 
-TEST(QueueInspect, ReadsArrivalsThatAServerWritesWithAnExponent) {
+TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
   const ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) != "EVALSHA") return "+OK\r\n";
     return "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$0\r\n\r\n$16\r\n1760000005000000\r\n$0\r\n\r\n:1\r\n"

@@ -95,12 +95,12 @@ class QueueCuts : public QueueFaults {
   int slow{0}, cuts{0};
 };
 
-TEST_F(QueueCuts, OfTheCommandConnectionNeverLoseAGrant) { cut_everywhere(command); }
+TEST_F(QueueCuts, CutCommandConnectionLosesNoGrant) { cut_everywhere(command); }
 
-TEST_F(QueueCuts, OfTheInboxConnectionNeverLoseAGrant) { cut_everywhere(subscription); }
+TEST_F(QueueCuts, CutSubscriptionConnectionLosesNoGrant) { cut_everywhere(subscription); }
 
 // Stopped while it waits, and its leave request is cut: it is out of the queue all the same, or passed over.
-TEST_F(QueueCuts, OfAFarewellNeverLoseAGrant) {
+TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
   Client of_b(server.unix_url());
   std::uint64_t size = 0;
   std::array<int, 4> seen{};

@@ -9,7 +9,7 @@ using namespace testing_support;
 
 constexpr std::size_t maximum = 512;  // that one call passes over
 
-class QueueOfTheDead : public QueueTest {
+class QueueDeadWaiters : public QueueTest {
  protected:
   // In the queue since a minute, alive for fifteen seconds from then.
   RawAcquire stale(const std::string& token) { return {.token = token, .arrival = seconds_ago(60), .life = "15000"}; }
@@ -25,7 +25,7 @@ class QueueOfTheDead : public QueueTest {
   }
 };
 
-TEST_F(QueueOfTheDead, AStaleOneIsPassedOver) {
+TEST_F(QueueDeadWaiters, StaleWaiterIsSkipped) {
   hold();
   plant(stale("old").member(), seconds_ago(60));
   TestWaiter a(store, key, "a");
@@ -35,7 +35,7 @@ TEST_F(QueueOfTheDead, AStaleOneIsPassedOver) {
   EXPECT_TRUE(members().empty());
 }
 
-TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndStillAsksIsAlive) {
+TEST_F(QueueDeadWaiters, OldWaiterThatStillPollsIsAlive) {
   hold();
   const RawAcquire old = stale("old");
   ask(old);  // which says that it lives
@@ -52,13 +52,13 @@ TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndStillAsksIsAlive) {
 }
 
 // A waiter asks for the second time after 0.9 to 1 heartbeat. With this lifetime, a heartbeat is 5 s.
-TEST_F(QueueOfTheDead, OneThatAsksForTheSecondTimeIsAliveForAWholeLifetimeFromThen) {
+TEST_F(QueueDeadWaiters, SecondRequestRestartsWaiterLifetime) {
   hold();
   ask({.token = "w", .arrival = std::to_string(server_now() - 4'500'000), .life = "15000"});
   EXPECT_TRUE(truth.exists(seen));
 }
 
-TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndTakesTheFreeLeaseLeavesNoSignOfLife) {
+TEST_F(QueueDeadWaiters, OldWaiterTakingFreeLeaseLeavesNoHeartbeat) {
   hold();
   const RawAcquire old = stale("old");
   ask(old);
@@ -70,7 +70,7 @@ TEST_F(QueueOfTheDead, OneThatHasWaitedLongAndTakesTheFreeLeaseLeavesNoSignOfLif
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueOfTheDead, OneThatNoFenceIsLeftForStaysAndKeepsNobodyWaiting) {
+TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
   hold();
   TestWaiter a(store, key, "a", 30s, static_cast<std::uint64_t>(highest_fencing_token)), b(store, key, "b");
   a.enqueue();
@@ -86,7 +86,7 @@ TEST_F(QueueOfTheDead, OneThatNoFenceIsLeftForStaysAndKeepsNobodyWaiting) {
 }
 
 // After its key has moved to this server, a waiter is in the queue with its former subscription too.
-TEST_F(QueueOfTheDead, OneWithTwoInboxesIsServedThroughTheSecond) {
+TEST_F(QueueDeadWaiters, WaiterWithTwoSubscriptionsIsServedThroughSecond) {
   hold();
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:inbox:second"});
@@ -99,7 +99,7 @@ TEST_F(QueueOfTheDead, OneWithTwoInboxesIsServedThroughTheSecond) {
   EXPECT_EQ(holder(), "old");
 }
 
-TEST_F(QueueOfTheDead, OneThatHasStoppedAskingIsPassedOver) {
+TEST_F(QueueDeadWaiters, WaiterThatStoppedPollingIsSkipped) {
   hold();
   ask(stale("old"));
   truth.command({"HSET", seen, "old", std::to_string(server_now() / 1000 - 1)});
@@ -110,13 +110,13 @@ TEST_F(QueueOfTheDead, OneThatHasStoppedAskingIsPassedOver) {
   EXPECT_FALSE(truth.exists(seen));
 }
 
-TEST_F(QueueOfTheDead, TheYoungWriteNoSignOfLife) {
+TEST_F(QueueDeadWaiters, NewWaiterWritesNoHeartbeat) {
   hold();
   for (int i = 0; i < 3; ++i) ask({.token = "young", .arrival = seconds_ago(1)});
   EXPECT_FALSE(truth.exists(seen));
 }
 
-TEST_F(QueueOfTheDead, WhoCannotBeReachedIsPassedOver) {
+TEST_F(QueueDeadWaiters, UnreachableWaiterIsSkipped) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -132,7 +132,7 @@ TEST_F(QueueOfTheDead, WhoCannotBeReachedIsPassedOver) {
   EXPECT_EQ(a.steps().listen(ample()).value().kind, Notification::Kind::subscription_lost);
 }
 
-TEST_F(QueueOfTheDead, IfNobodyCanBeReachedTheLeaseIsFree) {
+TEST_F(QueueDeadWaiters, LeaseIsFreedIfNoWaiterIsReachable) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -146,13 +146,13 @@ TEST_F(QueueOfTheDead, IfNobodyCanBeReachedTheLeaseIsFree) {
   EXPECT_TRUE(free_try());
 }
 
-TEST_F(QueueOfTheDead, ATryBehindFewerDeadThanACallPassesOverGetsTheLease) {
+TEST_F(QueueDeadWaiters, TryAcquiresIfDeadWaitersAreBelowSkipLimit) {
   plant_dead(maximum - 1);
   EXPECT_TRUE(free_try());
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueOfTheDead, ATryBehindAsManyDeadAsACallPassesOverIsBusyForNoTimeAndTheNextGoesOn) {
+TEST_F(QueueDeadWaiters, TryAtSkipLimitIsBusyAndNextTryContinues) {
   plant_dead(2 * maximum + 22);
   EXPECT_EQ(busy_try().remaining, 0ms);
   EXPECT_EQ(members().size(), maximum + 22);
@@ -163,7 +163,7 @@ TEST_F(QueueOfTheDead, ATryBehindAsManyDeadAsACallPassesOverIsBusyForNoTimeAndTh
   EXPECT_EQ(holder(), "passer-by");
 }
 
-TEST_F(QueueOfTheDead, AWaiterBehindAsManyDeadAsACallPassesOverIsToldToAskAgainAtOnceAndThenGetsTheLease) {
+TEST_F(QueueDeadWaiters, WaiterAtSkipLimitRetriesImmediatelyAndAcquires) {
   plant_dead(maximum);
   TestWaiter a(store, key, "a");
   a.subscribe();
@@ -174,7 +174,7 @@ TEST_F(QueueOfTheDead, AWaiterBehindAsManyDeadAsACallPassesOverIsToldToAskAgainA
   EXPECT_EQ(holder(), a.token());
 }
 
-TEST_F(QueueOfTheDead, TheLastQuestionBehindAsManyDeadAsACallPassesOverIsBusyAndLeaves) {
+TEST_F(QueueDeadWaiters, LastRequestAtSkipLimitIsBusyAndLeavesQueue) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -184,7 +184,7 @@ TEST_F(QueueOfTheDead, TheLastQuestionBehindAsManyDeadAsACallPassesOverIsBusyAnd
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueOfTheDead, AReleasePassesOverSoManyFreesTheLeaseAndTheLiveOneBehindIsNotOvertaken) {
+TEST_F(QueueDeadWaiters, ReleaseAtSkipLimitFreesLeaseAndKeepsLiveWaiterFirst) {
   hold();
   plant_dead(maximum);
   TestWaiter a(store, key, "a");
@@ -197,7 +197,7 @@ TEST_F(QueueOfTheDead, AReleasePassesOverSoManyFreesTheLeaseAndTheLiveOneBehindI
   EXPECT_EQ(holder(), a.token());
 }
 
-TEST_F(QueueOfTheDead, WhatIsNoEntryIsDropped) {
+TEST_F(QueueDeadWaiters, MalformedEntryIsDropped) {
   hold();
   const std::string arrival = seconds_ago(1);
   for (const std::string odd : {"", "garbage", "a b c d e f", "x 30000 60000 0 -", "x -1 60000 0 - host:1 x",
@@ -211,7 +211,7 @@ TEST_F(QueueOfTheDead, WhatIsNoEntryIsDropped) {
   EXPECT_TRUE(members().empty());
 }
 
-TEST_F(QueueOfTheDead, AnEntryFromTheFutureCountsOnlyWithASignOfLife) {
+TEST_F(QueueDeadWaiters, FutureEntryCountsOnlyWithHeartbeat) {
   hold();
   const RawAcquire early{.token = "early", .arrival = std::to_string(server_now() + 3'600'000'000)};
   plant(early.member(), early.arrival);

@@ -11,7 +11,7 @@ namespace {
 using namespace testing_support;
 
 // Children are made before this process has a thread; each begins when its cell says so.
-class QueueAndDeath : public QueueFaults {
+class QueueCrashes : public QueueFaults {
  protected:
   enum Cell : std::size_t { go, acquired_at = 16, released = 32 };
 
@@ -74,7 +74,7 @@ class QueueAndDeath : public QueueFaults {
   }
 };
 
-TEST_F(QueueAndDeath, OfTheHolderTheNextHasItWhenItsTtlIsOver) {
+TEST_F(QueueCrashes, NextWaiterAcquiresWhenCrashedHolderExpires) {
   const Millis over = best_of_three(100ms, [&] {
     again(2);
     Children crew = waiters(2, 900ms);
@@ -94,7 +94,7 @@ TEST_F(QueueAndDeath, OfTheHolderTheNextHasItWhenItsTtlIsOver) {
   expect_exclusion();
 }
 
-TEST_F(QueueAndDeath, OfAWaiterTheOthersGoOnAtOnce) {
+TEST_F(QueueCrashes, CrashedWaiterDoesNotDelayOthers) {
   const Millis wait = best_of_three(at_once, [&] {
     return next_after([](pid_t pid) {
       ::kill(pid, SIGKILL);
@@ -106,7 +106,7 @@ TEST_F(QueueAndDeath, OfAWaiterTheOthersGoOnAtOnce) {
   expect_exclusion();
 }
 
-TEST_F(QueueAndDeath, AWaiterThatStoodLongerThanItsLifetimeIsPassedOverAndQueuesUpAnew) {
+TEST_F(QueueCrashes, WaiterPausedPastItsLifetimeIsSkippedAndRequeues) {
   Children crew = waiters(3, 6s);
   begin(2);
   ASSERT_TRUE(eventually([&] { return has_it(2); }));
@@ -132,7 +132,7 @@ TEST_F(QueueAndDeath, AWaiterThatStoodLongerThanItsLifetimeIsPassedOverAndQueues
   expect_no_queue();
 }
 
-TEST_F(QueueAndDeath, AWaiterThatStandsWithinItsLifetimeCostsItsTtlAndNeverTakesWhatIsOver) {
+TEST_F(QueueCrashes, PausedWaiterCostsOneTtlAndNeverUsesExpiredGrant) {
   const Millis wait = best_of_three(700ms, [&] {
     return next_after(
         [](pid_t pid) {
@@ -146,7 +146,7 @@ TEST_F(QueueAndDeath, AWaiterThatStandsWithinItsLifetimeCostsItsTtlAndNeverTakes
   expect_exclusion();
 }
 
-TEST_F(QueueAndDeath, AGrantThatWasReadWhenItsTimeWasOverIsNoLease) {
+TEST_F(QueueCrashes, GrantReadAfterExpiryYieldsNoLease) {
   Children crew = waiters(2, 1'500ms);
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "60000"});
   queue_up(0);
@@ -169,7 +169,7 @@ TEST_F(QueueAndDeath, AGrantThatWasReadWhenItsTimeWasOverIsNoLease) {
   EXPECT_EQ(crew.wait(), std::vector<int>(2, 0));
 }
 
-TEST_F(QueueAndDeath, OfAHundredWaitersCostsTheNextNoWaitingTime) {
+TEST_F(QueueCrashes, HundredCrashedWaitersDoNotDelayTheNext) {
   const Millis wait = best_of_three(200ms, [&] {
     raw.flushall();
     raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "60000"});

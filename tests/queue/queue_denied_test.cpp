@@ -26,11 +26,11 @@ struct Denial {
   const char* name;
 };
 
-class QueueAndDenials : public QueueFaults, public ::testing::WithParamInterface<Denial> {
+class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface<Denial> {
  protected:
   static constexpr int waiters = 6;
 
-  QueueAndDenials() { raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all"}); }
+  QueueAclDenials() { raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all"}); }
 
   void deny() {
     EXPECT_EQ(raw.command({"ACL", "SETUSER", "limited", std::string("-") + GetParam().command}).text, "OK");
@@ -49,7 +49,7 @@ class QueueAndDenials : public QueueFaults, public ::testing::WithParamInterface
   std::string url() const { return "redis://limited:pw@127.0.0.1:" + std::to_string(server.port()); }
 };
 
-TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
+TEST_P(QueueAclDenials, AclDenialKeepsOrderAndIsReportedOnce) {
   if (GetParam().from_the_start) deny();
   const auto observer = std::make_shared<Unheard>();
   std::mutex mutex;
@@ -92,7 +92,7 @@ TEST_P(QueueAndDenials, LeaveTheOrderAsItIsAndAreToldOnce) {
   expect_nothing_left(1s);
 }
 
-TEST_P(QueueAndDenials, StopNobodyWhoTakesTurns) {
+TEST_P(QueueAclDenials, WaitersTakeTurnsDespiteAclDenial) {
   const auto observer = std::make_shared<Unheard>();
   std::atomic<int> failed{0};
   {
@@ -113,7 +113,7 @@ TEST_P(QueueAndDenials, StopNobodyWhoTakesTurns) {
   expect_nothing_left(3s);
 }
 
-TEST_P(QueueAndDenials, CostAWaiterNoProcessorAndFewQuestions) {
+TEST_P(QueueAclDenials, AclDenialCostsLittleCpuAndFewRequests) {
   if (GetParam().from_the_start) deny();
   Client client(url());
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
@@ -134,7 +134,7 @@ TEST_P(QueueAndDenials, CostAWaiterNoProcessorAndFewQuestions) {
   EXPECT_LE(std::stoi(evals.substr(at + 22)), 40);
 }
 
-INSTANTIATE_TEST_SUITE_P(Of, QueueAndDenials,
+INSTANTIATE_TEST_SUITE_P(Of, QueueAclDenials,
                          ::testing::Values(Denial{"publish", true, "PublishFromTheStart"},
                                            Denial{"publish", false, "PublishInTheMiddle"},
                                            Denial{"subscribe", true, "SubscribeFromTheStart"},

@@ -39,7 +39,7 @@ class QueueFairness : public QueueFaults {
   std::atomic<std::uint64_t> last_waiters_fence{0};
 };
 
-TEST_F(QueueFairness, ThoseWhoAlwaysWaitGetItEquallyOften) {
+TEST_F(QueueFairness, ConstantWaitersAcquireEquallyOften) {
   int best = 1'000;
   for (int run = 0; run < 3 && best > 2; ++run) {
     std::vector<std::unique_ptr<Client>> clients;
@@ -56,7 +56,7 @@ TEST_F(QueueFairness, ThoseWhoAlwaysWaitGetItEquallyOften) {
   expect_exclusion();
 }
 
-TEST_F(QueueFairness, AReleaseAndAnImmediateAcquireComeBehindWhoeverWaits) {
+TEST_F(QueueFairness, ImmediateReacquireQueuesBehindWaiters) {
   Client a(server.unix_url()), b(server.unix_url());
   for (int round = 0; round < 100; ++round) {
     Lease mine = taken(a, key);
@@ -77,7 +77,7 @@ TEST_F(QueueFairness, AReleaseAndAnImmediateAcquireComeBehindWhoeverWaits) {
   expect_exclusion();
 }
 
-TEST_F(QueueFairness, TriesNeverOvertakeThoseWhoWait) {
+TEST_F(QueueFairness, TryAcquireNeverOvertakesWaiters) {
   Client holder(server.unix_url()), client(server.unix_url()), trier(server.unix_url());
   for (int round = 0; round < 10; ++round) {
     Lease lease = taken(holder, key);
@@ -108,7 +108,7 @@ TEST_F(QueueFairness, TriesNeverOvertakeThoseWhoWait) {
   expect_exclusion();
 }
 
-TEST_F(QueueFairness, AWaiterOlderThanAnyLimitKeepsItsPlace) {
+TEST_F(QueueFairness, WaiterOlderThanAnyLimitKeepsPosition) {
   Client holder(server.unix_url()), client(server.unix_url());
   std::optional<LeaseGuard> guard;
   guard.emplace(holder, key, LeaseOptions{.ttl = 1s, .wait = 5s});
@@ -124,7 +124,7 @@ TEST_F(QueueFairness, AWaiterOlderThanAnyLimitKeepsItsPlace) {
   expect_no_queue();
 }
 
-TEST_F(QueueFairness, FiveHundredWaitersAllGetItInTheirOrder) {
+TEST_F(QueueFairness, FiveHundredWaitersAcquireInOrder) {
   constexpr int waiters = sanitized ? 100 : 500;
   Client holder(server.unix_url()), client(server.unix_url());
   Lease lease = taken(holder, key, {.ttl = 60s});

@@ -9,7 +9,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueTrouble : public QueueTest {
+class QueueRequestFaults : public QueueTest {
  protected:
   void expect_not_ready(const Error& error, const std::string& word) {
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
@@ -55,7 +55,7 @@ class QueueTrouble : public QueueTest {
   }
 };
 
-TEST_F(QueueTrouble, AReplicaHandsNothingOverAndLosesNobody) {
+TEST_F(QueueRequestFaults, AReplicaHandsNothingOverAndLosesNobody) {
   expect_nothing_is_changed_while(
       [&] {
         truth.command({"REPLICAOF", "127.0.0.1", "1"});
@@ -66,12 +66,12 @@ TEST_F(QueueTrouble, AReplicaHandsNothingOverAndLosesNobody) {
       "READONLY");
 }
 
-TEST_F(QueueTrouble, AServerWithTooFewReplicasHandsNothingOverAndLosesNobody) {
+TEST_F(QueueRequestFaults, AServerWithTooFewReplicasHandsNothingOverAndLosesNobody) {
   expect_nothing_is_changed_while([&] { truth.config_set("min-replicas-to-write", "1"); },
                                   [&] { truth.config_set("min-replicas-to-write", "0"); }, "NOREPLICAS");
 }
 
-TEST_F(QueueTrouble, WithoutMemoryAReleaseStillHandsOver) {
+TEST_F(QueueRequestFaults, ReleaseHandsOverWhenServerIsOutOfMemory) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -93,7 +93,7 @@ TEST_F(QueueTrouble, WithoutMemoryAReleaseStillHandsOver) {
   EXPECT_TRUE(b.receive());
 }
 
-TEST_F(QueueTrouble, WithoutMemoryATryIsNotReadyAndOnlyWhoWaitsAlreadyHasAPlace) {
+TEST_F(QueueRequestFaults, OutOfMemoryServerRejectsTryAndKeepsOnlyExistingWaiters) {
   hold();
   TestWaiter a(store, key, "a"), late(store, key, "late");
   a.enqueue();
@@ -113,7 +113,7 @@ TEST_F(QueueTrouble, WithoutMemoryATryIsNotReadyAndOnlyWhoWaitsAlreadyHasAPlace)
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QueueTrouble, WithoutMemoryAWaiterThatStillAsksCountsAsAlive) {
+TEST_F(QueueRequestFaults, PollingWaiterStaysAliveWhenServerIsOutOfMemory) {
   hold();
   const RawAcquire old{.token = "old", .arrival = seconds_ago(60), .life = "15000"};
   ask(old);
@@ -125,7 +125,7 @@ TEST_F(QueueTrouble, WithoutMemoryAWaiterThatStillAsksCountsAsAlive) {
   EXPECT_EQ(holder(), "old");
 }
 
-TEST_F(QueueTrouble, AnAskThatTheServerReadsTooLateGrantsNothingAndQueuesNothing) {
+TEST_F(QueueRequestFaults, RequestReadTooLateNeitherGrantsNorEnqueues) {
   const std::string late = seconds_ago(1);
   const RawReply free = ask({.token = "w", .not_after = late});
   EXPECT_EQ(free.elements.at(0).integer, -1);
@@ -156,7 +156,7 @@ void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
   go_on();
 }
 
-TEST_F(QueueTrouble, AnAskBehindAStoppedServerQueuesAndGrantsNothing) {
+TEST_F(QueueRequestFaults, RequestToPausedServerNeitherGrantsNorEnqueues) {
   hold();
   TestWaiter a(store, key, "a");
   a.subscribe();
@@ -171,7 +171,7 @@ TEST_F(QueueTrouble, AnAskBehindAStoppedServerQueuesAndGrantsNothing) {
   EXPECT_LE(a.steps().doubt().refused_after, LeaseClock::now());
 }
 
-TEST_F(QueueTrouble, AnAskThatWasDelayedOnTheWayQueuesAndGrantsNothing) {
+TEST_F(QueueRequestFaults, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
   hold();
@@ -187,7 +187,7 @@ TEST_F(QueueTrouble, AnAskThatWasDelayedOnTheWayQueuesAndGrantsNothing) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QueueTrouble, AnAskWhoseAnswerIsLateKeepsItsPlaceAndTheNextFindsIt) {
+TEST_F(QueueRequestFaults, WaiterKeepsPositionAfterLateReply) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
   hold();
@@ -205,7 +205,7 @@ TEST_F(QueueTrouble, AnAskWhoseAnswerIsLateKeepsItsPlaceAndTheNextFindsIt) {
 }
 
 // As when a firewall has forgotten the connection: nobody is notified, and a new one works.
-TEST_F(QueueTrouble, AWaiterLeavesAConnectionThatStaysSilent) {
+TEST_F(QueueRequestFaults, WaiterDropsUnresponsiveConnection) {
   FaultProxy proxy(server.url());
   RedisStore behind(parse_endpoint(proxy.url()));
   TestWaiter a(behind, key, "a");
@@ -221,7 +221,7 @@ TEST_F(QueueTrouble, AWaiterLeavesAConnectionThatStaysSilent) {
   EXPECT_GT(a.steps().doubt().refused_after, LeaseClock::now()) << "the first two may still arrive";
 }
 
-TEST_F(QueueTrouble, AfterAScriptFlushAtAnyMomentAllGoesOn) {
+TEST_F(QueueRequestFaults, QueueSurvivesScriptFlushAtAnyMoment) {
   const auto flush = [&] { EXPECT_EQ(truth.command({"SCRIPT", "FLUSH"}).text, "OK"); };
   flush();
   hold();
@@ -243,7 +243,7 @@ TEST_F(QueueTrouble, AfterAScriptFlushAtAnyMomentAllGoesOn) {
   EXPECT_EQ(store.inspect(key, ample()).value().waiters, 0U);
 }
 
-TEST_F(QueueTrouble, WithoutScriptLoadAllWorks) {
+TEST_F(QueueRequestFaults, QueueWorksWithoutScriptLoad) {
   RedisServer old({"rename-command SCRIPT \"\""});
   RedisStore at_old(parse_endpoint(old.url()));
   ASSERT_TRUE(std::holds_alternative<Granted>(at_old.acquire({.key = key, .token = "first", .ttl = 60s}, ample())));

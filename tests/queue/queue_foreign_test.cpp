@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueAndForeigners : public QueueFaults {
+class QueueForeignClients : public QueueFaults {
  protected:
   // SET NX PX, a short stay, compare-and-delete, a short rest: as other libraries do, until it is over.
   std::jthread foreigner(Millis rest) {
@@ -32,7 +32,7 @@ class QueueAndForeigners : public QueueFaults {
   std::atomic<int> foreign_turns{0};
 };
 
-TEST_F(QueueAndForeigners, WhoBargeInOurWaitersAllMakeProgress) {
+TEST_F(QueueForeignClients, WaitersProgressDespiteBargingForeignClients) {
   std::atomic<int> failed{0};
   {
     Client client(server.unix_url());
@@ -54,7 +54,7 @@ TEST_F(QueueAndForeigners, WhoBargeInOurWaitersAllMakeProgress) {
 }
 
 // As docs/limits.md advises where both must share a key.
-TEST_F(QueueAndForeigners, WhoeverTriesInsteadOfWaitingLeavesForeignersTheirShare) {
+TEST_F(QueueForeignClients, TryAcquireDoesNotStarveForeignClients) {
   std::atomic<int> ours{0};
   {
     Client client(server.unix_url());
@@ -74,7 +74,7 @@ TEST_F(QueueAndForeigners, WhoeverTriesInsteadOfWaitingLeavesForeignersTheirShar
   expect_exclusion();
 }
 
-TEST_F(QueueAndForeigners, AKeyWithoutAnExpiryIsNeverTakenAndSoonWhenItIsDeleted) {
+TEST_F(QueueForeignClients, KeyWithoutExpiryIsAcquiredOnlyAndSoonAfterDeletion) {
   Client client(server.unix_url());
   const Millis wait = best_of_three(300ms, [&] {
     raw.set(key, "somebody's");
@@ -97,7 +97,7 @@ TEST_F(QueueAndForeigners, AKeyWithoutAnExpiryIsNeverTakenAndSoonWhenItIsDeleted
   EXPECT_IN_TIME(wait, 300ms);
 }
 
-TEST_F(QueueAndForeigners, AnotherLibrarysReleaseIsFoundOutSoonAndInOrder) {
+TEST_F(QueueForeignClients, ForeignReleaseIsDetectedSoonAndKeepsOrder) {
   Client client(server.unix_url());
   const Millis wait = best_of_three(300ms, [&] {
     raw.command({"SET", key, "somebody's", "PX", "600000"});
@@ -124,7 +124,7 @@ TEST_F(QueueAndForeigners, AnotherLibrarysReleaseIsFoundOutSoonAndInOrder) {
   expect_exclusion();
 }
 
-TEST_F(QueueAndForeigners, ALeaseThatIsBrokenOrDeletedGoesToTheNextInOrder) {
+TEST_F(QueueForeignClients, ALeaseThatIsBrokenOrDeletedGoesToTheNextInOrder) {
   Client holder(server.unix_url()), client(server.unix_url());
   for (const bool broken : {true, false}) {
     Lease lost = taken(holder, key, {.ttl = 6s});

@@ -55,7 +55,7 @@ TEST_F(QueueHandOver, EachGrantHasALargerFence) {
   }
 }
 
-TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
+TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -85,7 +85,7 @@ TEST_F(QueueHandOver, TheFenceIsKeptBeforeTheLeaseAndOneGrantIsSaidLast) {
   EXPECT_LE(std::stoll(time), after);
 }
 
-TEST_F(QueueHandOver, TheWaiterHearsFenceAndTimeOfItsGrantAndOthersHearNothing) {
+TEST_F(QueueHandOver, OnlyGrantedWaiterIsNotifiedWithFenceAndTime) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   const Queued queued = a.enqueue();
@@ -146,7 +146,7 @@ TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
   EXPECT_EQ(members().size(), 1U);
 }
 
-TEST_F(QueueHandOver, ASecondReleaseDoesNotTakeTheLeaseFromWhoGotIt) {
+TEST_F(QueueHandOver, SecondReleaseLeavesNewHolderAlone) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -156,7 +156,7 @@ TEST_F(QueueHandOver, ASecondReleaseDoesNotTakeTheLeaseFromWhoGotIt) {
   EXPECT_EQ(holder(), a.token());
 }
 
-TEST_F(QueueHandOver, AnExpiredLeaseGoesToTheFirstWhenTheNextAsks) {
+TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
   hold("holder", 300ms);
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -181,7 +181,7 @@ TEST_F(QueueHandOver, GrantsOnOneConnectionReachTheWaiterTheyAreFor) {
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueHandOver, AFenceThatCannotGrowIsNotGrantedAndTheWaiterStaysWithItsQueueExpiring) {
+TEST_F(QueueHandOver, ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();

@@ -14,7 +14,7 @@ class QueueHistory : public QueueFaults {
   QueueHistory() : QueueFaults(keep_a_history()) {}
 };
 
-TEST_F(QueueHistory, HasNoTwoHoldersThroughCutsStopsForeignersAndADeletedQueue) {
+TEST_F(QueueHistory, MutualExclusionSurvivesCutsStopsForeignLocksAndQueueLoss) {
   Client one(server.unix_url(), {.name = "one"}), two(server.url(), {.name = "two"});
   std::atomic<int> turns{0};
   Crew crew(8, [&](int seat) {
@@ -55,7 +55,7 @@ class QueueOverTls : public ::testing::Test {
   Room room_;
 };
 
-TEST_F(QueueOverTls, TurnsAreTakenAndWaitersAreWokenInsteadOfAsking) {
+TEST_F(QueueOverTls, WaitersTakeTurnsByNotificationWithoutPolling) {
   constexpr int count = 6;
   Lease first = taken(client_, "turn");
   std::atomic<int> got{0};

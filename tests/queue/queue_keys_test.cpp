@@ -102,7 +102,7 @@ TEST_F(QueueKeys, NoKeyIsWrittenWithoutAnExpiryInTheSameScript) {
   EXPECT_GT(writes, 10);
 }
 
-TEST_F(QueueKeys, NothingButTheMetaIsLeftWhenAllIsOver) {
+TEST_F(QueueKeys, OnlyMetaKeyRemainsAfterLastRelease) {
   life_cycle();
   release("passer-by");
   EXPECT_FALSE(truth.exists(key));
@@ -111,7 +111,7 @@ TEST_F(QueueKeys, NothingButTheMetaIsLeftWhenAllIsOver) {
   EXPECT_GT(truth.pttl(meta), 0);
 }
 
-TEST_F(QueueKeys, SomethingElseInPlaceOfTheQueueKeepsNoReleaseFromFreeingAndATryWorks) {
+TEST_F(QueueKeys, WrongTypeQueueKeyBlocksNeitherReleaseNorTry) {
   truth.set(queue, "somebody's");
   hold();
   TestWaiter a(store, key, "a");
@@ -126,7 +126,7 @@ TEST_F(QueueKeys, SomethingElseInPlaceOfTheQueueKeepsNoReleaseFromFreeingAndATry
   truth.del(queue);
 }
 
-TEST_F(QueueKeys, SomethingElseInPlaceOfTheSignsOfLifeIsLeftAlone) {
+TEST_F(QueueKeys, WrongTypeHeartbeatKeyIsLeftAlone) {
   truth.set(seen, "somebody's");
   hold();
   ask({.token = "old", .arrival = seconds_ago(40)});
@@ -141,7 +141,7 @@ TEST_F(QueueKeys, SomethingElseInPlaceOfTheSignsOfLifeIsLeftAlone) {
   truth.del(seen);
 }
 
-TEST_F(QueueKeys, SomethingElseInPlaceOfTheMetaIsNamedByATryAndKeepsNoReleaseFromHandingOver) {
+TEST_F(QueueKeys, WrongTypeMetaKeyIsReportedByTryAndAllowsHandOver) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();

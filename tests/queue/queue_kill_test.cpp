@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueAndKills : public QueueFaults {
+class QueueConnectionKills : public QueueFaults {
  protected:
   static constexpr int waiters = 8;
 
@@ -46,16 +46,16 @@ class QueueAndKills : public QueueFaults {
   int kills{0};
 };
 
-TEST_F(QueueAndKills, OfInboxConnectionsStopNobody) {
+TEST_F(QueueConnectionKills, WaitersSurviveKilledSubscriptionConnections) {
   kill_while_they_take_turns({"CLIENT", "KILL", "TYPE", "pubsub"}, 20ms, 20);
 }
 
-TEST_F(QueueAndKills, OfAllConnectionsStopNobody) {
+TEST_F(QueueConnectionKills, WaitersSurviveKillOfAllConnections) {
   kill_while_they_take_turns({"CLIENT", "KILL", "SKIPME", "yes", "USER", "default"}, 50ms, 10);
 }
 
 // Killed while it waits, the holder being somebody who releases later: is it received without waiting for a heartbeat?
-TEST_F(QueueAndKills, OfTheInboxBeforeTheReleaseAreHealedAtOnce) {
+TEST_F(QueueConnectionKills, SubscriptionKilledBeforeReleaseIsRestoredImmediately) {
   Client holder(server.url());
   Client client(server.url());
   const Millis wait = best_of_three(at_once, [&] {

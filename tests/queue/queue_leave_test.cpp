@@ -9,7 +9,7 @@ using namespace testing_support;
 
 class QueueLeave : public QueueTest {};
 
-TEST_F(QueueLeave, TheLastQuestionLeavesTheQueue) {
+TEST_F(QueueLeave, LastRequestLeavesQueue) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -23,7 +23,7 @@ TEST_F(QueueLeave, TheLastQuestionLeavesTheQueue) {
   EXPECT_TRUE(truth.command({"HEXISTS", seen, b.token()}).integer);
 }
 
-TEST_F(QueueLeave, TheLastQuestionTakesALeaseThatIsFree) {
+TEST_F(QueueLeave, LastRequestTakesFreeLease) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -33,7 +33,7 @@ TEST_F(QueueLeave, TheLastQuestionTakesALeaseThatIsFree) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueLeave, LeavingLeavesTheQueueAndNothingElse) {
+TEST_F(QueueLeave, LeaveRemovesOnlyTheQueueEntry) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -47,7 +47,7 @@ TEST_F(QueueLeave, LeavingLeavesTheQueueAndNothingElse) {
   EXPECT_EQ(holder(), "holder");
 }
 
-TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
+TEST_F(QueueLeave, LeaveRemovesEntryInEitherForm) {
   const auto doubled = [this](TestWaiter& waiter) {
     waiter.enqueue();
     const std::string subscription = " " + subscription_of(waiter) + " ";  // a token may begin as a channel ID does
@@ -75,7 +75,7 @@ TEST_F(QueueLeave, TakesItsEntryOutInWhicheverFormItStands) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueLeave, ThatTheServerRefusesIsNotTakenForDone) {
+TEST_F(QueueLeave, RejectedLeaveIsNotTreatedAsDone) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -92,7 +92,7 @@ TEST_F(QueueLeave, ThatTheServerRefusesIsNotTakenForDone) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueLeave, AGrantThatCrossedTheLeavingGoesToTheNext) {
+TEST_F(QueueLeave, GrantRacingWithLeaveGoesToNextWaiter) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -105,7 +105,7 @@ TEST_F(QueueLeave, AGrantThatCrossedTheLeavingGoesToTheNext) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueLeave, AWaiterThatGoesAwayInTheQueueHasNoInboxAnyMoreAndIsPassedOver) {
+TEST_F(QueueLeave, VanishedWaiterIsUnsubscribedAndSkipped) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -121,7 +121,7 @@ TEST_F(QueueLeave, AWaiterThatGoesAwayInTheQueueHasNoInboxAnyMoreAndIsPassedOver
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueLeave, TheInboxOfAWaiterThatLeftIsUsedByTheNext) {
+TEST_F(QueueLeave, NextWaiterReusesSubscription) {
   hold();
   std::string subscription;
   {
@@ -138,7 +138,7 @@ TEST_F(QueueLeave, TheInboxOfAWaiterThatLeftIsUsedByTheNext) {
   EXPECT_TRUE(b.receive());
 }
 
-TEST_F(QueueLeave, AnInboxThatNobodyUsesIsClosed) {
+TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
   hold();
   std::string subscription;
   {
@@ -150,7 +150,7 @@ TEST_F(QueueLeave, AnInboxThatNobodyUsesIsClosed) {
   EXPECT_TRUE(eventually([&] { return listeners(subscription) == 0; }));
 }
 
-TEST_F(QueueLeave, AnEntryOfWhoeverReleasesIsDroppedAndNotGranted) {
+TEST_F(QueueLeave, EntryOfReleasingHolderIsDroppedNotGranted) {
   hold();
   ask({.token = "holder"});  // changes nothing: it holds
   plant(RawAcquire{.token = "holder"}.member(), seconds_ago(1));
@@ -171,7 +171,7 @@ TEST_F(QueueLeave, AnEntryOfABrokenLeaseIsDroppedAndNotGranted) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueLeave, AWaiterThatCanNoLongerBeWokenHasOnePlaceAndLeavesItWhole) {
+TEST_F(QueueLeave, UnreachableWaiterHasOneEntryAndRemovesItOnLeave) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();

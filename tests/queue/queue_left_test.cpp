@@ -9,11 +9,11 @@ namespace {
 
 using namespace testing_support;
 
-class QueueLeftOvers : public QueueFaults {};
+class QueueLeaks : public QueueFaults {};
 
 constexpr int crowd = sanitized ? 200 : 1'000, names = sanitized ? 400 : 2'500;
 
-TEST_F(QueueLeftOvers, ACrowdThatLeavesAtOnceLeavesNoEntryAndNoChannel) {
+TEST_F(QueueLeaks, WaitersLeavingTogetherLeakNoEntryOrChannel) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   Client one(server.unix_url()), two(server.unix_url());
   std::stop_source source;
@@ -36,7 +36,7 @@ TEST_F(QueueLeftOvers, ACrowdThatLeavesAtOnceLeavesNoEntryAndNoChannel) {
   expect_nothing_left(100ms);
 }
 
-TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeaseLater) {
+TEST_F(QueueLeaks, WaiterGivingUpWhileWritesFailIsNotGrantedLater) {
   Client holder(server.unix_url()), client(server.unix_url());
   for (const bool stopped : {false, true}) {
     Lease held = taken(holder, key);
@@ -71,7 +71,7 @@ TEST_F(QueueLeftOvers, WhoeverGivesUpWhileNothingMayBeWrittenIsNotGrantedTheLeas
   }
 }
 
-TEST_F(QueueLeftOvers, ACrowdWhoseTimeIsOverLeavesNoEntryAndNoChannel) {
+TEST_F(QueueLeaks, TimedOutWaitersLeakNoEntryOrChannel) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   Client one(server.unix_url()), two(server.unix_url());
   std::atomic<int> acquired{0};
@@ -90,7 +90,7 @@ TEST_F(QueueLeftOvers, ACrowdWhoseTimeIsOverLeavesNoEntryAndNoChannel) {
   expect_nothing_left(100ms);
 }
 
-TEST_F(QueueLeftOvers, TenThousandTurnsOnFreshNamesLeaveNoChannelNoMemoryAndNoDescriptor) {
+TEST_F(QueueLeaks, TenThousandNamesLeakNoChannelMemoryOrDescriptor) {
   constexpr int crew_size = 4;
   Client client(server.unix_url());
   std::atomic<int> failed{0};

@@ -63,7 +63,7 @@ class QueueReserve : public QueueTest {
   };
 };
 
-TEST_F(QueueReserve, TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsItsOwnWhenItAsks) {
+TEST_F(QueueReserve, UnsubscribedWaiterGetsReservationForHalfItsLifetime) {
   hold();
   TestWaiter a(store, key, "a", 120s);
   const Queued queued = only<Queued>(a.ask(QueueMode::reserve));
@@ -77,7 +77,7 @@ TEST_F(QueueReserve, TheTurnOfAWaiterWithoutInboxIsKeptForHalfItsLifetimeAndIsIt
   expect_whole_after_asking(a, 120s);
 }
 
-TEST_F(QueueReserve, WithInboxAndWithoutStandInOneOrder) {
+TEST_F(QueueReserve, SubscribedAndPollingWaitersShareOneOrder) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b", 120s), c(store, key, "c");
   a.enqueue();
@@ -106,7 +106,7 @@ TEST_F(QueueReserve, AReservationThatIsNotUsedExpiresAndTheNextGetsTheLease) {
   EXPECT_GT(static_cast<std::uint64_t>(granted.fence), unused);
 }
 
-TEST_F(QueueReserve, AFreeLeaseIsKeptForTheWaiterByATryToo) {
+TEST_F(QueueReserve, TryAlsoReservesFreeLeaseForWaiter) {
   hold();
   TestWaiter a(store, key, "a", 120s);
   a.ask(QueueMode::reserve);
@@ -127,15 +127,15 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueReserve, WhoMayNotPublishReservesInOrder) { expect_served_in_order_by(*limited({"-publish"})); }
+TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(*limited({"-publish"})); }
 
-TEST_F(QueueReserve, WhoMayNotUseTheChannelReservesInOrder) {
+TEST_F(QueueReserve, UserDeniedChannelReservesInOrder) {
   expect_served_in_order_by(*limited({"resetchannels", "&other:*"}));
 }
 
-TEST_F(QueueReserve, WhoMayNotSeeSubscribersReservesInOrder) { expect_served_in_order_by(*limited({"-pubsub"})); }
+TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) { expect_served_in_order_by(*limited({"-pubsub"})); }
 
-TEST_F(QueueReserve, WhoMayNotSeeSubscribersHintsThatATurnIsKept) {
+TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
   hold();
   TestWaiter a(store, key, "a", 120s);
   a.enqueue();
@@ -147,7 +147,7 @@ TEST_F(QueueReserve, WhoMayNotSeeSubscribersHintsThatATurnIsKept) {
   expect_whole_after_asking(a, 120s);
 }
 
-TEST_F(QueueReserve, WhoMayNotReadTheTimeFreesTheLeaseAndTheWaitersStay) {
+TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -158,7 +158,7 @@ TEST_F(QueueReserve, WhoMayNotReadTheTimeFreesTheLeaseAndTheWaitersStay) {
   only<Granted>(a.ask());
 }
 
-TEST_F(QueueReserve, WhoMayNotWriteFreesTheLeaseAndTheWaitersStayInOrder) {
+TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -169,7 +169,7 @@ TEST_F(QueueReserve, WhoMayNotWriteFreesTheLeaseAndTheWaitersStayInOrder) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(QueueReserve, WhoMayNotSeeTheQueueReleasesAndTheWaitersStay) {
+TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -179,7 +179,7 @@ TEST_F(QueueReserve, WhoMayNotSeeTheQueueReleasesAndTheWaitersStay) {
   only<Granted>(a.ask());
 }
 
-TEST_F(QueueReserve, WhoMayNotStandInTheQueueAsksAgainAndAgainAndIsToldOnce) {
+TEST_F(QueueReserve, UserDeniedEnqueuePollsAndIsNotifiedOnce) {
   const auto observer = std::make_shared<PollingObserver>();
   const auto refused = limited({"-zadd"}, observer);
   hold();
@@ -194,7 +194,7 @@ TEST_F(QueueReserve, WhoMayNotStandInTheQueueAsksAgainAndAgainAndIsToldOnce) {
   EXPECT_FALSE(contains(observer->why, secret)) << observer->why;
 }
 
-TEST_F(QueueReserve, AWaiterWhoseInboxCannotBeCheckedIsToldOnceAndStillWaits) {
+TEST_F(QueueReserve, UnverifiableSubscriptionIsReportedOnceAndWaitContinues) {
   const auto observer = std::make_shared<PollingObserver>();
   const auto unsure = limited({"-pubsub"}, observer);
   hold();
@@ -208,7 +208,7 @@ TEST_F(QueueReserve, AWaiterWhoseInboxCannotBeCheckedIsToldOnceAndStillWaits) {
   EXPECT_TRUE(a.receive());
 }
 
-TEST_F(QueueReserve, AWaiterThatMayNotSubscribeIsToldOnce) {
+TEST_F(QueueReserve, DeniedSubscribeIsReportedOnce) {
   const auto observer = std::make_shared<PollingObserver>();
   const auto deaf = limited({"-subscribe"}, observer);
   hold();
@@ -222,7 +222,7 @@ TEST_F(QueueReserve, AWaiterThatMayNotSubscribeIsToldOnce) {
   EXPECT_TRUE(contains(observer->why, "SUBSCRIBE")) << observer->why;
 }
 
-TEST_F(QueueReserve, AWaiterWhoseInboxIsGoneLearnsItWhenItAsks) {
+TEST_F(QueueReserve, WaiterDetectsLostSubscriptionOnNextRequest) {
   hold();
   TestWaiter a(store, key, "a");
   EXPECT_TRUE(a.enqueue().position.subscribed);
@@ -235,7 +235,7 @@ TEST_F(QueueReserve, AWaiterWhoseInboxIsGoneLearnsItWhenItAsks) {
   EXPECT_TRUE(only<Queued>(a.ask()).position.subscribed);
 }
 
-TEST_F(QueueReserve, AnInboxAtAnotherServerIsNoInbox) {
+TEST_F(QueueReserve, SubscriptionAtAnotherServerDoesNotCount) {
   RedisServer other;
   FaultProxy proxy(server.url());
   RedisStore moving(parse_endpoint(proxy.url()));

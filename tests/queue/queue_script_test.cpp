@@ -9,7 +9,7 @@ using namespace testing_support;
 
 class QueueOrder : public QueueTest {};
 
-TEST_F(QueueOrder, WaitersStandInTheOrderInWhichTheyFirstAsked) {
+TEST_F(QueueOrder, WaitersAreOrderedByFirstRequest) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   EXPECT_EQ(a.enqueue().position.ahead, 0U);
@@ -24,7 +24,7 @@ TEST_F(QueueOrder, WaitersStandInTheOrderInWhichTheyFirstAsked) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(QueueOrder, AskingAgainKeepsThePlace) {
+TEST_F(QueueOrder, RepeatedRequestKeepsPosition) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -35,7 +35,7 @@ TEST_F(QueueOrder, AskingAgainKeepsThePlace) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(QueueOrder, AWaiterGetsItsPlaceBackAfterTheQueueWasDeleted) {
+TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   a.enqueue();
@@ -52,7 +52,7 @@ TEST_F(QueueOrder, AWaiterGetsItsPlaceBackAfterTheQueueWasDeleted) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(QueueOrder, AWaiterWhoseInboxWasLostInItsTurnGetsItsPlaceBack) {
+TEST_F(QueueOrder, WaiterRegainsPositionAfterLosingSubscriptionInItsTurn) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
@@ -69,7 +69,7 @@ TEST_F(QueueOrder, AWaiterWhoseInboxWasLostInItsTurnGetsItsPlaceBack) {
   EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
 }
 
-TEST_F(QueueOrder, ARepeatedFirstQuestionFindsItsOldArrival) {
+TEST_F(QueueOrder, RepeatedFirstRequestFindsOriginalArrival) {
   hold();
   const RawReply first = ask({.token = "w"});
   ASSERT_EQ(first.elements.size(), 7U) << to_string(first);
@@ -82,7 +82,7 @@ TEST_F(QueueOrder, ARepeatedFirstQuestionFindsItsOldArrival) {
   EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 2);
 }
 
-TEST_F(QueueOrder, ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox) {
+TEST_F(QueueOrder, RepeatedFirstRequestKeepsPositionWithoutSubscription) {
   hold();
   const RawAcquire w{.token = "w", .subscription = "channel"};
   const RawReply first = ask(w);
@@ -94,7 +94,7 @@ TEST_F(QueueOrder, ARepeatedFirstQuestionKeepsItsPlaceAlsoWithoutItsInbox) {
   EXPECT_EQ(again.elements[5].text, first.elements.at(5).text);
 }
 
-TEST_F(QueueOrder, AnArrivalThatTheServerWritesWithAnExponentIsAnsweredInDigits) {
+TEST_F(QueueOrder, ArrivalInExponentNotationIsReturnedInDigits) {
   hold();
   const RawAcquire w{.token = "w"};
   plant(w.member(), "100000000000000000");
@@ -103,7 +103,7 @@ TEST_F(QueueOrder, AnArrivalThatTheServerWritesWithAnExponentIsAnsweredInDigits)
   EXPECT_EQ(again.elements[5].text, "100000000000000000");
 }
 
-TEST_F(QueueOrder, AnArrivalInManyZerosComesBackAsItWasCarried) {
+TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
   hold();
   // Newer servers write such scores as 1.7e+15.
   for (const std::string round : {"1700000000000000", "1760000000000000", "1760000000100000"}) {
@@ -150,7 +150,7 @@ TEST_F(QueueOrder, ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst) {
   EXPECT_EQ(queued_tokens(), rest);
 }
 
-TEST_F(QueueOrder, AWaiterWhoseTurnItIsTakesTheFreeLeaseAndThoseBehindStay) {
+TEST_F(QueueOrder, FirstWaiterTakesFreeLeaseAndOthersStayQueued) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");
   a.enqueue();
@@ -166,7 +166,7 @@ TEST_F(QueueOrder, AWaiterWhoseTurnItIsTakesTheFreeLeaseAndThoseBehindStay) {
   for (const MonitorLine& line : monitor.lines()) EXPECT_NE(line.name(), "PUBLISH") << line.line;
 }
 
-TEST_F(QueueOrder, TheFirstQuestionForAFreeLeaseTakesItAndLeavesNothingInTheQueue) {
+TEST_F(QueueOrder, FirstRequestTakesFreeLeaseWithoutQueueEntry) {
   TestWaiter a(store, key, "a");
   a.subscribe();
   only<Granted>(a.ask());
@@ -175,7 +175,7 @@ TEST_F(QueueOrder, TheFirstQuestionForAFreeLeaseTakesItAndLeavesNothingInTheQueu
   EXPECT_FALSE(truth.exists(seen));
 }
 
-TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
+TEST_F(QueueOrder, RequestRacingWithGrantReturnsSameFence) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
@@ -187,7 +187,7 @@ TEST_F(QueueOrder, AskingBesideAGrantAnswersTheSameFence) {
   EXPECT_FALSE(truth.exists(queue));
 }
 
-TEST_F(QueueOrder, AForeignHolderIsToldAsSuch) {
+TEST_F(QueueOrder, ForeignHolderIsReportedAsForeign) {
   truth.command({"SET", key, "of-another-library", "PX", "60000"});
   TestWaiter a(store, key, "a");
   EXPECT_TRUE(a.enqueue().position.foreign);

@@ -7,7 +7,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueAndServer : public QueueFaults {
+class QueueServerFaults : public QueueFaults {
  protected:
   using QueueFaults::QueueFaults;
 
@@ -63,15 +63,15 @@ class QueueAndServer : public QueueFaults {
   void hold() { raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"}); }
 };
 
-TEST_F(QueueAndServer, WithTheQueueDeletedAgainAndAgainAllGoOn) {
+TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueDeletion) {
   take_turns(6, 20, 50ms, [&] { raw.del(queue_of(key)); });
 }
 
-TEST_F(QueueAndServer, WithTheQueueRenamedAwayAgainAndAgainAllGoOn) {
+TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueRename) {
   take_turns(6, 20, 50ms, [&] { raw.command({"RENAME", queue_of(key), "stolen"}); });
 }
 
-TEST_F(QueueAndServer, WithTheSignsOfLifeDeletedAnOldWaiterHasItWithinAHeartbeat) {
+TEST_F(QueueServerFaults, OldWaiterAcquiresWithinAHeartbeatAfterHeartbeatKeyLoss) {
   hold();
   Client client(server.url());
   all_get_it(
@@ -86,7 +86,7 @@ TEST_F(QueueAndServer, WithTheSignsOfLifeDeletedAnOldWaiterHasItWithinAHeartbeat
   expect_no_queue();
 }
 
-TEST_F(QueueAndServer, WithAQueueOfAnotherTypeAllGoOn) {
+TEST_F(QueueServerFaults, WaitersProgressDespiteWrongTypeQueueKey) {
   hold();
   Client client(server.url()), other(server.url());
   all_get_it(
@@ -101,7 +101,7 @@ TEST_F(QueueAndServer, WithAQueueOfAnotherTypeAllGoOn) {
   raw.del(queue_of(key));
 }
 
-TEST_F(QueueAndServer, BehindAQueueOfAnotherTypeAllWaitWithoutAnOrder) {
+TEST_F(QueueServerFaults, WaitersAreUnorderedWithWrongTypeQueueKey) {
   hold();
   raw.set(queue_of(key), "a string");
   Client client(server.url());
@@ -115,7 +115,7 @@ TEST_F(QueueAndServer, BehindAQueueOfAnotherTypeAllWaitWithoutAnOrder) {
   EXPECT_EQ(raw.get(queue_of(key)), "a string");
 }
 
-TEST_F(QueueAndServer, RestartedEmptyWhileFiftyWaitAllGetIt) {
+TEST_F(QueueServerFaults, FiftyWaitersAcquireAfterEmptyRestart) {
   hold();
   Client client(server.url());
   all_get_it(
@@ -128,7 +128,7 @@ TEST_F(QueueAndServer, RestartedEmptyWhileFiftyWaitAllGetIt) {
   expect_nothing_left(2s);
 }
 
-TEST_F(QueueAndServer, StandingStillForASecondAndAHalfAllGoOn) {
+TEST_F(QueueServerFaults, WaitersSurviveServerPause) {
   hold();
   Client client(server.url());
   all_get_it(
@@ -144,7 +144,7 @@ TEST_F(QueueAndServer, StandingStillForASecondAndAHalfAllGoOn) {
   expect_no_queue();
 }
 
-TEST_F(QueueAndServer, BusyWithAScriptAllGoOn) {
+TEST_F(QueueServerFaults, WaitersSurviveServerBusyWithScript) {
   hold();
   raw.config_set("busy-reply-threshold", "20");
   Client client(server.url());
@@ -164,14 +164,14 @@ TEST_F(QueueAndServer, BusyWithAScriptAllGoOn) {
   expect_no_queue();
 }
 
-struct QueueAndLoading : QueueAndServer {
-  QueueAndLoading()
-      : QueueAndServer({"key-load-delay 5000", "loading-process-events-interval-bytes 1024", "rdbcompression no"}) {
+struct QueueServerLoading : QueueServerFaults {
+  QueueServerLoading()
+      : QueueServerFaults({"key-load-delay 5000", "loading-process-events-interval-bytes 1024", "rdbcompression no"}) {
     for (int i = 0; i < 100; ++i) raw.set("filler" + std::to_string(i), std::string(4'096, 'x'));
   }
 };
 
-TEST_F(QueueAndLoading, TheyWaitUntilItIsDone) {
+TEST_F(QueueServerLoading, WaitersAcquireAfterServerFinishesLoading) {
   hold();
   Client client(server.url());
   all_get_it(

@@ -14,7 +14,7 @@ class ManyWaiters : public QueueFaults {
   static constexpr int waiters = 32;
 };
 
-TEST_F(ManyWaiters, AllGetItInTheirOrderAndSoon) {
+TEST_F(ManyWaiters, AllWaitersAcquirePromptlyInOrder) {
   Client holder(server.unix_url()), client(server.unix_url());
   Lease lease = taken(holder, key);
   std::mutex mutex;
@@ -43,7 +43,7 @@ TEST_F(ManyWaiters, AllGetItInTheirOrderAndSoon) {
   expect_no_queue();
 }
 
-TEST_F(ManyWaiters, TheyTakeTurnsForLong) {
+TEST_F(ManyWaiters, WaitersTakeManyTurnsAndReuseChannels) {
   std::atomic<int> failed{0};
   {
     Client client(server.unix_url());
@@ -60,7 +60,7 @@ TEST_F(ManyWaiters, TheyTakeTurnsForLong) {
   expect_no_queue();
 }
 
-TEST_F(ManyWaiters, OnesStopIsNoOthersBusiness) {
+TEST_F(ManyWaiters, StoppingOneWaiterDoesNotAffectOthers) {
   Client holder(server.unix_url()), client(server.unix_url());
   Lease lease = taken(holder, key);
   std::atomic<int> got{0}, stopped{0};
@@ -111,7 +111,7 @@ struct Counts : Observer {
   void busy(const Event&) noexcept override { ++replies; }
 };
 
-TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
+TEST_F(QueueFaults, SharedSubscriptionEndsWithWaitersEvenIfServerIsDown) {
   const auto counts = std::make_shared<Counts>();
   Client holder(server.unix_url()), client(server.unix_url(), {.observer = counts});
   Lease lease = taken(holder, key);
@@ -134,7 +134,7 @@ TEST_F(QueueFaults, ASharedInboxEndsWithItsWaitersAlsoWhereTheServerIsGone) {
 }
 
 // As when another machine takes over the server's address: nobody closes the old connection.
-TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
+TEST_F(QueueFaults, SilentlyLostSharedSubscriptionIsReplaced) {
   FaultProxy proxy(server.url());
   const auto counts = std::make_shared<Counts>();
   Client holder(server.unix_url()), client(proxy.url(), {.observer = counts});
@@ -161,7 +161,7 @@ TEST_F(QueueFaults, ASharedInboxThatWasLostWithoutASignIsReplaced) {
   expect_nothing_left(1s);
 }
 
-TEST_F(QueueFaults, WhoeverComesToASharedInboxThatMayNotSubscribeHasAPlaceAtOnce) {
+TEST_F(QueueFaults, WaiterJoiningDeniedSubscriptionEnqueuesImmediately) {
   raw.command({"ACL", "SETUSER", "deaf", "on", ">pw", "~*", "&*", "+@all", "-subscribe"});
   Client holder(server.unix_url());
   Client client("redis://deaf:pw@127.0.0.1:" + std::to_string(server.port()));

@@ -8,7 +8,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueAndStops : public QueueFaults {
+class QueueCancellation : public QueueFaults {
  protected:
   struct End {
     AcquireOutcome outcome{};
@@ -50,7 +50,7 @@ class QueueAndStops : public QueueFaults {
   int late{0}, slow{0};
 };
 
-void QueueAndStops::race(bool stopped, Client& of_a, int rounds) {
+void QueueCancellation::race(bool stopped, Client& of_a, int rounds) {
   Client holder(server.unix_url()), of_b(server.unix_url());
   for (int round = 0; round < rounds; ++round) {
     auto offset = stopped ? (round % 41 - 20) * 30us : (round % 41 - 35) * 700us;
@@ -99,18 +99,18 @@ void QueueAndStops::race(bool stopped, Client& of_a, int rounds) {
   expect_no_queue();
 }
 
-TEST_F(QueueAndStops, AStopWhileTheLeaseIsHandedOverLosesNoGrant) {
+TEST_F(QueueCancellation, AStopWhileTheLeaseIsHandedOverLosesNoGrant) {
   Client client(server.unix_url());
   race(true, client, 205);
 }
 
-TEST_F(QueueAndStops, ADeadlineWhileTheLeaseIsHandedOverLosesNoGrant) {
+TEST_F(QueueCancellation, ADeadlineWhileTheLeaseIsHandedOverLosesNoGrant) {
   Client client(server.unix_url());
   race(false, client, 61);
 }
 
 // Every reply takes 4 ms, and a wait has about seven until it listens.
-TEST_F(QueueAndStops, AStopAnywhereOnTheWayIntoTheQueueLeavesNothingInIt) {
+TEST_F(QueueCancellation, StopAtAnyStepOfEnqueueLeavesNoEntry) {
   FaultProxy proxy(server.url());
   Faults slow_replies;
   slow_replies.down.delay = 4ms;
@@ -138,7 +138,7 @@ TEST_F(QueueAndStops, AStopAnywhereOnTheWayIntoTheQueueLeavesNothingInIt) {
   expect_nothing_left(1s);
 }
 
-TEST_F(QueueAndStops, AStopWhileSubscribingIsCancelledAtOnceAndNothingIsLeft) {
+TEST_F(QueueCancellation, AStopWhileSubscribingIsCancelledAtOnceAndNothingIsLeft) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   FaultProxy proxy(server.url());
   Faults dumb;
@@ -165,7 +165,7 @@ TEST_F(QueueAndStops, AStopWhileSubscribingIsCancelledAtOnceAndNothingIsLeft) {
   expect_no_queue(100ms);
 }
 
-TEST_F(QueueAndStops, AStopWhileTheServerStandsIsUnknownAtOnceAndTheNextOneHasItSoon) {
+TEST_F(QueueCancellation, StopDuringServerPauseIsUnknownAndNextWaiterAcquiresSoon) {
   Client holder(server.unix_url()), of_a(server.unix_url()), of_b(server.unix_url());
   const Millis best = best_of_three(at_once, [&] {
     Lease lease = taken(holder, key);
@@ -195,7 +195,7 @@ TEST_F(QueueAndStops, AStopWhileTheServerStandsIsUnknownAtOnceAndTheNextOneHasIt
 }
 
 // The subscriber connection stays open for the other waiters.
-TEST_F(QueueAndStops, WhoeverLeftASharedInboxWithoutAWordIsPassedOver) {
+TEST_F(QueueCancellation, WaiterThatSilentlyLeftSharedSubscriptionIsSkipped) {
   FaultProxy proxy(server.url());
   Client holder(server.unix_url()), of_b(server.unix_url());
   Client shared(proxy.url(), {.name = "shared"});
@@ -226,7 +226,7 @@ TEST_F(QueueAndStops, WhoeverLeftASharedInboxWithoutAWordIsPassedOver) {
   others.request_stop();
 }
 
-TEST_F(QueueAndStops, AClaimThatIsRetriedWaitsNoLonger) {
+TEST_F(QueueCancellation, AClaimThatIsRetriedWaitsNoLonger) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   Client client(server.unix_url());
   std::stop_source source;

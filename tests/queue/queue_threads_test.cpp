@@ -13,9 +13,9 @@ namespace {
 
 using namespace testing_support;
 
-using QueueAndThreads = QueueFaults;
+using QueueThreads = QueueFaults;
 
-TEST_F(QueueAndThreads, ThatWantTwoLeasesInBothOrdersGoOnSinceTheirWaitsEnd) {
+TEST_F(QueueThreads, TimeoutsResolveOppositeLockOrderDeadlock) {
   Client client(server.unix_url());
   std::atomic<int> both{0}, gave_up{0};
   {
@@ -40,7 +40,7 @@ TEST_F(QueueAndThreads, ThatWantTwoLeasesInBothOrdersGoOnSinceTheirWaitsEnd) {
   }
 }
 
-TEST_F(QueueAndThreads, ThatShareOneConnectionAllGetTheirTurns) {
+TEST_F(QueueThreads, ThreadsSharingOneConnectionAllAcquire) {
   Client client(server.unix_url(), {.max_connections = 1});
   std::atomic<int> failed{0};
   Crew crew(32, [&](int) {
@@ -56,7 +56,7 @@ TEST_F(QueueAndThreads, ThatShareOneConnectionAllGetTheirTurns) {
 }
 
 // Out of three times it may go wrong twice: the machine may be too busy for 32 threads to be in time.
-TEST_F(QueueAndThreads, ThatShareOneConnectionAllHearThatItIsBusyInTime) {
+TEST_F(QueueThreads, ThreadsSharingOneConnectionAllGetBusyInTime) {
   raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
   Client client(server.unix_url(), {.max_connections = 1});
   int max_busy = 0, min_late = 32;
@@ -82,7 +82,7 @@ TEST_F(QueueAndThreads, ThatShareOneConnectionAllHearThatItIsBusyInTime) {
   expect_no_queue();
 }
 
-TEST_F(QueueAndThreads, WaitInsideAnOnLostCallback) {
+TEST_F(QueueThreads, OnLostCallbackMayWaitForLease) {
   Client client(server.unix_url());
   std::atomic<bool> got{false};
   Lease other = taken(client, "other");
@@ -98,7 +98,7 @@ TEST_F(QueueAndThreads, WaitInsideAnOnLostCallback) {
   EXPECT_TRUE(eventually([&] { return got.load(); }));
 }
 
-TEST_F(QueueAndThreads, WaitInsideAStopCallback) {
+TEST_F(QueueThreads, StopCallbackMayWaitForLease) {
   Client client(server.unix_url());
   std::atomic<bool> got{false};
   Lease other = taken(client, "other");
@@ -113,7 +113,7 @@ TEST_F(QueueAndThreads, WaitInsideAStopCallback) {
   EXPECT_TRUE(eventually([&] { return got.load(); }));
 }
 
-TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
+TEST_F(QueueThreads, ClientShutsDownImmediatelyAfterLastWaiter) {
   Client holder(server.unix_url());
   std::vector<Millis> took;
   for (int round = 0; round < 40; ++round) {
@@ -147,7 +147,7 @@ TEST_F(QueueAndThreads, AClientEndsAtOnceBehindItsLastWaiter) {
 
 // ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
-TEST_F(QueueAndThreads, AForkInTheMiddleOfAWaitLeavesTheParentWaitingAndTheChildAFreshStart) {
+TEST_F(QueueThreads, ForkDuringWaitKeepsParentWaitingAndResetsChild) {
   Client holder(server.unix_url());
   Client client(server.unix_url());
   Lease lease = taken(holder, key);

@@ -8,7 +8,7 @@ namespace {
 
 using namespace testing_support;
 
-class QueueUnread : public QueueTest {
+class QueueUnreadReplies : public QueueTest {
  protected:
   // From now on the newest connection receives nothing, and the server knows no script.
   void forget_and_withhold() {
@@ -23,7 +23,7 @@ class QueueUnread : public QueueTest {
   RedisStore far{parse_endpoint(proxy.url())};
 };
 
-TEST_F(QueueUnread, AWaiterThatLeavesGivesBackAGrantThatCrossed) {
+TEST_F(QueueUnreadReplies, LeavingWaiterReleasesRacingGrant) {
   hold();
   TestWaiter waiter(far, key, "waiter");
   waiter.subscribe();
@@ -35,7 +35,7 @@ TEST_F(QueueUnread, AWaiterThatLeavesGivesBackAGrantThatCrossed) {
   expect_free();
 }
 
-TEST_F(QueueUnread, ALeaseIsReleasedThoughNothingIsDoneInTheBackground) {
+TEST_F(QueueUnreadReplies, LeaseIsReleasedWithoutBackgroundWork) {
   ASSERT_EQ(far.release(key, "holder", ample()).outcome, ReleaseOutcome::not_held);
   hold();
   forget_and_withhold();
@@ -43,7 +43,7 @@ TEST_F(QueueUnread, ALeaseIsReleasedThoughNothingIsDoneInTheBackground) {
   expect_free();
 }
 
-TEST_F(QueueUnread, TheBackgroundWithdraws) {
+TEST_F(QueueUnreadReplies, BackgroundWithdrawalWorksWithoutReadingReply) {
   Backend& backend = *Engine::of(far)->renewals;
   const ReleaseRequest request{key, "holder", ReleaseKind::withdraw};
   const auto withdraw = [&](const Limits& limits) {

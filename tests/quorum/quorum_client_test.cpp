@@ -60,7 +60,7 @@ TEST_F(QuorumClient, TheFenceIsAboveTheFloorAndGrowsFromThere) {
   EXPECT_GT(second, first);
 }
 
-TEST_F(QuorumClient, FencesGrowWhicheverServersAnswer) {
+TEST_F(QuorumClient, FencesGrowWhicheverServersReply) {
   FencingToken last{0};
   for (std::size_t i = 0; i < 3 * servers.size(); ++i) {
     RedisServer &one = servers[i % servers.size()], &other = servers[(i + 2) % servers.size()];

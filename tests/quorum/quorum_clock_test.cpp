@@ -17,7 +17,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(QuorumClock, ALeaseIsPutBackAtServersWhoseClocksWereSetForward) {
+TEST(QuorumClock, LeaseIsRestoredAtServersWhoseClocksJumpedForward) {
   const ServersWithOwnClocks own_clocks;
   QuorumServers servers(3);
   Client client(servers.url(), without_quarantine());

@@ -101,13 +101,13 @@ void expect_no_cost(Client& client) {
   EXPECT_IN_TIME(median(faulty), 2 * median(well) + tolerance);
 }
 
-class QuorumInTrouble : public ::testing::TestWithParam<Fault> {
+class QuorumServerFaults : public ::testing::TestWithParam<Fault> {
  protected:
   QuorumServers servers;
   Client client{servers.url(), without_quarantine()};
 };
 
-TEST_P(QuorumInTrouble, AMinorityOfBadServersCostsNothingOnceItIsKnown) {
+TEST_P(QuorumServerFaults, KnownFaultyMinorityAddsNoDelay) {
   expect_cycle(client, "job");
   for (const std::size_t bad : {4U, 1U}) {
     GetParam().begin(servers[bad]);
@@ -116,7 +116,7 @@ TEST_P(QuorumInTrouble, AMinorityOfBadServersCostsNothingOnceItIsKnown) {
   }
 }
 
-TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
+TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes) {
   const Fault& fault = GetParam();
   expect_cycle(client, "job");
   for (const std::size_t bad : {0U, 2U, 3U}) fault.begin(servers[bad]);
@@ -146,12 +146,12 @@ TEST_P(QuorumInTrouble, AMajorityOfThemIsNamedWithItsReasonsAndServiceResumes) {
   EXPECT_TRUE(eventually([&] { return client.try_acquire("job", {.op_timeout = op_timeout}).lease().has_value(); }));
 }
 
-INSTANTIATE_TEST_SUITE_P(All, QuorumInTrouble, ::testing::ValuesIn(all_faults()),
+INSTANTIATE_TEST_SUITE_P(All, QuorumServerFaults, ::testing::ValuesIn(all_faults()),
                          [](const auto& each) { return each.param.name; });
 
 // Requests wait in the sockets of a hung server, and it executes them when it goes on. The ttl is so long that only a
 // release can end what they get.
-TEST(QuorumWithAHungServer, ItsLateRequestsLeaveNothingBehind) {
+TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
   QuorumServers servers;
   Client client(servers.url(), without_quarantine());
   const LeaseOptions options{.ttl = Millis(60'000), .op_timeout = Millis(60)};
@@ -192,7 +192,7 @@ Faults slow_link() {
   return faults;
 }
 
-TEST(QuorumOnSlowLinks, TwoSlowServersCostNothingAndThreeTheirDelay) {
+TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
   QuorumServers servers;
   std::vector<std::unique_ptr<FaultProxy>> links;
   std::vector<std::string> urls;
@@ -219,7 +219,7 @@ TEST(QuorumOnSlowLinks, TwoSlowServersCostNothingAndThreeTheirDelay) {
 }
 
 // Its reply decides, since another server has lost the lease.
-TEST(QuorumOnSlowLinks, AnAdoptedLeaseIsRenewedThoughTheAnswerThatDecidesIsSlow) {
+TEST(QuorumOnSlowLinks, AdoptedLeaseIsRenewedDespiteSlowDecidingReply) {
   QuorumServers servers(3);
   FaultProxy slow(servers[1].unix_url());
   const std::string url = quorum_of({servers[0].unix_url(), slow.url(), servers[2].unix_url()});

@@ -34,7 +34,7 @@ class QuorumGuard : public ::testing::Test {
   LeaseGuard guard{client, "job", {.ttl = ttl, .wait = Millis(10'000)}};
 };
 
-TEST_F(QuorumGuard, OutlastsServersThatRestartEmptyOneAfterAnother) {
+TEST_F(QuorumGuard, GuardSurvivesRollingEmptyRestarts) {
   const Deadline end = deadline_in(3 * ttl);
   for (std::size_t i = 0; i < 2 * servers.size() || LeaseClock::now() < end; ++i) {
     RedisServer& server = servers[i % servers.size()];
@@ -51,7 +51,7 @@ TEST_F(QuorumGuard, OutlastsServersThatRestartEmptyOneAfterAnother) {
   EXPECT_TRUE(eventually([&] { return servers.holding("job", "") == servers.size(); }));
 }
 
-TEST_F(QuorumGuard, SignalsTheLossAtItsDeadlineWhenAMajorityGoesAway) {
+TEST_F(QuorumGuard, GuardSignalsLossAtDeadlineWhenMajorityIsDown) {
   for (const std::size_t bad : {0U, 1U}) servers[bad].pause();
   servers[4].kill();
   Deadline deadline = guard.deadline();
@@ -68,7 +68,7 @@ TEST_F(QuorumGuard, SignalsTheLossAtItsDeadlineWhenAMajorityGoesAway) {
   for (const std::size_t bad : {0U, 1U}) servers[bad].resume();
 }
 
-TEST_F(QuorumGuard, IsNotPutBackAfterBreakLease) {
+TEST_F(QuorumGuard, BrokenLeaseIsNotRestored) {
   ASSERT_TRUE(eventually([&] { return all_hold_it(); }));
   Client other(servers.url(), without_quarantine());
   const Result<bool> broken = other.break_lease("job");
@@ -79,7 +79,7 @@ TEST_F(QuorumGuard, IsNotPutBackAfterBreakLease) {
   expect_it_stays_gone();
 }
 
-TEST_F(QuorumGuard, IsLostWhenAMajorityForgetsItAndIsNotPutBack) {
+TEST_F(QuorumGuard, LeaseForgottenByMajorityIsLostAndNotRestored) {
   // After the first renewals all five can be asked at once.
   const Deadline first = guard.deadline();
   ASSERT_TRUE(eventually([&] { return guard.deadline() > first + ttl / 2 && all_hold_it(); }, 2 * ttl));
@@ -90,7 +90,7 @@ TEST_F(QuorumGuard, IsLostWhenAMajorityForgetsItAndIsNotPutBack) {
 }
 
 // Each request of the waiter leaves a newer fence at the server that was flushed.
-TEST_F(QuorumGuard, IsPutBackThoughAnotherWaitsForIt) {
+TEST_F(QuorumGuard, LeaseIsRestoredDespiteWaiter) {
   ASSERT_TRUE(eventually([&] { return all_hold_it(); }, 2 * ttl));
   std::stop_source stop;
   std::jthread waiter([&] {
@@ -110,7 +110,7 @@ TEST_F(QuorumGuard, IsPutBackThoughAnotherWaitsForIt) {
   stop.request_stop();
 }
 
-TEST(QuorumGuardAtABareMajority, IsPutBackByTheFirstRenewal) {
+TEST(QuorumBareMajorityGuard, FirstRenewalRestoresLeaseHeldAtBareMajority) {
   QuorumServers servers(3);
   RawClient last(servers[2].unix_url());
   last.set("job", "another");
@@ -123,7 +123,7 @@ TEST(QuorumGuardAtABareMajority, IsPutBackByTheFirstRenewal) {
   EXPECT_IN_TIME(watch.elapsed(), ttl * 5 / 9);
 }
 
-TEST(QuorumGuardOfAnotherClient, IsPutBack) {
+TEST(QuorumGuardOfAnotherClient, GuardOfAnotherClientRestoresLease) {
   QuorumServers servers;
   Client first(servers.url(), without_quarantine());
   Client second(servers.url(), without_quarantine());
@@ -138,7 +138,7 @@ TEST(QuorumGuardOfAnotherClient, IsPutBack) {
   EXPECT_TRUE(guard.held());
 }
 
-TEST_F(QuorumGuard, AReleaseIsFinalThoughARenewalIsOnItsWay) {
+TEST_F(QuorumGuard, ReleaseIsFinalDespitePendingRenewal) {
   for (int i = 0; i < 100; ++i) {
     const std::string key = "short-" + std::to_string(i);
     std::optional<LeaseGuard> brief;

@@ -53,7 +53,7 @@ TEST(QuorumLimits, OnlyLeasesThatMayBeHeldAreRemembered) {
 }
 
 // The withdrawal of an earlier request may arrive when the next one has been granted.
-TEST(QuorumLimits, AWaiterAsksWithAFreshTokenEachTime) {
+TEST(QuorumLimits, WaiterUsesFreshTokenForEachRequest) {
   QuorumServers servers(3);
   QuorumStore store(servers.endpoints(), Millis(0));
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("another's", Millis(10'000)), soon())));

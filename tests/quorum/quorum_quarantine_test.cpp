@@ -16,7 +16,7 @@ namespace {
 const ClientOptions quarantine_of_2s{.quarantine = Millis(2'000)};
 constexpr Millis longest_ttl{2'000};
 
-TEST(QuorumQuarantine, AServerThatHasRestartedGrantsNothingForThatLongAndSaysSo) {
+TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
   QuorumServers servers;
   Client client(servers.url(), quarantine_of_2s);
   ASSERT_EQ(failure_of(client.acquire("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
@@ -53,7 +53,7 @@ TEST(QuorumQuarantine, AServerThatHasRestartedGrantsNothingForThatLongAndSaysSo)
   EXPECT_GE(again.elapsed(), Millis(2'000));
 }
 
-TEST(QuorumQuarantine, ALongerTtlIsRefusedAtOnce) {
+TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
   QuorumServers servers(3);
   Client client(servers.url(), quarantine_of_2s);
   const std::string failure = failure_of(client.try_acquire("job", {.ttl = longest_ttl + Millis(1)}));
@@ -94,7 +94,7 @@ TEST(QuorumQuarantine, ARestartThatSwitchesSyncingOnMayHaveForgotten) {
 }
 
 // The clock of the first server was set forward after its restart, so it says that it has been up for long.
-class QuorumServerWithAWrongAge : public ::testing::Test {
+class QuorumWrongUptime : public ::testing::Test {
  protected:
   void SetUp() override {
     engine.calls = std::make_unique<detail::QuorumBackend>(engine.call_loop, quorum, detail::NodeConfig(), "quorum");
@@ -119,12 +119,12 @@ class QuorumServerWithAWrongAge : public ::testing::Test {
   detail::Engine engine;
 };
 
-TEST_F(QuorumServerWithAWrongAge, CannotHaveRestartedLongAgoIfItHasJustAnswered) {
+TEST_F(QuorumWrongUptime, RecentReplyOverridesWrongUptimeAfterRestart) {
   call_all();
   EXPECT_TRUE(quarantined_after_a_restart());
 }
 
-TEST_F(QuorumServerWithAWrongAge, MayHaveRestartedSinceAnAnswerThatIsReadMuchLater) {
+TEST_F(QuorumWrongUptime, ServerMayHaveRestartedSinceReplyThatIsReadLate) {
   servers[0].pause();
   const std::jthread later([&] {
     std::this_thread::sleep_for(2 * quarantine);
@@ -135,7 +135,7 @@ TEST_F(QuorumServerWithAWrongAge, MayHaveRestartedSinceAnAnswerThatIsReadMuchLat
 }
 
 // Two of three servers have the lease, and one of them loses its data.
-class QuorumLeaseAtABareMajority : public ::testing::Test {
+class QuorumBareMajorityLease : public ::testing::Test {
  protected:
   void SetUp() override {
     RawClient(servers[2].unix_url()).set("job", "another");
@@ -148,7 +148,7 @@ class QuorumLeaseAtABareMajority : public ::testing::Test {
   Client client{servers.url(), {.quarantine = ttl}};
 };
 
-TEST_F(QuorumLeaseAtABareMajority, IsRenewedAfterARestartWithoutItsData) {
+TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterEmptyRestart) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
@@ -157,7 +157,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsRenewedAfterARestartWithoutItsData) {
 }
 
 // An old copy of the data, in which a former holder has the lease.
-TEST_F(QuorumLeaseAtABareMajority, IsRenewedAfterARestartWithOldData) {
+TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterRestartWithStaleData) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
@@ -166,7 +166,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsRenewedAfterARestartWithOldData) {
   EXPECT_TRUE(eventually([&] { return lease->renew() == RenewOutcome::renewed; }, ttl));
 }
 
-TEST_F(QuorumLeaseAtABareMajority, IsReleasedAfterARestartWithoutItsData) {
+TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterEmptyRestart) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
@@ -175,7 +175,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsReleasedAfterARestartWithoutItsData) {
 }
 
 // redlease renew and release, and guards with a min_hold, renew so. It does not put the lease back.
-TEST_F(QuorumLeaseAtABareMajority, IsNotLostForAClientThatAdoptsIt) {
+TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   Lease adopted = client.adopt("job", lease->token(), {.ttl = ttl});
@@ -185,7 +185,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsNotLostForAClientThatAdoptsIt) {
 }
 
 // The server that has it answers last.
-TEST_F(QuorumLeaseAtABareMajority, IsReleasedAfterRestartsOfAMajority) {
+TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterMajorityRestarts) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 2U}) servers[i].restart();
@@ -198,7 +198,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsReleasedAfterRestartsOfAMajority) {
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
 }
 
-TEST_F(QuorumLeaseAtABareMajority, IsNotCalledLostIfTheServerThatHasItHangs) {
+TEST_F(QuorumBareMajorityLease, LeaseIsNotReportedLostIfItsServerHangs) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 2U}) servers[i].restart();
@@ -208,14 +208,14 @@ TEST_F(QuorumLeaseAtABareMajority, IsNotCalledLostIfTheServerThatHasItHangs) {
   servers[1].resume();
 }
 
-TEST_F(QuorumLeaseAtABareMajority, IsRenewedAfterRestartsOfAMajority) {
+TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterMajorityRestarts) {
   auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 1U}) servers[i].restart();
   EXPECT_TRUE(eventually([&] { return lease->renew() == RenewOutcome::renewed; }, ttl));
 }
 
-TEST_F(QuorumLeaseAtABareMajority, IsKeptByItsGuardAfterARestartWithoutItsData) {
+TEST_F(QuorumBareMajorityLease, GuardKeepsLeaseAfterEmptyRestart) {
   LeaseGuard guard(client, "job", {.ttl = ttl, .wait = Millis(20'000)});
   const auto ends_later = [&, before = guard.deadline()](int times) {
     return eventually([&] { return guard.deadline() > before + times * ttl / 4 || !guard.held(); }, 2 * ttl);
@@ -226,7 +226,7 @@ TEST_F(QuorumLeaseAtABareMajority, IsKeptByItsGuardAfterARestartWithoutItsData) 
   EXPECT_TRUE(guard.held());
 }
 
-TEST(QuorumQuarantine, AUserWithoutInfoIsToldSo) {
+TEST(QuorumQuarantine, MissingInfoPermissionIsReported) {
   QuorumServers servers(3);
   std::vector<std::string> urls;
   for (std::size_t i = 0; i < 3; ++i) {

@@ -62,13 +62,13 @@ class QuorumBatchLateRefusal : public ::testing::Test {
   std::future<RenewOutcome> late;
 };
 
-TEST_F(QuorumBatchLateRefusal, TakesBackWhatAMinorityStillHas) {
+TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsLeaseFromMinority) {
   refusal_arrives();
   EXPECT_TRUE(eventually([&] { return servers.holding("job", "mine") == 0; }));
 }
 
 // The late refusal no longer counts: a later renewal has kept the lease.
-TEST_F(QuorumBatchLateRefusal, TakesNothingBackAfterALaterRenewal) {
+TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
   servers_have("mine", "mine");
   ASSERT_EQ(renew_in_background(store), RenewOutcome::renewed);
   refusal_arrives();

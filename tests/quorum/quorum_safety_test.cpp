@@ -26,7 +26,7 @@ bool is_usual_in_a_quorum(const std::string& violation) {
   return violation.ends_with("which did not hold it") || std::regex_search(violation, same_fence);
 }
 
-class QuorumContest : public ::testing::Test {
+class QuorumContention : public ::testing::Test {
  protected:
   Contest start() {
     config.ttl = Millis(900);
@@ -83,7 +83,7 @@ class QuorumContest : public ::testing::Test {
   ContestConfig config;
 };
 
-TEST_F(QuorumContest, UndisturbedEachServerSeesOneHolderAfterAnother) {
+TEST_F(QuorumContention, EachServerSeesOneHolderAtATimeWithoutFaults) {
   Contest contest = start();
   eventually([&] { return board.min_done(contenders) >= 50 || contest.anyone_ended(); }, Millis(15'000));
   expect_exclusion(contest);
@@ -97,14 +97,14 @@ TEST_F(QuorumContest, UndisturbedEachServerSeesOneHolderAfterAnother) {
   }
 }
 
-TEST_F(QuorumContest, ThereIsOneHolderThoughServersHangInTurns) {
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingHangs) {
   Contest contest = start();
   storm(
       contest, [](RedisServer& s) { s.pause(); }, [](RedisServer& s) { s.resume(); });
   expect_exclusion(contest);
 }
 
-TEST_F(QuorumContest, ThereIsOneHolderThoughServersRestartInTurns) {
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingRestarts) {
   Contest contest = start();
   storm(
       contest, [](RedisServer& s) { s.shut_down(); }, [](RedisServer& s) { s.restart_with_data(); });
@@ -112,7 +112,7 @@ TEST_F(QuorumContest, ThereIsOneHolderThoughServersRestartInTurns) {
 }
 
 // What they forget is protected by the quarantine, as long as no majority is in it.
-TEST_F(QuorumContest, ThereIsOneHolderThoughServersRestartEmptyInTurns) {
+TEST_F(QuorumContention, MutualExclusionSurvivesRollingEmptyRestarts) {
   config.quarantine = Millis(1'000);
   std::this_thread::sleep_for(config.quarantine);
   Contest contest = start();

@@ -63,7 +63,7 @@ TEST_F(QuorumSplit, ClientsThatReachDifferentMajoritiesExcludeEachOther) {
   }
 }
 
-TEST_F(QuorumSplit, AHolderThatReachesOnlyAMinorityIsToldBeforeAnotherGetsTheLease) {
+TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
   LeaseGuard guard(here.client(), "job", {.ttl = 1'500ms, .wait = 10s});
   std::atomic<Deadline> stopped_at{Deadline::max()};
   const std::stop_callback on_stop(guard.stop_token(), [&] { stopped_at = LeaseClock::now(); });

@@ -13,7 +13,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-TEST(QuorumOverTls, GrantsRenewsAndReleases) {
+TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
   const std::array<testing_support::TlsRedisServer, 3> servers{};
   const TempDir dir;
   ClientOptions options = without_quarantine();

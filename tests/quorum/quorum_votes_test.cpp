@@ -75,7 +75,7 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected) {
   ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire("job")).empty(); })) << "the other two suffice";
 }
 
-class QuorumVotesOfUrls : public ::testing::Test {
+class QuorumUrlVotes : public ::testing::Test {
  protected:
   // Returns what closes the connection.
   std::stop_token connect(std::size_t url, const std::string& run_id) {
@@ -87,7 +87,7 @@ class QuorumVotesOfUrls : public ::testing::Test {
   detail::QuorumNodes nodes{std::vector<Endpoint>(5), Millis(1'000)};
 };
 
-TEST_F(QuorumVotesOfUrls, OneServerGetsNoVoteBackWhileItsUrlsAreLookedAtAgain) {
+TEST_F(QuorumUrlVotes, DuplicateServerRegainsNoVoteDuringRecheck) {
   for (const std::size_t url : {0U, 1U}) connect(url, "a");
   ASSERT_FALSE(votes(0) || votes(1));
   nodes.recheck_twins(now);
@@ -95,7 +95,7 @@ TEST_F(QuorumVotesOfUrls, OneServerGetsNoVoteBackWhileItsUrlsAreLookedAtAgain) {
   EXPECT_FALSE(votes(0) || votes(1));
 }
 
-TEST_F(QuorumVotesOfUrls, AUrlThatLeadsNowhereBarsNoOther) {
+TEST_F(QuorumUrlVotes, UnreachableUrlDisqualifiesNoOther) {
   connect(1, "a");
   const std::stop_token former = connect(0, "a");
   ASSERT_FALSE(votes(1));
@@ -104,14 +104,14 @@ TEST_F(QuorumVotesOfUrls, AUrlThatLeadsNowhereBarsNoOther) {
   EXPECT_TRUE(former.stop_requested()) << "the server would have two votes";
 }
 
-TEST_F(QuorumVotesOfUrls, TwoOfThreeUrlsOfOneServerHaveNoVoteOnceTheThirdIsCorrected) {
+TEST_F(QuorumUrlVotes, TwoOfThreeUrlsOfOneServerHaveNoVoteOnceTheThirdIsCorrected) {
   for (const std::size_t url : {1U, 2U, 0U}) connect(url, "a");
   connect(0, "b");
   EXPECT_TRUE(votes(0));
   EXPECT_FALSE(votes(1) || votes(2));
 }
 
-TEST_F(QuorumVotesOfUrls, ACorrectedUrlIsInNoQuarantine) {
+TEST_F(QuorumUrlVotes, CorrectedUrlIsNotQuarantined) {
   for (const std::size_t url : {0U, 1U}) connect(url, "a");
   connect(0, "b");
   EXPECT_FALSE(nodes.quarantined(0, now));

@@ -19,7 +19,7 @@ void expect_violation(const std::vector<AofCommand>& commands, const std::string
   EXPECT_NE(violations[0].find(what), std::string::npos) << violations[0];
 }
 
-TEST(HistoryJudge, AcceptsAndCountsWhatIsRight) {
+TEST(AofHistoryChecker, CheckerAcceptsAndCountsValidHistory) {
   const History history = judge({{"SELECT", "0"},
                                  {"MULTI"},
                                  {"SET", "k:{k}lease:meta", "5 a 1 host:1 ", "PXAT", "9000"},
@@ -38,16 +38,16 @@ TEST(HistoryJudge, AcceptsAndCountsWhatIsRight) {
   EXPECT_EQ(history.writes, 1U);
 }
 
-TEST(HistoryJudge, AfterAFlushTheLeaseIsFree) {
+TEST(AofHistoryChecker, AfterAFlushTheLeaseIsFree) {
   EXPECT_EQ(judge({grant_a, {"FLUSHALL"}, grant_b}, "k").violations, std::vector<std::string>{});
   expect_violation({grant_a, {"FLUSHALL"}, grant_b, grant_a}, "granted to a while b held it");
 }
 
-TEST(HistoryJudge, SeesAGrantWhileAnotherHoldsIt) {
+TEST(AofHistoryChecker, CheckerDetectsGrantOfHeldLease) {
   expect_violation({grant_a, grant_b}, "granted to b while a held it");
 }
 
-TEST(HistoryJudge, AcceptsAHandOverToTheFirstInTheQueueAlone) {
+TEST(AofHistoryChecker, CheckerAcceptsHandOverOnlyToFirstWaiter) {
   const std::string queue = "k:{k}lease:queue";
   const std::vector<AofCommand> waiting{grant_a,
                                         {"ZADD", queue, "NX", "7", "b 30 9 0 - host:1 "},
@@ -68,18 +68,18 @@ TEST(HistoryJudge, AcceptsAHandOverToTheFirstInTheQueueAlone) {
   expect_violation({{"ZPOPMIN", queue}}, "an empty queue");
 }
 
-TEST(HistoryJudge, SeesALeaseWithoutAnExpiry) {
+TEST(AofHistoryChecker, CheckerDetectsLeaseWithoutExpiry) {
   expect_violation({{"SET", "k", "a"}}, "without an expiry");
   expect_violation({grant_a, {"PERSIST", "k"}}, "changed by PERSIST");
 }
 
-TEST(HistoryJudge, SeesARenewalThatRevivesOrShortens) {
+TEST(AofHistoryChecker, CheckerDetectsRenewalThatRevivesOrShortens) {
   expect_violation({{"PEXPIREAT", "k", "1000"}}, "revived");
   expect_violation({grant_a, {"PEXPIREAT", "k", "999"}}, "shortened it by 1 ms");
   expect_violation({grant_a, {"PEXPIREAT", "k", "999"}, {"DEL", "k"}}, "shortened it by 1 ms");
 }
 
-TEST(HistoryJudge, AcceptsOneShorteningByAReleaseBeforeItsMinimumAndNothingBehindIt) {
+TEST(AofHistoryChecker, CheckerAcceptsEarlyReleaseButNoLaterRenewal) {
   auto history = fence_5;
   const AofCommand mark{"SET", "k:{k}lease:meta", "5 a 1-host:1 ", "KEEPTTL"};
   history.insert(history.end(), {grant_a, {"PEXPIREAT", "k", "700"}, mark});
@@ -92,7 +92,7 @@ TEST(HistoryJudge, AcceptsOneShorteningByAReleaseBeforeItsMinimumAndNothingBehin
   expect_violation(history, "which did not hold it");
 }
 
-TEST(HistoryJudge, SeesAFenceThatDoesNotGrowOrIsAnothers) {
+TEST(AofHistoryChecker, CheckerDetectsNonIncreasingOrMismatchedFence) {
   auto history = fence_5;
   history.insert(history.end(), {grant_a, {"DEL", "k"}});
   history.push_back({"SET", "k:{k}lease:meta", "5 b 1 host:1 ", "PXAT", "9000"});
@@ -102,7 +102,7 @@ TEST(HistoryJudge, SeesAFenceThatDoesNotGrowOrIsAnothers) {
   expect_violation(history, "the fence of a came with the token b");
 }
 
-TEST(HistoryJudge, SeesAStaleWriteAndAFenceOfTwo) {
+TEST(AofHistoryChecker, CheckerDetectsStaleWriteAndSharedFence) {
   const AofCommand write{"HSET", "r", "fence", "5", "value", "a"};
   expect_violation({write, {"HSET", "r", "fence", "4", "value", "b"}}, "fence 4 after 5");
   expect_violation({write, {"HSET", "r", "fence", "5", "value", "b"}}, "two tokens");

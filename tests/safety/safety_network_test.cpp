@@ -37,7 +37,7 @@ Faults random_faults(std::minstd_rand& random) {
   return faults;
 }
 
-TEST(SafetyOnABadNetwork, CutAtAnyByteNobodyMeetsInsideAndNothingIsLeftBehind) {
+TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   const unsigned start = seed();
   SCOPED_TRACE("REDLEASE_TEST_SEED=" + std::to_string(start));
   std::minstd_rand random(start);

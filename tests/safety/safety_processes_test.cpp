@@ -86,7 +86,7 @@ class SafetyAmongProcesses : public ::testing::Test {
   int kills{0};
 };
 
-TEST_F(SafetyAmongProcesses, UndisturbedTheyNeverMeetInside) {
+TEST_F(SafetyAmongProcesses, ProcessesExcludeEachOtherWithoutFaults) {
   config.ttl = Millis(30'000);
   config.op_timeout = Millis(5'000);
   config.resource = "ledger";
@@ -100,7 +100,7 @@ TEST_F(SafetyAmongProcesses, UndisturbedTheyNeverMeetInside) {
   EXPECT_EQ(history.writes, history.grants);
 }
 
-TEST_F(SafetyAmongProcesses, PausedAndKilledInsideOnlyTheTimeIsLostAndTheFenceRefusesTheStale) {
+TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
   config.resource = "ledger";
   Contest contest = start(contenders);
   storm(contest, sections);
@@ -120,7 +120,7 @@ TEST_F(SafetyAmongProcesses, PlainSetNxPxClientsAreExcludedAndExclude) {
   EXPECT_GT(history.grants, history.ours);
 }
 
-TEST_F(SafetyAmongProcesses, PlainClientsAndOursPausedAndKilledInsideStillExcludeEachOther) {
+TEST_F(SafetyAmongProcesses, PlainLocksAndLeasesExcludeEachOtherDespitePausesAndKills) {
   Contest contest = start(contenders / 2);
   storm(contest, sections / 2);
   expect_exclusion(contest);

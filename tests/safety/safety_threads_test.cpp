@@ -27,7 +27,7 @@ void run_threads(const std::function<void(int)>& fn) {
 // Long, so that no load of the machine is taken for a fault of the library.
 const LeaseOptions long_timeout{.ttl = Millis(60'000), .op_timeout = Millis(20'000)};
 
-TEST(SafetyAmongThreads, OnKeysOfTheirOwnEveryCycleOfEveryThreadSucceeds) {
+TEST(SafetyAmongThreads, ThreadsOnSeparateKeysAlwaysSucceed) {
   const int in_all = sanitized ? 8'000 : 100'000, cycles = in_all / threads;
   RedisServer server;
   Client client(server.unix_url());
@@ -52,7 +52,7 @@ TEST(SafetyAmongThreads, OnKeysOfTheirOwnEveryCycleOfEveryThreadSucceeds) {
   EXPECT_EQ(raw.keys("own:?").size() + raw.keys("own:??").size(), 0U);
 }
 
-TEST(SafetyAmongThreads, OnOneKeyThereIsOneHolderAtATimeAndNobodyIsLeftOut) {
+TEST(SafetyAmongThreads, ThreadsOnOneKeyExcludeEachOtherWithoutStarvation) {
   const int cycles = sections / 2;
   RedisServer server;
   ClientOptions few;

@@ -46,7 +46,7 @@ class ServerClock : public ::testing::Test {
   Client holder_{url_, without_quarantine()}, other_{url_, without_quarantine()};
 };
 
-TEST_F(ServerClock, SetForwardAnotherGetsTheLeaseTooWithAHigherFence) {
+TEST_F(ServerClock, ForwardClockJumpAllowsSecondHolderWithHigherFence) {
   Lease lease = acquire(holder());
   set(0, 2min);
   const Lease next = acquire(other());
@@ -57,7 +57,7 @@ TEST_F(ServerClock, SetForwardAnotherGetsTheLeaseTooWithAHigherFence) {
   EXPECT_TRUE(next.held());
 }
 
-TEST_F(ServerClock, SetBackTheLeaseLastsLongerAndTheNextFenceIsHigher) {
+TEST_F(ServerClock, BackwardClockJumpExtendsLeaseAndFenceStillGrows) {
   set(0, 2min);
   Lease lease = acquire(holder());
   set(0, 0min);
@@ -67,7 +67,7 @@ TEST_F(ServerClock, SetBackTheLeaseLastsLongerAndTheNextFenceIsHigher) {
   EXPECT_GT(acquire(other()).fencing_token(), lease.fencing_token());
 }
 
-TEST_F(ServerClock, SetBackAndWithoutItsDataTheNextFenceIsLowerUnlessAFloorIsGiven) {
+TEST_F(ServerClock, BackwardClockJumpWithDataLossLowersFenceWithoutFloor) {
   set(0, 2min);
   const FencingToken seen = acquire(holder()).fencing_token().value();
   set(0, 0min);
@@ -81,14 +81,14 @@ class QuorumServerClocks : public ServerClock {
   QuorumServerClocks() : ServerClock(3) {}
 };
 
-TEST_F(QuorumServerClocks, SetForwardAtOneServerTheLeaseIsStillHeldByOne) {
+TEST_F(QuorumServerClocks, ForwardClockJumpAtOneServerKeepsMutualExclusion) {
   Lease lease = acquire_everywhere();
   set(0, 2min);
   EXPECT_EQ(other().try_acquire("job", {.op_timeout = 5s}).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
-TEST_F(QuorumServerClocks, SetForwardAtAMajorityAnotherGetsTheLeaseTooWithAHigherFence) {
+TEST_F(QuorumServerClocks, ForwardJumpAtMajorityAllowsSecondHolderWithHigherFence) {
   Lease lease = acquire_everywhere();
   set(0, 2min);
   set(1, 2min);
@@ -98,7 +98,7 @@ TEST_F(QuorumServerClocks, SetForwardAtAMajorityAnotherGetsTheLeaseTooWithAHighe
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
 }
 
-TEST_F(QuorumServerClocks, SetBackTheLeaseLastsLonger) {
+TEST_F(QuorumServerClocks, BackwardClockJumpExtendsLease) {
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 2min);
   Lease lease = acquire_everywhere();
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 0min);

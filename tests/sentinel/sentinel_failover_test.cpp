@@ -36,7 +36,7 @@ class Failover : public ::testing::Test {
   const std::string key = fresh_key();
 };
 
-TEST_F(Failover, InGoodOrderIsFollowedAtOnceAndALeaseGoesWithIt) {
+TEST_F(Failover, GracefulFailoverIsFollowedImmediatelyAndKeepsLease) {
   Client client(group.url());
   LeaseGuard guard(client, key, {.ttl = 10s});
   const FencingToken fence = guard.fencing_token();
@@ -57,7 +57,7 @@ TEST_F(Failover, InGoodOrderIsFollowedAtOnceAndALeaseGoesWithIt) {
   EXPECT_GT(fence_of(taken(client, key)), static_cast<std::uint64_t>(fence));
 }
 
-TEST_F(Failover, AfterADeathServiceIsBackWithinASecond) {
+TEST_F(Failover, ServiceResumesWithinASecondAfterPrimaryCrash) {
   Client client(group.url());
   LeaseGuard guard(client, key, {.ttl = 15s});
   for (const std::size_t i : {0U, 1U, 2U}) {  // the primary may reply before it writes to its replicas
@@ -75,7 +75,7 @@ TEST_F(Failover, AfterADeathServiceIsBackWithinASecond) {
 }
 
 // When it resumes, it acts as the primary until a sentinel makes it a replica.
-TEST_F(Failover, AHungPrimaryIsLeftAndNeverUsedAgain) {
+TEST_F(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
   Client client(group.url());
   Lease before = taken(client, key, {.ttl = 60s});
   const std::size_t former = group.primary();
@@ -95,7 +95,7 @@ TEST_F(Failover, AHungPrimaryIsLeftAndNeverUsedAgain) {
   }
 }
 
-TEST_F(Failover, WhoWaitsHasHisTurnAtTheNewPrimary) {
+TEST_F(Failover, WaiterIsServedAtNewPrimary) {
   Client holder(group.url()), client(group.url());
   Lease lease = taken(holder, key, {.ttl = 60s});
   std::atomic<int> turns{0};

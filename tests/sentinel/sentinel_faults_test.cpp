@@ -36,7 +36,7 @@ std::string url_of(const std::vector<std::uint16_t>& ports, const std::string& n
   return "redis+sentinel://" + hosts + "/" + name;
 }
 
-TEST(SentinelTrouble, AHungAndAMissingSentinelDelayNobody) {
+TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
   RedisServer primary;
   const PretendedSentinel well(primary.port());
   const ScriptedServer hung([](const auto&) { return std::string(); });
@@ -47,7 +47,7 @@ TEST(SentinelTrouble, AHungAndAMissingSentinelDelayNobody) {
   EXPECT_IN_TIME(watch.elapsed(), 500ms);
 }
 
-TEST(SentinelTrouble, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
+TEST(SentinelFaults, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
   RedisServer primary;
   auto sentinel = std::make_unique<PretendedSentinel>(primary.port());
   Client client(url_of({sentinel->server.port()}));
@@ -58,7 +58,7 @@ TEST(SentinelTrouble, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
-TEST(SentinelTrouble, WithoutAnySentinelTheErrorNamesThemAll) {
+TEST(SentinelFaults, WithoutAnySentinelTheErrorNamesThemAll) {
   const ClosedPort one, other;
   Client client(url_of({one.port(), other.port()}));
   const Error error = error_of(client.try_acquire("job"));
@@ -68,7 +68,7 @@ TEST(SentinelTrouble, WithoutAnySentinelTheErrorNamesThemAll) {
   std::cout << error.detail << '\n';
 }
 
-TEST(SentinelTrouble, AWaitGoesOnIfOneOfThemMayComeBack) {
+TEST(SentinelFaults, WaitContinuesIfOneSentinelMayRecover) {
   const ScriptedServer denies([](const auto&) { return "-NOAUTH Authentication required.\r\n"; });
   const ClosedPort closed;
   Client client(url_of({denies.port(), closed.port()}));
@@ -77,7 +77,7 @@ TEST(SentinelTrouble, AWaitGoesOnIfOneOfThemMayComeBack) {
   EXPECT_GE(watch.elapsed(), 200ms);
 }
 
-TEST(SentinelTrouble, ANameThatNobodyWatchesIsToldSo) {
+TEST(SentinelFaults, UnmonitoredPrimaryNameIsReported) {
   const PretendedSentinel ignorant(0);
   Client client(url_of({ignorant.server.port()}, "other"));
   const Error error = error_of(client.try_acquire("job"));
@@ -85,7 +85,7 @@ TEST(SentinelTrouble, ANameThatNobodyWatchesIsToldSo) {
   EXPECT_TRUE(contains(error.detail, "\"other\"")) << error.detail;
 }
 
-TEST(SentinelTrouble, TheHigherEpochIsBelievedWhoeverAnswersFirst) {
+TEST(SentinelFaults, HigherEpochWinsRegardlessOfReplyOrder) {
   RedisServer former, primary;
   for (const bool cut_off_is_first : {true, false}) {
     PretendedSentinel cut_off(cut_off_is_first ? former.port() : 0, 3);
@@ -104,7 +104,7 @@ TEST(SentinelTrouble, TheHigherEpochIsBelievedWhoeverAnswersFirst) {
 }
 
 // That sentinel may be the only one that is cut off from the others, and name a former primary.
-TEST(SentinelTrouble, ANewProcessDoesNotBelieveTheFirstSentinelBeforeOthersHadTimeToAnswer) {
+TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   RedisServer primary;
   const PretendedSentinel nearest(primary.port());
   const ScriptedServer silent([](const auto&) { return std::string(); });
@@ -119,7 +119,7 @@ TEST(SentinelTrouble, ANewProcessDoesNotBelieveTheFirstSentinelBeforeOthersHadTi
   EXPECT_IN_TIME(fastest, 500ms);
 }
 
-TEST(SentinelTrouble, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
+TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   RedisServer primary;
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(primary.port())});
   PretendedSentinel sentinel(replica.port());
@@ -138,7 +138,7 @@ TEST(SentinelTrouble, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
 }
 
 // What `REPLICAOF` does by hand: the connections stay open.
-TEST(SentinelTrouble, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
+TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
   RedisServer former, next;
   PretendedSentinel sentinel(former.port());
   Client client(url_of({sentinel.server.port()}));
@@ -154,7 +154,7 @@ TEST(SentinelTrouble, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
   EXPECT_TRUE(guard.held());
 }
 
-TEST(SentinelTrouble, SentinelsHaveALoginOfTheirOwn) {
+TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
   const SentinelGroup::Lines lines{.data = {"requirepass data-" + secret, "masterauth data-" + secret},
                                    .sentinel = {"requirepass " + secret, "sentinel auth-pass mymaster data-" + secret}};
   RedisServer primary(lines.data);
@@ -172,7 +172,7 @@ TEST(SentinelTrouble, SentinelsHaveALoginOfTheirOwn) {
 
 // ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
-TEST(SentinelTrouble, AForkedChildAsksForItself) {
+TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
   RedisServer primary;
   const PretendedSentinel sentinel(primary.port());
   const auto ends = run_children(1, [&](int) {

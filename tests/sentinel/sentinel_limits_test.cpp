@@ -35,7 +35,7 @@ class SentinelLimits : public ::testing::Test {
   const std::string key = fresh_key();
 };
 
-TEST_F(SentinelLimits, AnotherGetsTheLeaseIfThePrimaryRestartsWithoutItsDataBeforeItIsReplaced) {
+TEST_F(SentinelLimits, EmptyPrimaryRestartBeforeFailoverAllowsSecondHolder) {
   for (std::size_t i = 0; i < 3; ++i) {  // a restart takes long on a busy machine
     RawClient(group.sentinel(i).unix_url())
         .command({"SENTINEL", "SET", "mymaster", "down-after-milliseconds", "60000"});
@@ -47,7 +47,7 @@ TEST_F(SentinelLimits, AnotherGetsTheLeaseIfThePrimaryRestartsWithoutItsDataBefo
   EXPECT_GT(next.fencing_token(), lease.fencing_token());
 }
 
-TEST_F(SentinelLimits, AnotherGetsTheLeaseIfTheClockOfTheNewPrimaryIsAhead) {
+TEST_F(SentinelLimits, ClockAheadAtNewPrimaryAllowsSecondHolder) {
   const Lease lease = acquire(1);
   const std::size_t former = group.primary();
   WallClock(group.server(1 - former).dir()).set_ahead(2min);
@@ -58,7 +58,7 @@ TEST_F(SentinelLimits, AnotherGetsTheLeaseIfTheClockOfTheNewPrimaryIsAhead) {
 }
 
 // This client's only sentinel is away, so it does not learn of the failover.
-TEST_F(SentinelLimits, AnotherGetsTheLeaseIfThePrimaryIsCutOffTogetherWithAClient) {
+TEST_F(SentinelLimits, PrimaryPartitionedWithClientAllowsSecondHolder) {
   const std::size_t former = group.primary();
   const std::string port = std::to_string(group.sentinel(0).port());
   Client cut_off("redis+sentinel://127.0.0.1:" + port + "/mymaster");

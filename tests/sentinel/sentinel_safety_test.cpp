@@ -21,7 +21,7 @@ int failovers() {
 }
 
 // With acks on every replica, whichever is promoted knows the holder.
-TEST(SentinelContest, ThroughFailoversThereIsOneHolderIfAllReplicasAcknowledge) {
+TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledge) {
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
   const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
   Board board;

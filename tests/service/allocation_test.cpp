@@ -80,7 +80,7 @@ void expect_none_ever(const std::string& url, const ClientOptions& options = {})
   expect_none(client, "after a thousand cycles");
 }
 
-TEST(Allocation, IsCounted) {
+TEST(Allocation, AllocationsAreCounted) {
   EXPECT_EQ(allocations_of([] { std::make_unique<std::string>(100, 'x'); }), 2U);
   EXPECT_EQ(allocations_of([] {
               void* volatile memory = std::malloc(1);
@@ -91,19 +91,19 @@ TEST(Allocation, IsCounted) {
   EXPECT_EQ(allocations_of([] {}), 0U);
 }
 
-TEST(Allocation, NoneToRenewAndReleaseOverAUnixSocket) {
+TEST(Allocation, RenewAndReleaseDoNotAllocateOverUnixSocket) {
   const RedisServer server;
   expect_none_ever(server.unix_url());
 }
 
-TEST(Allocation, NoneToRenewAndReleaseOverTcp) {
+TEST(Allocation, RenewAndReleaseDoNotAllocateOverTcp) {
   const RedisServer server;
   expect_none_ever(server.url());
 }
 
-TEST(Allocation, NoneToRenewAndReleaseInMemory) { expect_none_ever("memory:allocations"); }
+TEST(Allocation, RenewAndReleaseDoNotAllocateInMemory) { expect_none_ever("memory:allocations"); }
 
-TEST(Allocation, NoneToRenewAndReleaseWithAMinHold) {
+TEST(Allocation, RenewAndReleaseDoNotAllocateWithMinHold) {
   const RedisServer server;
   LeaseOptions options = lasting;
   options.min_hold = Millis(60'000);
@@ -112,9 +112,11 @@ TEST(Allocation, NoneToRenewAndReleaseWithAMinHold) {
   expect_none(client, "before the minimum is over", options);
 }
 
-TEST(Allocation, NoneToCountIt) { expect_none_ever("memory:counted", {.observer = std::make_shared<Metrics>()}); }
+TEST(Allocation, MetricsDoNotAllocate) {
+  expect_none_ever("memory:counted", {.observer = std::make_shared<Metrics>()});
+}
 
-TEST(Allocation, NoneOfOursToRenewAndReleaseOverTls) {
+TEST(Allocation, RenewAndReleaseOverTlsAllocateOnlyInOpenSsl) {
   ASSERT_EQ(openssl_is_not_counted, 1);
   const testing_support::TlsRedisServer server;
   expect_none_ever(server.url(), server.options());

@@ -17,9 +17,9 @@ std::string refusal(Client& client, Lease lease) {
   return {};
 }
 
-class ALeaseOfAnotherClient : public OnItsOwnServer {};
+class CrossClientLease : public OnItsOwnServer {};
 
-TEST_F(ALeaseOfAnotherClient, IsKeptAtItsKeyWhateverThePrefixes) {
+TEST_F(CrossClientLease, TransferredLeaseKeepsKeyDespiteOtherPrefix) {
   for (const auto& [first, second] : std::vector<std::pair<std::string, std::string>>{
            {"one:", "two:"}, {"", "two:"}, {"one:", ""}, {"one:", "one:"}, {"", "k"}}) {
     SCOPED_TRACE(first + " and " + second);
@@ -46,7 +46,7 @@ TEST_F(ALeaseOfAnotherClient, IsKeptAtItsKeyWhateverThePrefixes) {
   }
 }
 
-TEST_F(ALeaseOfAnotherClient, IsKeptThoughThatClientHasEnded) {
+TEST_F(CrossClientLease, TransferredLeaseOutlivesOriginalClient) {
   Client taker(server.url());
   std::optional<Client> giver(std::in_place, server.url(), ClientOptions{.key_prefix = "one:"});
   Lease lease = taken(*giver, key);
@@ -56,7 +56,7 @@ TEST_F(ALeaseOfAnotherClient, IsKeptThoughThatClientHasEnded) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
 }
 
-TEST_F(ALeaseOfAnotherClient, IsAdoptedAtItsKey) {
+TEST_F(CrossClientLease, TransferredLeaseIsAdoptedAtItsKey) {
   Client giver(server.url(), {.key_prefix = "one:"});
   Client taker(server.url(), {.key_prefix = "two:"});
   Lease first = taken(giver, key);
@@ -69,7 +69,7 @@ TEST_F(ALeaseOfAnotherClient, IsAdoptedAtItsKey) {
   EXPECT_FALSE(truth.exists("one:" + key));
 }
 
-TEST_F(ALeaseOfAnotherClient, IsRefusedAtOnceAndGivenBackWhereTheServersDiffer) {
+TEST_F(CrossClientLease, TransferIsRefusedAndReleasesIfServersDiffer) {
   const RedisServer other;
   RawClient there(other.url());
   Client giver(server.url());
@@ -84,7 +84,7 @@ TEST_F(ALeaseOfAnotherClient, IsRefusedAtOnceAndGivenBackWhereTheServersDiffer) 
   }
 }
 
-TEST_F(ALeaseOfAnotherClient, IsRefusedAndGivenBackWhereNobodyCanTellWhetherTheServersDiffer) {
+TEST_F(CrossClientLease, TransferIsRefusedAndReleasesIfServersMayDiffer) {
   FaultProxy proxy(server.url());
   Client giver(server.url());
   Client taker(proxy.url());
@@ -94,7 +94,7 @@ TEST_F(ALeaseOfAnotherClient, IsRefusedAndGivenBackWhereNobodyCanTellWhetherTheS
   EXPECT_FALSE(truth.exists(key)) << "not given back";
 }
 
-TEST_F(ALeaseOfAnotherClient, LivesByTheClockOfTheNewOne) {
+TEST_F(CrossClientLease, TransferredLeaseUsesNewClientsClock) {
   ManualClock clock;
   Client giver(server.url(), {.clock = &clock});
   Client taker(server.url());
@@ -107,7 +107,7 @@ TEST_F(ALeaseOfAnotherClient, LivesByTheClockOfTheNewOne) {
   EXPECT_LE(left, 25s) << "max_hold counts from the acquisition";
 }
 
-TEST(ALeaseInMemoryOfAnotherClient, IsKeptWhereTheStoreIsSharedAndRefusedWhereItIsPrivate) {
+TEST(CrossClientMemoryLease, TransferRequiresSharedMemoryStore) {
   Client one("memory:shared"), two("memory:shared", {.key_prefix = "two:"});
   EXPECT_TRUE(LeaseGuard(two, taken(one, "lease")).held());
   Client mine("memory:"), yours("memory:");
@@ -115,7 +115,7 @@ TEST(ALeaseInMemoryOfAnotherClient, IsKeptWhereTheStoreIsSharedAndRefusedWhereIt
   EXPECT_EQ(mine.try_acquire("lease").outcome(), AcquireOutcome::acquired) << "not given back";
 }
 
-TEST(ALeaseInMemoryOfAnotherClient, IsCountedOnceAndNamedAsTheNewOneWould) {
+TEST(CrossClientMemoryLease, TransferredLeaseIsCountedOnceAndNamedByNewClient) {
   struct Names : Metrics {
     void renewed(const Event& event) noexcept override {
       Metrics::renewed(event);

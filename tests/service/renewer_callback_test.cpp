@@ -12,7 +12,7 @@ using namespace testing_support;
 // Both ways of being told.
 enum class By { stop_token, on_lost };
 
-class ToldOfALoss : public ::testing::TestWithParam<By> {
+class OnLostReentrancy : public ::testing::TestWithParam<By> {
  protected:
   // A guard that is lost in a moment, upon which `act` is called once.
   void hold(Client& client, const std::function<void()>& acting) {
@@ -38,10 +38,10 @@ class ToldOfALoss : public ::testing::TestWithParam<By> {
   std::optional<LeaseGuard> guard;
   std::optional<std::stop_callback<std::function<void()>>> stop;
 };
-INSTANTIATE_TEST_SUITE_P(By, ToldOfALoss, ::testing::Values(By::stop_token, By::on_lost),
+INSTANTIATE_TEST_SUITE_P(By, OnLostReentrancy, ::testing::Values(By::stop_token, By::on_lost),
                          [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
 
-TEST_P(ToldOfALoss, MayDestroyTheGuard) {
+TEST_P(OnLostReentrancy, OnLostMayDestroyGuard) {
   Client client(server.unix_url());
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
@@ -53,7 +53,7 @@ TEST_P(ToldOfALoss, MayDestroyTheGuard) {
   EXPECT_TRUE(client.ping().has_value());
 }
 
-TEST_P(ToldOfALoss, MayReleaseTheGuard) {
+TEST_P(OnLostReentrancy, OnLostMayReleaseGuard) {
   Client client(server.unix_url());
   std::atomic<ReleaseOutcome> outcome{};
   hold(client, [&] {
@@ -66,7 +66,7 @@ TEST_P(ToldOfALoss, MayReleaseTheGuard) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(ToldOfALoss, MayAcquireAnother) {
+TEST_P(OnLostReentrancy, OnLostMayAcquireAnotherLease) {
   Client client(server.unix_url());
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
@@ -79,7 +79,7 @@ TEST_P(ToldOfALoss, MayAcquireAnother) {
   EXPECT_TRUE(truth.exists(key + "next"));
 }
 
-TEST_P(ToldOfALoss, MayMoveAnotherOverTheGuard) {
+TEST_P(OnLostReentrancy, OnLostMayMoveAssignGuard) {
   Client client(server.unix_url());
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
@@ -89,7 +89,7 @@ TEST_P(ToldOfALoss, MayMoveAnotherOverTheGuard) {
   ASSERT_TRUE(soon());
 }
 
-TEST_P(ToldOfALoss, MayDestroyTheClient) {
+TEST_P(OnLostReentrancy, OnLostMayDestroyClient) {
   std::optional<Client> client(std::in_place, server.unix_url());
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
@@ -103,7 +103,7 @@ TEST_P(ToldOfALoss, MayDestroyTheClient) {
   guard.reset();
 }
 
-TEST_P(ToldOfALoss, MayDestroyTheClientAndThenTheGuard) {
+TEST_P(OnLostReentrancy, OnLostMayDestroyClientThenGuard) {
   std::optional<Client> client(std::in_place, server.unix_url());
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
@@ -114,7 +114,7 @@ TEST_P(ToldOfALoss, MayDestroyTheClientAndThenTheGuard) {
   ASSERT_TRUE(soon());
 }
 
-TEST_P(ToldOfALoss, MayDestroyTheGuardAndThenTheClient) {
+TEST_P(OnLostReentrancy, OnLostMayDestroyGuardThenClient) {
   std::optional<Client> client(std::in_place, server.unix_url());
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
@@ -125,7 +125,7 @@ TEST_P(ToldOfALoss, MayDestroyTheGuardAndThenTheClient) {
   ASSERT_TRUE(soon());
 }
 
-TEST(OnLost, ThatIsSlowDelaysNoOtherLeasesSignal) {
+TEST(OnLost, SlowOnLostDelaysNoOtherLossSignal) {
   ManualClock clock;
   Client client("memory:", {.clock = &clock});
   unless_stalled(10ms, [&]() -> std::string {
@@ -163,7 +163,7 @@ TEST(OnLost, ThatIsSlowDelaysNoOtherLeasesSignal) {
   });
 }
 
-TEST(OnLost, ManyThatAreSlowDelayNoStop) {
+TEST(OnLost, ManySlowCallbacksDelayNoStopRequest) {
   constexpr int crowd = 300;
   ManualClock clock;
   Client client("memory:", {.clock = &clock});
@@ -197,7 +197,7 @@ TEST(OnLost, ManyThatAreSlowDelayNoStop) {
   });
 }
 
-TEST(OnLost, ThatThrowsHarmsNobody) {
+TEST(OnLost, ThrowingOnLostIsHarmless) {
   Client client("memory:");
   std::atomic<int> thrown{0};
   LeaseOptions options = watched(50ms);
@@ -216,7 +216,7 @@ TEST(OnLost, ThatThrowsHarmsNobody) {
 }
 
 // What it captured is freed the moment the guard is destroyed, around the time of the loss.
-TEST(OnLost, IsNeverCalledOnceTheGuardIsGone) {
+TEST(OnLost, OnLostIsNeverCalledAfterGuardIsDestroyed) {
   Client client("memory:");
   std::atomic<int> wrong{0}, called{0}, uncalled{0};
   {

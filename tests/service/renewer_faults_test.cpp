@@ -10,7 +10,7 @@ namespace {
 using namespace testing_support;
 
 // What stands still for a bit more than half of the ttl.
-class KeptThroughAPause : public KeptLease {
+class RenewalDuringPause : public KeptLease {
  protected:
   static constexpr Millis ttl = 1s, pause = 550ms;
 
@@ -39,14 +39,14 @@ class KeptThroughAPause : public KeptLease {
   }
 };
 
-TEST_F(KeptThroughAPause, OfTheServerForMoreThanHalfOfTheTtlAtAnyMoment) {
+TEST_F(RenewalDuringPause, LeaseSurvivesServerPauseOfOverHalfItsTtl) {
   expect_still_held(10, [&] {
     const Stopped stopped(server);
     pause_for(pause);
   });
 }
 
-TEST_F(KeptThroughAPause, OfTheServerForTheSakeOfAScript) {
+TEST_F(RenewalDuringPause, LeaseSurvivesServerBlockedByScript) {
   truth.config_set("busy-reply-threshold", "10");
   expect_still_held(4, [&] {
     RawClient endless(server.unix_url());
@@ -58,7 +58,7 @@ TEST_F(KeptThroughAPause, OfTheServerForTheSakeOfAScript) {
   EXPECT_GT(events->failed_renewals, 0) << "the test met no BUSY";
 }
 
-TEST_F(KeptThroughAPause, OfTheNetworkThatEndsWithABrokenConnection) {
+TEST_F(RenewalDuringPause, LeaseSurvivesNetworkStallEndingInDisconnect) {
   FaultProxy proxy(server.url());
   unless_stalled(50ms, [&]() -> std::string {
     Client client(proxy.url(), {.observer = events});
@@ -73,7 +73,7 @@ TEST_F(KeptThroughAPause, OfTheNetworkThatEndsWithABrokenConnection) {
   });
 }
 
-TEST_F(KeptLease, OutlivesConnectionsThatAreKilledAllTheTime) {
+TEST_F(KeptLease, LeaseSurvivesRepeatedConnectionKills) {
   unless_stalled(100ms, [&]() -> std::string {
     Client client(server.url(), {.observer = events});
     LeaseGuard guard = guarded(client, key, with_ttl(600ms));
@@ -89,7 +89,7 @@ TEST_F(KeptLease, OutlivesConnectionsThatAreKilledAllTheTime) {
   EXPECT_GT(events->connections, 4) << "the test killed none";
 }
 
-TEST_F(KeptLease, OutlivesAServerThatForgetsItsScriptsAllTheTime) {
+TEST_F(KeptLease, LeaseSurvivesRepeatedScriptFlushes) {
   unless_stalled(100ms, [&]() -> std::string {
     Client client(server.url(), {.observer = events});
     LeaseGuard guard = guarded(client, key, with_ttl(500ms));
@@ -104,7 +104,7 @@ TEST_F(KeptLease, OutlivesAServerThatForgetsItsScriptsAllTheTime) {
   });
 }
 
-TEST_F(KeptLease, OutlivesLatencyThatComesAndGoes) {
+TEST_F(KeptLease, LeaseSurvivesVaryingLatency) {
   FaultProxy proxy(server.url());
   unless_stalled(100ms, [&]() -> std::string {
     Client client(proxy.url(), {.observer = events});
@@ -125,7 +125,7 @@ TEST_F(KeptLease, OutlivesLatencyThatComesAndGoes) {
   });
 }
 
-TEST_F(KeptLease, ThatSomebodyMadePersistentSoonExpiresAgain) {
+TEST_F(KeptLease, PersistedKeySoonRegainsItsTtl) {
   Client client(server.url(), {.observer = events});
   const LeaseGuard guard = guarded(client, key, with_ttl(1'500ms));
   for (int i = 0; i < 5; ++i) {
@@ -139,7 +139,7 @@ TEST_F(KeptLease, ThatSomebodyMadePersistentSoonExpiresAgain) {
   EXPECT_TRUE(guard.held());
 }
 
-TEST_F(KeptLease, OutlivesAServerThatComesBackWithItsData) {
+TEST_F(KeptLease, LeaseSurvivesServerRestartWithData) {
   unless_stalled(100ms, [&]() -> std::string {
     Client client(server.url(), {.observer = events});
     const LeaseGuard guard = guarded(client, key, with_ttl(6s));

@@ -31,7 +31,7 @@ class Captured {
   const Millis dies_for_;
 };
 
-TEST(WhatAnOnLostCaptured, NeverDiesOnTheThreadThatRenews) {
+TEST(OnLostCaptures, CapturesAreNeverDestroyedOnRenewerThread) {
   constexpr int crowd = 100;
   for (int round = 0; round < 10; ++round) {
     std::atomic<int> misplaced{0}, over{0};
@@ -55,7 +55,7 @@ TEST(WhatAnOnLostCaptured, NeverDiesOnTheThreadThatRenews) {
   }
 }
 
-TEST(WhatAnOnLostCaptured, MayTakeLongToDieWhileOthersAreRenewed) {
+TEST(OnLostCaptures, SlowCaptureDestructorDelaysNoRenewal) {
   unless_stalled(100ms, []() -> std::string {
     std::atomic<int> misplaced{0}, over{0};
     std::atomic<bool> all_taken{false};
@@ -94,7 +94,7 @@ struct SlowToGo {
 };
 thread_local SlowToGo slow_to_go;
 
-TEST(AThreadThatRanAnOnLost, MayTakeLongToEndWhileOthersAreRenewedAndLost) {
+TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
   const auto before = threads();
   unless_stalled(100ms, []() -> std::string {
     SlowToGo::going = SlowToGo::gone = 0;
@@ -117,7 +117,7 @@ TEST(AThreadThatRanAnOnLost, MayTakeLongToEndWhileOthersAreRenewedAndLost) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(OnLost, MayOwnTheLastReferenceToItsClientWhileManyOthersAreLost) {
+TEST(OnLost, OnLostMayOwnLastClientReferenceDuringManyLosses) {
   const auto before = threads();
   for (int round = 0; round < 20; ++round) {
     ManualClock clock;
@@ -143,7 +143,7 @@ TEST(OnLost, MayOwnTheLastReferenceToItsClientWhileManyOthersAreLost) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(OnLost, WaitsForAThreadWhereNoneCanBeStartedNow) {
+TEST(OnLost, OnLostIsDeferredUntilThreadCanStart) {
   ManualClock clock;
   Client client("memory:", {.clock = &clock});
   std::atomic<int> loss{0}, misplaced{0};
@@ -175,11 +175,11 @@ TEST(OnLost, WaitsForAThreadWhereNoneCanBeStartedNow) {
 }
 
 enum class By { stop_token, on_lost };
-class AmongManyThatAreToldOfALoss : public ::testing::TestWithParam<By> {};
-INSTANTIATE_TEST_SUITE_P(By, AmongManyThatAreToldOfALoss, ::testing::Values(By::stop_token, By::on_lost),
+class ConcurrentOnLost : public ::testing::TestWithParam<By> {};
+INSTANTIATE_TEST_SUITE_P(By, ConcurrentOnLost, ::testing::Values(By::stop_token, By::on_lost),
                          [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
 
-TEST_P(AmongManyThatAreToldOfALoss, AnyMayDestroyTheClient) {
+TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
   constexpr int crowd = 200;  // more than are told at once
   const auto before = threads();
   for (int round = 0; round < 5; ++round) {
@@ -247,7 +247,7 @@ void expect_to_end(std::unique_ptr<Ring> ring) {
   if (!ended) (void)ring.release();
 }
 
-TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEver) {
+TEST(OnLostGuardCycle, CallbacksDestroyingEachOthersGuardsDoNotDeadlock) {
   for (const int size : {2, 3, 7}) {
     for (const int clients : {1, 2}) {
       SCOPED_TRACE(std::to_string(size) + " guards of " + std::to_string(clients));
@@ -258,7 +258,7 @@ TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEver) {
   }
 }
 
-TEST(OnLostThatEndEachOthersClients, DoNotWaitForEver) {
+TEST(OnLostClientCycle, CallbacksDestroyingEachOthersClientsDoNotDeadlock) {
   const auto before = threads();
   for (int round = 0; round < 20; ++round) {
     auto ring = std::make_unique<Ring>(3, 3);
@@ -268,7 +268,7 @@ TEST(OnLostThatEndEachOthersClients, DoNotWaitForEver) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(OnLostOfWhichOneEndsTheClientAndTheOthersItsGuard, DoNotWaitForEver) {
+TEST(OnLostClientGuardCycle, CallbacksDestroyingClientAndGuardDoNotDeadlock) {
   for (int round = 0; round < 20; ++round) {
     auto ring = std::make_unique<Ring>(2, 1);
     ring->lose_all([&ring = *ring](std::size_t i) {
@@ -282,7 +282,7 @@ TEST(OnLostOfWhichOneEndsTheClientAndTheOthersItsGuard, DoNotWaitForEver) {
   }
 }
 
-TEST(OnLostThatEndsAnothersGuard, WaitsForItsOnLostWhereThatDoesNotWaitForIt) {
+TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLostUnlessCyclic) {
   for (int round = 0; round < 5; ++round) {
     std::atomic<bool> slow_is_over{false}, was_over{false};
     auto ring = std::make_unique<Ring>(2, 1);
@@ -300,7 +300,7 @@ TEST(OnLostThatEndsAnothersGuard, WaitsForItsOnLostWhereThatDoesNotWaitForIt) {
   }
 }
 
-TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEverInAForkedChildThough) {
+TEST(OnLostGuardCycle, CallbackCycleDoesNotDeadlockInForkedChild) {
 #ifdef REDLEASE_THREAD_SANITIZED
   GTEST_SKIP() << "ThreadSanitizer cannot follow threads of a forked child whose parent had some";
 #endif
@@ -326,7 +326,7 @@ TEST(OnLostThatEndEachOthersGuards, DoNotWaitForEverInAForkedChildThough) {
 }
 
 // Its Client has ended, so whoever asks is the one that calls on_lost.
-TEST(OnLost, MayEndTheGuardThatIsJustAsked) {
+TEST(OnLost, OnLostMayDestroyGuardBeingQueried) {
   std::optional<LeaseGuard> guard;
   const auto lost = [&] {
     Client client("memory:");

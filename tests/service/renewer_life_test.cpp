@@ -24,9 +24,9 @@ int threads_named(std::string_view name) {
 }
 int renewers() { return threads_named("redlease-renew"); }
 
-class LifeOfAKeeper : public OnItsOwnServer {};
+class RenewerLifecycle : public OnItsOwnServer {};
 
-TEST_F(LifeOfAKeeper, TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHangs) {
+TEST_F(RenewerLifecycle, GuardDestructorsShareOneTimeoutOnHungServer) {
   Client client(server.url());
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 50; ++i) {
@@ -43,7 +43,7 @@ TEST_F(LifeOfAKeeper, TheDestructorsOfManyGuardsTogetherWaitOnceForAServerThatHa
   })) << "they were not released in the background";
 }
 
-TEST_F(LifeOfAKeeper, BeginsWithTheFirstLeaseAndEndsASecondAfterTheLast) {
+TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   const auto before = threads();
   Client client(server.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
@@ -78,7 +78,7 @@ TEST(CustomStore, WorkerThreadRunsForAsLongAsALeaseIsKept) {
   }
 }
 
-TEST_F(LifeOfAKeeper, LeavesNeitherThreadsNorDescriptorsHoweverOftenItIsLived) {
+TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
   const auto before_threads = threads();
   const auto before_files = open_files();
   {
@@ -107,7 +107,7 @@ TEST_F(LifeOfAKeeper, LeavesNeitherThreadsNorDescriptorsHoweverOftenItIsLived) {
 }
 
 // Nobody watches any more: whoever asks first signals all that is due, the request to stop ahead of it and the loss.
-TEST(LeasesWithoutTheirClient, AreLostInTheEyesOfWhoeverAsksFirst) {
+TEST(LeasesWithoutTheirClient, LossWithoutClientIsDetectedByFirstQuery) {
   std::optional<Client> client(std::in_place, "memory:");
   LossRecorder loss;
   LeaseOptions options{.ttl = 1'500ms, .stop_before = 100ms};
@@ -126,16 +126,16 @@ TEST(LeasesWithoutTheirClient, AreLostInTheEyesOfWhoeverAsksFirst) {
 
 enum class Server { up, stands_still, gone };
 
-class EndOfAClient : public LifeOfAKeeper, public ::testing::WithParamInterface<Server> {
+class ClientShutdown : public RenewerLifecycle, public ::testing::WithParamInterface<Server> {
  protected:
   static constexpr Millis op_timeout = 300ms, ttl = 1s;
 };
-INSTANTIATE_TEST_SUITE_P(Where, EndOfAClient, ::testing::Values(Server::up, Server::stands_still, Server::gone),
+INSTANTIATE_TEST_SUITE_P(Where, ClientShutdown, ::testing::Values(Server::up, Server::stands_still, Server::gone),
                          [](const auto& of) {
                            return of.param == Server::up ? "Up" : of.param == Server::gone ? "Gone" : "StandsStill";
                          });
 
-TEST_P(EndOfAClient, IsNotHeldUpByAHundredLeasesWhichAreThenLostAtTheirDeadlines) {
+TEST_P(ClientShutdown, ClientShutsDownPromptlyAndLeasesAreLostAtDeadline) {
   FaultProxy proxy(server.url());
   Millis took = 1h;
   for (int i = 0; i < 3 && took > op_timeout + 200ms; ++i) {

@@ -6,7 +6,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST_F(KeptLease, OutlivesItsTtlManyTimesWhileAllCoresAreBusy) {
+TEST_F(KeptLease, LeaseOutlivesManyTtlsWhileAllCoresAreBusy) {
   // Two thirds of the ttl are there to renew it in.
   unless_stalled(200ms, [&]() -> std::string {
     Client client(server.url(), {.observer = events});
@@ -26,7 +26,7 @@ class ManyLeases : public OnItsOwnServer {
   }
 };
 
-TEST_F(ManyLeases, AreKeptByOneThreadOverOneConnection) {
+TEST_F(ManyLeases, ManyLeasesShareOneThreadAndConnection) {
   constexpr int count = 2'000;
   constexpr Millis ttl = 1s, time = 5s;
   unless_stalled(150ms, [&]() -> std::string {

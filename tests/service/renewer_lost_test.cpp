@@ -24,7 +24,7 @@ class LostLease : public OnItsOwnServer {
   }
 };
 
-TEST_F(LostLease, ThatAnotherHasIsKnownAtTheNextRenewalWhichIsTheLast) {
+TEST_F(LostLease, TakenLeaseIsDetectedAtNextRenewalAndRenewalsStop) {
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
   LossRecorder loss;
@@ -50,7 +50,7 @@ TEST_F(LostLease, ThatAnotherHasIsKnownAtTheNextRenewalWhichIsTheLast) {
   EXPECT_EQ(truth.get(key), "another's");
 }
 
-TEST_F(LostLease, ThatIsGoneFromTheServerIsKnownAtTheNextRenewalAndNotMadeAnew) {
+TEST_F(LostLease, DeletedLeaseIsDetectedAtNextRenewalAndNotRecreated) {
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
   const LeaseGuard guard = guarded(client, key, reporting_to(loss));
@@ -64,7 +64,7 @@ TEST_F(LostLease, ThatIsGoneFromTheServerIsKnownAtTheNextRenewalAndNotMadeAnew) 
   EXPECT_EQ(loss.times, 1);
 }
 
-TEST_F(LostLease, WhoseServerCameBackEmptyIsGone) {
+TEST_F(LostLease, LeaseIsLostIfServerRestartsEmpty) {
   Client client(server.url());
   LossRecorder loss;
   const LeaseGuard guard = guarded(client, key, reporting_to(loss, 6s));
@@ -74,7 +74,7 @@ TEST_F(LostLease, WhoseServerCameBackEmptyIsGone) {
   EXPECT_FALSE(guard.held());
 }
 
-TEST_F(LostLease, WhoseServerStoodStillTooLongStopsTheWorkAtTheDeadlineBeforeAnotherGetsIt) {
+TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
   unless_stalled(10ms, [&]() -> std::string {
     truth.flushall();
     Client client(server.url());
@@ -104,7 +104,7 @@ TEST_F(LostLease, WhoseServerStoodStillTooLongStopsTheWorkAtTheDeadlineBeforeAno
 }
 
 // In a process of its own, which is stopped in the middle of it all.
-TEST_F(LostLease, ByAHolderThatWasSuspendedIsNeverCalledHeldAgain) {
+TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
   enum : std::size_t { holds, taken_by_another, loss_observed, stopped_at, wrong };
   for (int round = 0; round < 4; ++round) {
     SharedPage page;
@@ -153,7 +153,7 @@ TEST_F(LostLease, ByAHolderThatWasSuspendedIsNeverCalledHeldAgain) {
   }
 }
 
-TEST_F(LostLease, IsGivenBackInTheBackgroundWhereTheHolderHangs) {
+TEST_F(LostLease, LostLeaseIsReleasedInBackgroundIfHolderHangs) {
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
   LeaseOptions options = watched(1s);

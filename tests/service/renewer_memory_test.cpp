@@ -8,7 +8,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST_F(KeptLease, IsKeptThoughOthersOfTheSameClientAreLost) {
+TEST_F(KeptLease, LeaseSurvivesLossOfOthersOnSameClient) {
   unless_stalled(100ms, [&]() -> std::string {
     truth.flushall();
     Client client(server.url(), {.observer = events});
@@ -30,7 +30,7 @@ TEST_F(KeptLease, IsKeptThoughOthersOfTheSameClientAreLost) {
   });
 }
 
-TEST(LeasesInMemory, AreKept) {
+TEST(LeasesInMemory, InMemoryLeasesAreRenewed) {
   const auto events = std::make_shared<RenewerEvents>();
   for (const char* url : {"memory:", "memory:shared"}) {
     unless_stalled(60ms, [&]() -> std::string {
@@ -47,7 +47,7 @@ TEST(LeasesInMemory, AreKept) {
   }
 }
 
-TEST(LeasesInMemory, ThatAnotherBreaksAreLost) {
+TEST(LeasesInMemory, BrokenInMemoryLeaseIsLost) {
   Client client("memory:");
   LossRecorder lost_signal;
   LeaseOptions options = with_ttl(600ms);
@@ -58,14 +58,14 @@ TEST(LeasesInMemory, ThatAnotherBreaksAreLost) {
   EXPECT_EQ(lost_signal.cause, LossCause::gone);
 }
 
-class LeasesOfAnotherClock : public ::testing::Test {
+class CustomClockLeases : public ::testing::Test {
  protected:
   ManualClock clock;
   std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
   Client client{std::make_shared<MemoryStore>(clock), {.observer = events, .clock = &clock}};
 };
 
-TEST_F(LeasesOfAnotherClock, AreKeptAsItGoes) {
+TEST_F(CustomClockLeases, LeasesAreRenewedAsClockAdvances) {
   LossRecorder lost_signal;
   LeaseOptions options = with_ttl(30s);
   options.on_lost = lost_signal.recorder();
@@ -81,14 +81,14 @@ TEST_F(LeasesOfAnotherClock, AreKeptAsItGoes) {
   EXPECT_EQ(lost_signal.times, 0);
 }
 
-TEST_F(LeasesOfAnotherClock, AreNotRenewedWhileItStandsStill) {
+TEST_F(CustomClockLeases, LeasesAreNotRenewedWhileClockIsStopped) {
   const LeaseGuard guard = guarded(client, "lease", with_ttl(30ms));
   pause_for(200ms);
   EXPECT_EQ(events->renewals, 0);
   EXPECT_TRUE(guard.held());
 }
 
-TEST_F(LeasesOfAnotherClock, AreLostWhereItLeaps) {
+TEST_F(CustomClockLeases, LeasesAreLostIfClockJumps) {
   LossRecorder lost_signal;
   LeaseOptions options = with_ttl(30s);
   options.on_lost = lost_signal.recorder();

@@ -37,10 +37,10 @@ namespace {
 
 using namespace testing_support;
 
-class KeptWithoutNames : public KeptLease {
+class DnsOutage : public KeptLease {
  protected:
-  KeptWithoutNames() { set(NameServer::answers); }
-  ~KeptWithoutNames() override {
+  DnsOutage() { set(NameServer::answers); }
+  ~DnsOutage() override {
     set(NameServer::answers);
     EXPECT_TRUE(eventually([] { return answered == asked; }));
   }
@@ -48,7 +48,7 @@ class KeptWithoutNames : public KeptLease {
   void cut_all() { (void)truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}); }
 };
 
-TEST_F(KeptWithoutNames, AsLongAsTheConnectionLives) {
+TEST_F(DnsOutage, LeaseSurvivesDnsOutageWhileConnected) {
   constexpr Millis ttl = 600ms;
   unless_stalled(50ms, [&]() -> std::string {
     set(NameServer::answers);
@@ -63,7 +63,7 @@ TEST_F(KeptWithoutNames, AsLongAsTheConnectionLives) {
   });
 }
 
-TEST_F(KeptWithoutNames, ForThatPartOfTheTtlThatReconnectingMayTake) {
+TEST_F(DnsOutage, LeaseSurvivesShortDnsOutageDuringReconnect) {
   constexpr Millis ttl = 1'500ms;
   for (const NameServer outage : {NameServer::denies, NameServer::hangs}) {
     SCOPED_TRACE(outage == NameServer::denies ? "denies" : "hangs");
@@ -82,7 +82,7 @@ TEST_F(KeptWithoutNames, ForThatPartOfTheTtlThatReconnectingMayTake) {
   }
 }
 
-TEST_F(KeptWithoutNames, ForTooLongTheLeaseIsLostInTimeAndEverythingComesBackWithTheNames) {
+TEST_F(DnsOutage, LongDnsOutageLosesLeaseOnTimeAndClientRecovers) {
   constexpr Millis ttl = 900ms;
   unless_stalled(30ms, [&]() -> std::string {
     Client client(url(), {.observer = events});

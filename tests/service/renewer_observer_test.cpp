@@ -32,7 +32,7 @@ struct Slow : AllEvents {
   std::vector<std::string> calls;
 };
 
-TEST(AnObserverThatIsSlow, CostsNoLeaseAndDelaysNoSignal) {
+TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
   const RedisServer server;
   FaultProxy proxy(server.url());
   unless_stalled(100ms, [&]() -> std::string {
@@ -56,7 +56,7 @@ TEST(AnObserverThatIsSlow, CostsNoLeaseAndDelaysNoSignal) {
   });
 }
 
-TEST(AnObserverThatIsSlow, DelaysTheEndOfItsClientByOneEventAndOneOpTimeoutAtMost) {
+TEST(SlowObserverDelivery, SlowObserverDelaysShutdownAtMostOneEventAndOpTimeout) {
   ManualClock clock;
   const auto slow = std::make_shared<Slow>(300ms);
   const Millis took = best_of_three(1'000ms, [&] {
@@ -80,7 +80,7 @@ TEST(AnObserverThatIsSlow, DelaysTheEndOfItsClientByOneEventAndOneOpTimeoutAtMos
   EXPECT_IN_TIME(took, 1'000ms);
 }
 
-TEST(AnObserver, IsToldInOrderOfWhatHappensInTheBackground) {
+TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
   struct Order : Observer {
     void lost(const Event& event) noexcept override {
       const std::scoped_lock lock(mutex);
@@ -143,16 +143,16 @@ class EndsTheClient final : public AllEvents {
   const bool background_;
 };
 
-class EndOfAClientInTheBackground : public ::testing::TestWithParam<const char*> {
+class BackgroundClientShutdown : public ::testing::TestWithParam<const char*> {
  protected:
   RedisServer server;
   FaultProxy proxy{server.url()};
 };
-INSTANTIATE_TEST_SUITE_P(ByItsObserver, EndOfAClientInTheBackground,
+INSTANTIATE_TEST_SUITE_P(ByItsObserver, BackgroundClientShutdown,
                          ::testing::Values("renewed", "renew_failed", "lost", "orphan_withdrawn", "connected"),
                          [](const auto& of) { return std::string(of.param); });
 
-TEST_P(EndOfAClientInTheBackground, HarmsNobodyAmongManyThatAreLost) {
+TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
   const std::string method = GetParam();
   const auto before = threads();
   for (int round = 0; round < 3; ++round) {
@@ -187,7 +187,7 @@ TEST_P(EndOfAClientInTheBackground, HarmsNobodyAmongManyThatAreLost) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(EndOfAClientByItsObserver, HarmsNoCallThatItIsToldOf) {
+TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
   const RedisServer server;
   RawClient truth(server.url());
   FaultProxy proxy(server.url());
@@ -236,7 +236,7 @@ TEST(EndOfAClientByItsObserver, HarmsNoCallThatItIsToldOf) {
   }
 }
 
-TEST(AnObserver, MayOwnTheLastReferenceToAnotherClient) {
+TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
   struct Owner : Observer {
     std::shared_ptr<Client> client;
   };
@@ -272,7 +272,7 @@ TEST(AnObserver, MayOwnTheLastReferenceToAnotherClient) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(AnObserver, HearsOfALossThoughTheClientHasEnded) {
+TEST(ObserverDelivery, ObserverIsNotifiedOfLossAfterClientShutdown) {
   const auto metrics = std::make_shared<Metrics>();
   std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = metrics});
   std::optional<LeaseGuard> guard(guarded(*client, "lease", watched(1s)));

@@ -31,7 +31,7 @@ class OrphanedLease : public OnItsOwnServer {
   }
 };
 
-TEST_F(OrphanedLease, OfAnUnansweredAcquireIsWithdrawnOnceThatIsDropped) {
+TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawnWhenDropped) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   {
@@ -47,7 +47,7 @@ TEST_F(OrphanedLease, OfAnUnansweredAcquireIsWithdrawnOnceThatIsDropped) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, WhoseConnectionBrokeIsWithdrawnOverAnother) {
+TEST_F(OrphanedLease, OrphanIsWithdrawnOverNewConnectionAfterDisconnect) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   std::optional<Claim> claim = unanswered(client, proxy, key);
@@ -57,7 +57,7 @@ TEST_F(OrphanedLease, WhoseConnectionBrokeIsWithdrawnOverAnother) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, WhoseRequestIsCarriedOutLateIsWithdrawnAllTheSame) {
+TEST_F(OrphanedLease, LateExecutedAcquireIsStillWithdrawn) {
   Client client(server.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
   {
@@ -69,7 +69,7 @@ TEST_F(OrphanedLease, WhoseRequestIsCarriedOutLateIsWithdrawnAllTheSame) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, OfACancelledAcquireIsWithdrawn) {
+TEST_F(OrphanedLease, CancelledAcquireIsWithdrawn) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
@@ -85,7 +85,7 @@ TEST_F(OrphanedLease, OfACancelledAcquireIsWithdrawn) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, ThatAGuardCouldNotBeSureOfIsWithdrawn) {
+TEST_F(OrphanedLease, GuardsInDoubtAcquireIsWithdrawn) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
@@ -95,7 +95,7 @@ TEST_F(OrphanedLease, ThatAGuardCouldNotBeSureOfIsWithdrawn) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, ThatTheServerWouldNotReleaseIsReleasedWhenItWill) {
+TEST_F(OrphanedLease, RefusedReleaseIsRetriedUntilAccepted) {
   Client client(server.url(), {.observer = events});
   LeaseGuard guard = guarded(client, key, with_ttl(30s));
   truth.config_set("min-replicas-to-write", "1");
@@ -108,7 +108,7 @@ TEST_F(OrphanedLease, ThatTheServerWouldNotReleaseIsReleasedWhenItWill) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, WhoseReleaseCouldNotBeSentIsReleasedWhenTheServerIsBack) {
+TEST_F(OrphanedLease, UnsentReleaseIsRetriedWhenServerReturns) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   std::optional<LeaseGuard> guard(guarded(client, key, limited(300ms)));
@@ -121,7 +121,7 @@ TEST_F(OrphanedLease, WhoseReleaseCouldNotBeSentIsReleasedWhenTheServerIsBack) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, WhoseReleaseWasNotAnsweredIsMadeSureOf) {
+TEST_F(OrphanedLease, ReleaseWithoutReplyIsFollowedByWithdrawal) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   Lease lease = taken(client, key, limited(300ms));
@@ -130,7 +130,7 @@ TEST_F(OrphanedLease, WhoseReleaseWasNotAnsweredIsMadeSureOf) {
   expect_withdrawn();
 }
 
-TEST_F(OrphanedLease, OfAServerThatNeverComesBackIsGivenUpWithItsTtl) {
+TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   std::optional<Claim> claim;
@@ -145,7 +145,7 @@ TEST_F(OrphanedLease, OfAServerThatNeverComesBackIsGivenUpWithItsTtl) {
 }
 
 // The destructor's whole time, at its best.
-class OrphanedAtTheEnd : public OrphanedLease {
+class OrphansAtShutdown : public OrphanedLease {
  protected:
   static constexpr Millis op_timeout = 150ms;
 
@@ -162,7 +162,7 @@ class OrphanedAtTheEnd : public OrphanedLease {
   }
 };
 
-TEST_F(OrphanedAtTheEnd, OfItsClientIsWithdrawnWhereTheServerAnswers) {
+TEST_F(OrphansAtShutdown, ShutdownWithdrawsOrphanIfServerReplies) {
   FaultProxy proxy(server.url());
   const Millis took = end_of_client(proxy.url(), [&](Client& client) {
     std::optional<Lease> lease = taken(client, key, limited(1s));
@@ -176,7 +176,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientIsWithdrawnWhereTheServerAnswers) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerStandsStill) {
+TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   for (const Millis before : {0ms, 500ms}) {
     std::optional<Stopped> stopped;
     const Millis took = end_of_client(server.url(), [&](Client& client) {
@@ -191,7 +191,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerStandsStill) {
   }
 }
 
-TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutThoughTheNextTryWouldBeLater) {
+TEST_F(OrphansAtShutdown, ShutdownGivesOrphanOneOpTimeoutDespiteBackoff) {
   std::optional<Stopped> stopped;
   const Millis took = end_of_client(server.url(), [&](Client& client) {
     stopped.reset();
@@ -205,7 +205,7 @@ TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutThoughTheNextTryWouldBeLater)
   EXPECT_IN_TIME(took, op_timeout + 200ms);
 }
 
-TEST_F(OrphanedAtTheEnd, OfItsClientHasOneOpTimeoutWhereTheServerIsGone) {
+TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
   FaultProxy proxy(server.url());
   for (const bool hangs : {false, true}) {
     const Millis took = end_of_client(proxy.url(), [&](Client& client) {
@@ -235,7 +235,7 @@ class DoubtfulStore final : public SpyStore {
   }
 };
 
-TEST(OrphanedLeases, BeyondABoundAreGivenUpTheOldestFirst) {
+TEST(OrphanedLeases, OrphansBeyondLimitAreDroppedOldestFirst) {
   const auto events = std::make_shared<RenewerEvents>();
   Client client(std::make_shared<DoubtfulStore>(), {.observer = events});
   const auto leave = [&](std::size_t count) {
@@ -248,7 +248,7 @@ TEST(OrphanedLeases, BeyondABoundAreGivenUpTheOldestFirst) {
   EXPECT_EQ(events->withdrawn, 0);
 }
 
-TEST(OrphanedLeases, AreDroppedInTheOrderInWhichTheyCame) {
+TEST(OrphanedLeases, OrphansAreDroppedInArrivalOrder) {
   Orphans orphans;
   const Deadline now = LeaseClock::now();
   for (std::size_t i = 0; i < Orphans::max_entries + 3; ++i) {

@@ -12,7 +12,7 @@ namespace {
 
 using namespace testing_support;
 
-class KeptInAProcess : public OnItsOwnServer {
+class RenewerExitAndFork : public OnItsOwnServer {
  protected:
   // What a process that ends by exit() takes for it.
   Millis exit_of(const std::function<void()>& prepare) {
@@ -29,7 +29,7 @@ class KeptInAProcess : public OnItsOwnServer {
   }
 };
 
-TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItIsInAStatic) {
+TEST_F(RenewerExitAndFork, ProcessExitsWithStaticGuard) {
   const Millis took = exit_of([&] {
     static Client client(server.url());
     static LeaseGuard guard = guarded(client, key, with_ttl(1'500ms));
@@ -39,7 +39,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItIsInAStatic) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItsClientGoesFirst) {
+TEST_F(RenewerExitAndFork, ProcessExitsIfClientIsDestroyedBeforeGuard) {
   const Millis took = exit_of([&] {
     static std::optional<LeaseGuard> guard;
     static Client client(server.url());
@@ -50,7 +50,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughItsClientGoesFirst) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughTheServerStandsStill) {
+TEST_F(RenewerExitAndFork, ProcessExitsWhileServerIsPaused) {
   const Millis took = exit_of([&] {
     static Client client(server.url());
     static LeaseGuard guard = guarded(client, key, limited(200ms, 3s));
@@ -61,7 +61,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughTheServerStandsStill) {
   EXPECT_IN_TIME(took, 1'200ms);
 }
 
-TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughNobodyEverDestroysIt) {
+TEST_F(RenewerExitAndFork, ProcessExitsWithLeakedGuard) {
   if (sanitized) GTEST_SKIP() << "a sanitizer takes exception to threads and memory that are left behind on purpose";
   const Millis took = exit_of([&] {
     auto* client = new Client(server.url());
@@ -73,7 +73,7 @@ TEST_F(KeptInAProcess, DoesNotKeepItFromEndingThoughNobodyEverDestroysIt) {
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "who renews it?";
 }
 
-TEST_F(KeptInAProcess, IsTheParentsAloneAndTheChildsCopiesAreInert) {
+TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
   LeaseOptions options = with_ttl(3s);
@@ -102,7 +102,7 @@ TEST_F(KeptInAProcess, IsTheParentsAloneAndTheChildsCopiesAreInert) {
 
 // Forked amid renewals, time and again. ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
-TEST_F(KeptInAProcess, OfAClientFromBeforeTheForkIsKeptInTheChild) {
+TEST_F(RenewerExitAndFork, InheritedClientRenewsLeasesInForkedChild) {
   Client client(server.url(), {.observer = events});
   unless_stalled(100ms, [&]() -> std::string {
     truth.flushall();

@@ -20,7 +20,7 @@ class ReleasedLease : public OnItsOwnServer {
 };
 
 // The renewal's request, or its reply, is held up on the way.
-TEST_F(ReleasedLease, DoesNotWaitForARenewalOnItsWayAndIsNotUndoneByIt) {
+TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
   FaultProxy proxy(server.url());
   for (const bool request_late : {true, false}) {
     unless_stalled(30ms, [&]() -> std::string {
@@ -60,7 +60,7 @@ TEST_F(ReleasedLease, DoesNotWaitForARenewalOnItsWayAndIsNotUndoneByIt) {
   }
 }
 
-TEST_F(ReleasedLease, IsRenewedNoMoreWhicheverWayItEnded) {
+TEST_F(ReleasedLease, RenewalsStopHoweverLeaseEnds) {
   constexpr Millis ttl = 1'200ms;
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
@@ -98,7 +98,7 @@ TEST_F(ReleasedLease, IsRenewedNoMoreWhicheverWayItEnded) {
   EXPECT_EQ(events->losses, 0);
 }
 
-TEST_F(ReleasedLease, ThatWasAbandonedIsLeftToItsTtl) {
+TEST_F(ReleasedLease, AbandonedLeaseIsLeftToExpire) {
   Client client(server.url(), {.observer = events});
   Monitor monitor(server.unix_url());
   Lease lease = taken(client, key, with_ttl(1'500ms));
@@ -111,7 +111,7 @@ TEST_F(ReleasedLease, ThatWasAbandonedIsLeftToItsTtl) {
   EXPECT_EQ(events->withdrawn, 0);
 }
 
-TEST_F(ReleasedLease, HandedOverIsKeptByTheGuardThatAdoptedIt) {
+TEST_F(ReleasedLease, HandedOverLeaseIsRenewedByAdoptingGuard) {
   Client giver(server.url());
   Client taker(server.unix_url(), {.observer = events});
   unless_stalled(100ms, [&]() -> std::string {
@@ -135,7 +135,7 @@ class TakenOverLease : public ReleasedLease {
   Client client{server.url(), {.observer = events}};
 };
 
-TEST_F(TakenOverLease, HasTheNewTtlFromTheNextRenewalOn) {
+TEST_F(TakenOverLease, TakeoverAppliesNewTtlFromNextRenewal) {
   Lease lease = taken(client, key, with_ttl(3s));
   const Deadline before = lease.deadline();
   const LeaseGuard guard(client, std::move(lease), with_ttl(60s));
@@ -143,7 +143,7 @@ TEST_F(TakenOverLease, HasTheNewTtlFromTheNextRenewalOn) {
   EXPECT_TRUE(eventually([&] { return guard.deadline() > before + 40s; }));
 }
 
-TEST_F(TakenOverLease, WithLessThanStopBeforeLeftIsRenewedBeforeTheWorkIsAskedToStop) {
+TEST_F(TakenOverLease, TakeoverNearDeadlineRenewsBeforeRequestingStop) {
   Lease lease = taken(client, key, with_ttl(3s));
   LeaseOptions options = with_ttl(60s);
   options.stop_before = 10s;
@@ -152,7 +152,7 @@ TEST_F(TakenOverLease, WithLessThanStopBeforeLeftIsRenewedBeforeTheWorkIsAskedTo
   EXPECT_GT(guard.deadline(), deadline_in(40s));
 }
 
-TEST_F(TakenOverLease, IsNotShortenedByASmallerTtlAndNotRenewedForIt) {
+TEST_F(TakenOverLease, TakeoverWithSmallerTtlNeitherShortensNorRenews) {
   Lease lease = taken(client, key, with_ttl(60s));
   const Deadline before = lease.deadline();
   const LeaseGuard guard(client, std::move(lease), with_ttl(300ms));
@@ -162,7 +162,7 @@ TEST_F(TakenOverLease, IsNotShortenedByASmallerTtlAndNotRenewedForIt) {
   EXPECT_GT(truth.pttl(key), 40'000);
 }
 
-TEST_F(TakenOverLease, EndsAtTheNewMaxHoldCountedFromTheAcquisition) {
+TEST_F(TakenOverLease, TakeoverCountsNewMaxHoldFromAcquisition) {
   Lease lease = taken(client, key, with_ttl(30s));
   const Deadline acquired_before = LeaseClock::now();
   LeaseOptions options = with_ttl(30s);
@@ -172,7 +172,7 @@ TEST_F(TakenOverLease, EndsAtTheNewMaxHoldCountedFromTheAcquisition) {
   EXPECT_TRUE(eventually([&] { return guard.loss() == LossCause::max_hold && !truth.exists(key); }));
 }
 
-TEST_F(TakenOverLease, IsWatchedOnlyWhereTheNewOptionsSaySo) {
+TEST_F(TakenOverLease, TakeoverIsWatchOnlyIfNewOptionsSaySo) {
   LossRecorder loss;
   Lease lease = taken(client, key, with_ttl(1'500ms));
   LeaseOptions options = watched(1'500ms);

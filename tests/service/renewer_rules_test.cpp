@@ -9,16 +9,16 @@ namespace {
 
 using namespace testing_support;
 
-class KeptByHand : public ::testing::Test {
+class RenewerRules : public ::testing::Test {
  protected:
-  KeptByHand() {
+  RenewerRules() {
     store->before = [this](std::string_view verb) {
       if (verb != "renew") return;
       ++renewals;
       while (blocked) pause_for(1ms);
     };
   }
-  ~KeptByHand() override { blocked = false; }
+  ~RenewerRules() override { blocked = false; }
 
   std::atomic<int> renewals{0};
   std::atomic<bool> blocked{true};
@@ -29,7 +29,7 @@ class KeptByHand : public ::testing::Test {
   const LeaseOptions options{.ttl = 100s, .op_timeout = 20s};
 };
 
-TEST_F(KeptByHand, AnAnswerForALeaseThatHasEndedIsNotForTheNextOne) {
+TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
   std::optional<LeaseGuard> former(guarded(client, "former", options));
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return renewals == 1; }));
@@ -42,7 +42,7 @@ TEST_F(KeptByHand, AnAnswerForALeaseThatHasEndedIsNotForTheNextOne) {
 }
 
 // The holder may have seen the deadline pass since the Renewer last read the clock.
-TEST_F(KeptByHand, AnAnswerCloseToTheDeadlineIsJudgedByTheTimeAtWhichItIsRead) {
+TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   blocked = false;
   store->behind = [this](std::string_view verb) {
     if (verb == "renew") clock.advance(60s);
@@ -54,7 +54,7 @@ TEST_F(KeptByHand, AnAnswerCloseToTheDeadlineIsJudgedByTheTimeAtWhichItIsRead) {
 }
 
 // More leases than one step can signal. Their renewals wait behind the first until all deadlines have passed.
-TEST_F(KeptByHand, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
+TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 600; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), options));
   clock.advance(40s);

@@ -53,22 +53,22 @@ class SignalOfLoss : public OnItsOwnServer {
   }
 };
 
-TEST_F(SignalOfLoss, ComesAtTheDeadlineWhereRepliesStayAway) {
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineWithoutReplies) {
   FaultProxy proxy(server.url());
   unless_stalled(10ms, [&] { return fault_with(Outage::withheld, proxy.url(), proxy); });
 }
 
-TEST_F(SignalOfLoss, ComesAtTheDeadlineWhereNobodyListens) {
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectsAreRefused) {
   FaultProxy proxy(server.url());
   unless_stalled(10ms, [&] { return fault_with(Outage::refused, proxy.url(), proxy); });
 }
 
-TEST_F(SignalOfLoss, ComesAtTheDeadlineWhereConnectionsHang) {
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectionsHang) {
   FaultProxy proxy(server.url());
   unless_stalled(10ms, [&] { return fault_with(Outage::black_hole, proxy.url(), proxy); });
 }
 
-TEST_F(SignalOfLoss, ComesAtTheDeadlineOverUnixSocketsToo) {
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineOverUnixSocket) {
   FaultProxy proxy(server.unix_url());
   for (const Outage outage : {Outage::withheld, Outage::refused}) {
     unless_stalled(10ms, [&] { return fault_with(outage, proxy.url(), proxy); });
@@ -82,14 +82,14 @@ class SignalOfLossOverTls : public SignalOfLoss {
   const TlsRedisServer tls_server;
 };
 
-TEST_F(SignalOfLossOverTls, ComesAtTheDeadline) {
+TEST_F(SignalOfLossOverTls, LossIsSignalledAtDeadlineOverTls) {
   FaultProxy proxy(tls_server.url());
   for (const Outage outage : {Outage::withheld, Outage::refused, Outage::black_hole}) {
     unless_stalled(10ms, [&] { return fault_with(outage, proxy.url(), proxy, tls_server.options()); });
   }
 }
 
-TEST_F(SignalOfLoss, AsksToStopAheadOfTheDeadlineWhereWanted) {
+TEST_F(SignalOfLoss, StopBeforeRequestsStopAheadOfDeadline) {
   FaultProxy proxy(server.url());
   unless_stalled(10ms, [&]() -> std::string {
     proxy.heal();
@@ -115,7 +115,7 @@ TEST_F(SignalOfLoss, AsksToStopAheadOfTheDeadlineWhereWanted) {
   });
 }
 
-TEST_F(SignalOfLoss, AsksToStopWhileARenewalIsOnItsWayAndDoesNotSpin) {
+TEST_F(SignalOfLoss, StopIsRequestedDuringPendingRenewalWithoutSpinning) {
   FaultProxy proxy(server.url());
   unless_stalled(100ms, [&]() -> std::string {
     proxy.heal();
@@ -137,7 +137,7 @@ TEST_F(SignalOfLoss, AsksToStopWhileARenewalIsOnItsWayAndDoesNotSpin) {
   });
 }
 
-TEST_F(SignalOfLoss, ComesAtMaxHoldAndTheNextGetsItSoon) {
+TEST_F(SignalOfLoss, MaxHoldSignalsLossAndFreesLeaseSoon) {
   unless_stalled(10ms, [&]() -> std::string {
     truth.flushall();
     LossRecorder loss;
@@ -166,7 +166,7 @@ TEST_F(SignalOfLoss, ComesAtMaxHoldAndTheNextGetsItSoon) {
   });
 }
 
-TEST_F(SignalOfLoss, AtMaxHoldLeavesNothingOnTheServerForTheRestOfALongTtl) {
+TEST_F(SignalOfLoss, MaxHoldLeavesNoKeyDespiteLongTtl) {
   LeaseOptions options = with_ttl(30s);
   options.max_hold = 300ms;
   Client client(server.url(), {.observer = events});
@@ -177,7 +177,7 @@ TEST_F(SignalOfLoss, AtMaxHoldLeavesNothingOnTheServerForTheRestOfALongTtl) {
   EXPECT_EQ(events->renewals, 0) << "it could gain nothing";
 }
 
-TEST_F(SignalOfLoss, ComesThoughNothingIsRenewedAndNothingIs) {
+TEST_F(SignalOfLoss, WatchOnlyGuardSignalsLossAndNeverRenews) {
   unless_stalled(10ms, [&]() -> std::string {
     truth.flushall();
     Client client(server.url());

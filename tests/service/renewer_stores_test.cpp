@@ -14,7 +14,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST(AStoreOfTheProgramsOwn, ThatThrowsIsOneThatFailed) {
+TEST(CustomStoreRenewal, StoreExceptionCountsAsFailure) {
   const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
   const auto events = std::make_shared<RenewerEvents>();
   std::atomic<int> thrown{0};
@@ -45,7 +45,7 @@ class PonderousStore final : public SpyStore {
   std::atomic<int> misplaced{0};
 };
 
-TEST(AStoreOfTheProgramsOwn, MayTakeItsTimeForEachCall) {
+TEST(CustomStoreRenewal, CustomStoreMayBeSlowOnEveryCall) {
   unless_stalled(100ms, []() -> std::string {
     const auto store = std::make_shared<PonderousStore>();
     Client client(store);
@@ -60,7 +60,7 @@ TEST(AStoreOfTheProgramsOwn, MayTakeItsTimeForEachCall) {
   });
 }
 
-TEST(AStoreOfTheProgramsOwn, ThatStandsStillDelaysNoSignalAndGoesOnBehindIt) {
+TEST(CustomStoreRenewal, BlockedStoreDelaysNoSignalAndRenewalsResume) {
   unless_stalled(100ms, []() -> std::string {
     const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
     std::atomic<bool> still{false};
@@ -82,11 +82,11 @@ TEST(AStoreOfTheProgramsOwn, ThatStandsStillDelaysNoSignalAndGoesOnBehindIt) {
   });
 }
 
-class LeasesOfManyTerms : public OnItsOwnServer {};
+class MixedTtlLeases : public OnItsOwnServer {};
 
 // The first attempt to connect hangs, as one does whose first packet is dropped; it may take as long as the lease that
 // is lost first can wait, not as the one that can wait longest.
-TEST_F(LeasesOfManyTerms, OnOneClientDoNotWaitForAConnectionAsLongAsTheMostPatientOfThem) {
+TEST_F(MixedTtlLeases, ShortLeaseDoesNotInheritLongestConnectTimeout) {
   FaultProxy proxy(server.url());
   unless_stalled(50ms, [&]() -> std::string {
     truth.flushall();
@@ -106,7 +106,7 @@ TEST_F(LeasesOfManyTerms, OnOneClientDoNotWaitForAConnectionAsLongAsTheMostPatie
 }
 
 // A renewal fails, the next try is more than a second away.
-TEST_F(LeasesOfManyTerms, CostNothingWhileTheyWaitForTheNextTryToReachTheServer) {
+TEST_F(MixedTtlLeases, LeasesCostNothingDuringReconnectBackoff) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
   Lease lease = taken(client, key, with_ttl(4s));
@@ -120,7 +120,7 @@ TEST_F(LeasesOfManyTerms, CostNothingWhileTheyWaitForTheNextTryToReachTheServer)
 }
 
 // What OpenSSL cleans up at exit is still in use then.
-TEST(LeasesOverTls, ThatNobodyDestroysDoNotDisturbTheProcessesEnd) {
+TEST(LeasesOverTls, LeakedTlsLeasesDoNotDisturbProcessExit) {
 #ifdef REDLEASE_SANITIZED
   GTEST_SKIP() << "a sanitizer takes exception to threads and memory that are left behind on purpose";
 #endif

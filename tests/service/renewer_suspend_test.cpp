@@ -26,12 +26,12 @@ namespace {
 using namespace testing_support;
 using std::chrono::steady_clock;
 
-class Suspended : public OnItsOwnServer {
+class HostSuspend : public OnItsOwnServer {
  protected:
   static void suspend(std::chrono::seconds time) { seconds_suspended += time.count(); }
 };
 
-TEST_F(Suspended, ForLongerThanTheTtlTheLeaseIsLostAtOnceAndTheWorkToldWithinASecond) {
+TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   constexpr Millis ttl = 60s;  // whose next renewal is far away
   Client client(server.url(), {.observer = events});
   LossRecorder loss;
@@ -56,7 +56,7 @@ TEST_F(Suspended, ForLongerThanTheTtlTheLeaseIsLostAtOnceAndTheWorkToldWithinASe
   EXPECT_TRUE(guarded(client, key, options).held());
 }
 
-TEST_F(Suspended, ForLessItIsRenewedWithinASecondAndKept) {
+TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
   constexpr Millis ttl = 60s;
   Client client(server.url(), {.observer = events});
   LeaseGuard guard = guarded(client, key, with_ttl(ttl));
@@ -72,7 +72,7 @@ TEST_F(Suspended, ForLessItIsRenewedWithinASecondAndKept) {
   EXPECT_GT(guard.deadline() - LeaseClock::now(), 50s);
 }
 
-TEST_F(Suspended, AWaitIsOverWhenItsTimeIs) {
+TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
   truth.set(key, "another's");
   Client client(server.url());
   std::atomic<bool> over{false};

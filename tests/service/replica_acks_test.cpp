@@ -38,7 +38,7 @@ TEST_F(Acks, AReplicaHasTheLeaseWhenTheCallReturns) {
   }
 }
 
-TEST_F(Acks, WithTooFewTheLeaseIsGivenBackInTime) {
+TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   Client client = client_with(2);  // there is one
   (void)client.ping();
   Error error;
@@ -56,7 +56,7 @@ TEST_F(Acks, WithTooFewTheLeaseIsGivenBackInTime) {
 }
 
 // A replica counts for what a connection has written itself, and these come and go between threads.
-TEST_F(Acks, NobodyIsServedByAnothersAcknowledgement) {
+TEST_F(Acks, AckCountsForNoOtherRequest) {
   Client client = client_with(1);
   for (int i = 0; i < 8; ++i) (void)taken(client, fresh_key());
   const Stopped hung(replica);
@@ -90,7 +90,7 @@ TEST_F(Acks, ARenewalThatNoReplicaHasDoesNotMoveTheDeadline) {
   EXPECT_GT(lease.deadline(), deadline);
 }
 
-TEST_F(Acks, WhoWaitedHasALeaseThatAReplicaHas) {
+TEST_F(Acks, WaitersLeaseIsReplicated) {
   Client holder = client_with(1), client = client_with(1);
   for (int i = 0; i < 10; ++i) {
     Lease first = taken(holder, key);
@@ -106,7 +106,7 @@ TEST_F(Acks, WhoWaitedHasALeaseThatAReplicaHas) {
 }
 
 // The release of a lease that did not count might arrive after the next grant, if its reply was lost.
-TEST_F(Acks, AWaiterKeepsTheLeaseUntilTheReplicaHasItAndSendsNoReleaseBefore) {
+TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
   Client client = client_with(1);
   std::optional<Stopped> hung(std::in_place, replica);
   std::optional<AcquireResult> result;
@@ -124,7 +124,7 @@ TEST_F(Acks, AWaiterKeepsTheLeaseUntilTheReplicaHasItAndSendsNoReleaseBefore) {
   EXPECT_EQ(at_replica.get(key), token);
 }
 
-TEST_F(Acks, AWaitThatEndsWithTooFewGivesTheLeaseBack) {
+TEST_F(Acks, WaitEndingWithTooFewAcksReleasesLease) {
   Client client = client_with(2);  // there is one
   const Error error =
       error_of(without_doubt([&] { return client.acquire(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}); }));
@@ -133,7 +133,7 @@ TEST_F(Acks, AWaitThatEndsWithTooFewGivesTheLeaseBack) {
 }
 
 // Behind each batch of renewals goes one request about replicas.
-TEST_F(Acks, ManyGuardsShareTheQuestions) {
+TEST_F(Acks, ManyGuardsShareWaitCommands) {
   Client client = client_with(1);
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 200; ++i) guards.push_back(guarded(client, "key" + std::to_string(i), with_ttl(3s)));
@@ -171,7 +171,7 @@ TEST_F(Acks, ARefusedWaitIsAClearErrorAtOnce) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(Acks, CountAlsoWhenAllSentinelsAreGone) {
+TEST_F(Acks, AcksCountWhenAllSentinelsAreDown) {
   const std::string watch = "sentinel monitor mymaster 127.0.0.1 " + std::to_string(server.port()) + " 1";
   RedisServer sentinel({.config = {watch}, .arguments = {"--sentinel"}});
   Client client("redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster", {.acks = 1});
@@ -256,7 +256,7 @@ TEST_F(AcksOnDisk, AServerWithoutAnAppendOnlyFileIsRefused) {
   expect_refused("appendonly yes");
 }
 
-TEST_F(AcksOnDisk, ReplicasMustHaveItOnDiskToo) {
+TEST_F(AcksOnDisk, ReplicasMustAlsoHaveLeaseOnDisk) {
   if (!server_supports_it()) return expect_refused("Redis 7.2");
   truth.config_set("repl-diskless-sync-delay", "0");
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(server.port())});  // writes nothing to its disk
@@ -271,7 +271,7 @@ TEST_F(AcksOnDisk, ReplicasMustHaveItOnDiskToo) {
       eventually([&] { return both.try_acquire(key, limited(5s)).outcome() == AcquireOutcome::acquired; }, 30s));
 }
 
-TEST(ClientWithAcks, IsRefusedWhereThereAreNoReplicas) {
+TEST(ClientWithAcks, AcksAreRejectedForStoresWithoutReplicas) {
   EXPECT_THROW(Client("memory:", {.acks = 1}), std::invalid_argument);
   EXPECT_THROW(Client("quorum:redis://a,redis://b,redis://c", {.acks = 1}), std::invalid_argument);
   EXPECT_THROW(Client("memory:", {.on_disk = true}), std::invalid_argument);

@@ -21,7 +21,7 @@ namespace {
 
 using namespace testing_support;
 
-class ShortMemoryIn : public ::testing::Test {
+class OutOfMemoryCalls : public ::testing::Test {
  protected:
   const LeaseOptions options{.ttl = 20s, .op_timeout = 5s};
 
@@ -91,7 +91,7 @@ class ShortMemoryIn : public ::testing::Test {
   Client client{server.url(), {.max_connections = 1}};
 };
 
-TEST_F(ShortMemoryIn, RenewIsToldWithAReason) {
+TEST_F(OutOfMemoryCalls, RenewReportsOutOfMemoryWithReason) {
   each_turn("renew", [](std::optional<Lease>& lease, ShortMemory& memory) {
     const RenewOutcome outcome = lease->renew();
     const Error& error = lease->last_error();
@@ -101,7 +101,7 @@ TEST_F(ShortMemoryIn, RenewIsToldWithAReason) {
   });
 }
 
-TEST_F(ShortMemoryIn, ReleaseIsToldWithAReason) {
+TEST_F(OutOfMemoryCalls, ReleaseReportsOutOfMemoryWithReason) {
   each_turn("release", [](std::optional<Lease>& lease, ShortMemory& memory) {
     const ReleaseOutcome outcome = lease->release();
     const Error& error = lease->last_error();
@@ -111,7 +111,7 @@ TEST_F(ShortMemoryIn, ReleaseIsToldWithAReason) {
   });
 }
 
-TEST_F(ShortMemoryIn, ALeasesEndEndsNothingElse) {
+TEST_F(OutOfMemoryCalls, LeaseDestructorSurvivesOutOfMemory) {
   each_turn("~Lease", [](std::optional<Lease>& lease, ShortMemory&) { lease.reset(); });
   each_turn("Lease::abandon", [](std::optional<Lease>& lease, ShortMemory&) { lease->abandon(); });
   Lease empty = client.adopt("other", OwnerToken("other's"));
@@ -122,7 +122,7 @@ TEST_F(ShortMemoryIn, ALeasesEndEndsNothingElse) {
   });
 }
 
-TEST_F(ShortMemoryIn, AGuardsEndEndsNothingElse) {
+TEST_F(OutOfMemoryCalls, GuardDestructorSurvivesOutOfMemory) {
   const auto guard = [this](const std::string& key) {
     LeaseOptions guard_options = options;
     guard_options.on_lost = [](LossCause) {};
@@ -138,7 +138,7 @@ TEST_F(ShortMemoryIn, AGuardsEndEndsNothingElse) {
 }
 
 // Work that could not be told of a loss is told to stop at once.
-TEST_F(ShortMemoryIn, AStopTokenIsNeverOneThatNobodyStops) {
+TEST_F(OutOfMemoryCalls, StopTokenStaysStoppableWhenOutOfMemory) {
   const auto guard = [this](const std::string& key) {
     return std::make_unique<LeaseGuard>(guarded(client, key, options));
   };
@@ -150,7 +150,7 @@ TEST_F(ShortMemoryIn, AStopTokenIsNeverOneThatNobodyStops) {
   });
 }
 
-TEST_F(ShortMemoryIn, AGuardThatOutlivesItsClientTellsItsLoss) {
+TEST_F(OutOfMemoryCalls, GuardWithoutClientReportsLossWhenOutOfMemory) {
   struct Left {
     std::optional<LeaseGuard> guard;
     LossRecorder loss;
@@ -167,7 +167,7 @@ TEST_F(ShortMemoryIn, AGuardThatOutlivesItsClientTellsItsLoss) {
   });
 }
 
-TEST_F(ShortMemoryIn, AClaimsEndEndsNothingElse) {
+TEST_F(OutOfMemoryCalls, ClaimDestructorSurvivesOutOfMemory) {
   const auto claim = [this](const std::string& key) {
     EXPECT_TRUE(reachable(client));
     const Stopped stopped(server);
@@ -191,7 +191,7 @@ TEST_F(ShortMemoryIn, AClaimsEndEndsNothingElse) {
   each_allocation("Claim::abandon", claim, [](std::optional<Claim>& it, ShortMemory&) { (*std::move(it)).abandon(); });
 }
 
-TEST_F(ShortMemoryIn, ACallThatThrowsLeavesTheClientAsItWas) {
+TEST_F(OutOfMemoryCalls, BadAllocLeavesClientUnchanged) {
   const auto nothing = [](const std::string& key) { return key; };
   const auto each = [&](const std::string& what, auto call) {
     each_allocation(what, nothing, [&](const std::string& key, ShortMemory& memory) {
@@ -236,7 +236,7 @@ struct Contended {
   std::thread waiter;
 };
 
-TEST_F(ShortMemoryIn, AReleaseInMemoryServesWhoeverWaitsAllTheSame) {
+TEST_F(OutOfMemoryCalls, InMemoryReleaseServesWaiterDespiteFailedAllocation) {
   Client local("memory:");
   each_allocation(
       "release", [&](const std::string& key) { return std::make_unique<Contended>(local, key, options); },
@@ -249,7 +249,7 @@ TEST_F(ShortMemoryIn, AReleaseInMemoryServesWhoeverWaitsAllTheSame) {
 }
 
 // A child starts from zero, which takes memory.
-TEST(ShortMemory, OfAForkedChildEndsNoEvent) {
+TEST(OutOfMemoryHandling, MetricsSurviveOutOfMemoryInForkedChild) {
   Metrics metrics;
   metrics.connected({});
   const auto statuses = run_children(1, [&](int) {
@@ -262,7 +262,7 @@ TEST(ShortMemory, OfAForkedChildEndsNoEvent) {
   EXPECT_EQ(statuses, std::vector<int>{0});
 }
 
-TEST(ShortMemory, IsNoBadReply) {
+TEST(OutOfMemoryHandling, OutOfMemoryIsNotReportedAsBadReply) {
   const std::string reply = "*2\r\n$9000\r\n" + std::string(9'000, 'x') + "\r\n:1\r\n";
   bool came = true;
   for (int first = 1; came; ++first) {

@@ -15,7 +15,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST(ShortMemory, EndsNoThreadThatAsksASentinel) {
+TEST(OutOfMemoryHandling, SentinelDiscoveryThreadSurvivesOutOfMemory) {
   Client client("redis+sentinel://127.0.0.1:" + std::to_string(free_port()) + "/primary");
   const ShortMemory memory(ShortMemory::For::the_library, 1, 1min);
   EXPECT_EQ(client.try_acquire("job", limited(300ms)).outcome(), AcquireOutcome::unavailable);
@@ -23,7 +23,7 @@ TEST(ShortMemory, EndsNoThreadThatAsksASentinel) {
   EXPECT_TRUE(eventually([&] { return memory.seen() >= once + 3; })) << "it does not ask again";
 }
 
-TEST(ShortMemory, ForAThreadThatAsksAClusterEndsNothing) {
+TEST(OutOfMemoryHandling, ClusterDiscoverySurvivesOutOfMemory) {
   const std::string url = "redis+cluster://127.0.0.1:" + std::to_string(free_port());
   bool came = true;
   for (int first = 1; came; ++first) {
@@ -53,7 +53,7 @@ Task<std::string> echo_after_failed_request(Dialer& dialer) {
   co_return std::string(replies.value().at(0).text);
 }
 
-TEST(ShortMemory, ForOneRequestShiftsNoAnswerToAnother) {
+TEST(OutOfMemoryHandling, FailedAllocationDoesNotMismatchReplies) {
   const RedisServer server;
   Loop loop("test");
   Dialer dialer(loop, parse_endpoint(server.url()));

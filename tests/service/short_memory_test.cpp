@@ -156,20 +156,20 @@ void expect_life_goes_on(std::vector<int> allocations, Millis lasts) {
   EXPECT_TRUE(allocations.empty()) << "the machine stalls too much to tell";
 }
 
-TEST(ShortMemory, OfOneAllocationOfTheLibrarysThreadsEndsNothing) {
+TEST(OutOfMemoryHandling, BackgroundThreadsSurviveOneFailedAllocation) {
   std::vector<int> each;
   for (int i = 1; i <= 200; i += sanitized ? 5 : 1) each.push_back(i);
   expect_life_goes_on(each, 0ms);
 }
 
-TEST(ShortMemory, ForAWhileEndsNothing) {
+TEST(OutOfMemoryHandling, ClientSurvivesTemporaryOutOfMemory) {
   std::vector<int> some;
   for (int i = 1; i <= 200; i += sanitized ? 10 : 5) some.push_back(i);
   expect_life_goes_on(some, 30ms);
 }
 
 // What a renewal needs was had before.
-TEST(ShortMemory, LeavesLeasesKept) {
+TEST(OutOfMemoryHandling, LeasesStayHeldWhenOutOfMemory) {
   if (!frames_are_pooled) GTEST_SKIP() << "each renewal allocates";
   const RedisServer server;
   for (const std::string& url : {server.url(), std::string("memory:")}) {
@@ -189,7 +189,7 @@ TEST(ShortMemory, LeavesLeasesKept) {
 }
 
 // What a loss is told with was had before, its thread too.
-TEST(ShortMemory, KeepsNoLossFromBeingTold) {
+TEST(OutOfMemoryHandling, LossIsSignalledWhenOutOfMemory) {
   const RedisServer server;
   unless_stalled(150ms, [&]() -> std::string {
     Client client(server.url());
@@ -213,7 +213,7 @@ TEST(ShortMemory, KeepsNoLossFromBeingTold) {
   });
 }
 
-TEST(ShortMemory, KeepsNoLossFromBeingToldWhileAnotherOnLostRuns) {
+TEST(OutOfMemoryHandling, LossIsSignalledWhenOutOfMemoryDuringAnotherOnLost) {
   ManualClock clock;
   std::atomic<bool> runs{false}, loss{false}, may_end{false};
   Client client("memory:", {.clock = &clock});

@@ -35,7 +35,7 @@ class NoThreads {
   std::size_t usual_{0};
 };
 
-class ShortResources : public OnItsOwnServer {
+class ResourceExhaustion : public OnItsOwnServer {
  protected:
   void SetUp() override {
     if (sanitized) GTEST_SKIP() << "sanitizers need descriptors, and set the size of stacks";
@@ -43,7 +43,7 @@ class ShortResources : public OnItsOwnServer {
   const LeaseOptions options{.ttl = 60s, .wait = 30s, .op_timeout = 10s};
 };
 
-TEST_F(ShortResources, WaitersAreServedIfNoThreadCanBeStarted) {
+TEST_F(ResourceExhaustion, WaitersAreServedIfNoThreadCanBeStarted) {
   Client client(server.unix_url());
   std::latch start(1);
   std::vector<std::jthread> waiters(8);
@@ -58,14 +58,14 @@ TEST_F(ShortResources, WaitersAreServedIfNoThreadCanBeStarted) {
   waiters.clear();
 }
 
-TEST_F(ShortResources, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
+TEST_F(ResourceExhaustion, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
   Client client(server.unix_url());
   const NoThreads no_threads;
   EXPECT_THROW((void)LeaseGuard(client, key, options), std::system_error);
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(ShortResources, LossIsSignalledIfNoDescriptorIsLeft) {
+TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {
   Client client(server.unix_url());
   ASSERT_TRUE(reachable(client));
   rlimit usual{};

@@ -13,13 +13,13 @@ namespace {
 
 Deadline at(std::int64_t ticks) { return Deadline(LeaseClock::duration(ticks)); }
 
-TEST(TimerHeap, EmptyHasNoNext) {
+TEST(TimerHeap, EmptyHeapHasNoNextTimer) {
   const TimerHeap heap;
   EXPECT_TRUE(heap.empty());
   EXPECT_EQ(heap.next(), Deadline::max());
 }
 
-TEST(TimerHeap, TheTopCarriesWhatWasPushedWithIt) {
+TEST(TimerHeap, TopTimerCarriesItsPayload) {
   TimerHeap heap;
   heap.push({at(5), 1, 2});
   heap.push({at(3), 4, 5});
@@ -33,7 +33,7 @@ TEST(TimerHeap, TheTopCarriesWhatWasPushedWithIt) {
 }
 
 // Few different times in some rounds, so that equal ones are common; sizes from none to hundreds.
-TEST(TimerHeap, AgreesWithASortedMapThroughRandomPushesPopsAndSweeps) {
+TEST(TimerHeap, HeapMatchesSortedMapUnderRandomOperations) {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     std::mt19937_64 random(seed);
     const auto below = [&](std::uint64_t n) { return static_cast<std::int64_t>(random() % n); };

@@ -16,7 +16,7 @@ namespace {
 using namespace testing_support;
 
 // The server gets the request, then a touch, then WAIT.
-class ALeaseThatReplicasMustHave : public ScriptedStore {
+class ReplicaAckRules : public ScriptedStore {
  protected:
   Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
 
@@ -26,13 +26,13 @@ class ALeaseThatReplicasMustHave : public ScriptedStore {
 };
 
 // After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
-TEST_F(ALeaseThatReplicasMustHave, MustBeWholeHoweverLongTheyTake) {
+TEST_F(ReplicaAckRules, AckedRenewalFailsWithoutFullTtl) {
   set_replies({one, ":19000\r\n", silence});
   EXPECT_EQ(renew().error.code, Errc::too_few_acks);
 }
 
 // The server's clock runs faster than ours, by less than the 1 % that is allowed for.
-TEST_F(ALeaseThatReplicasMustHave, IsWholeThoughTheServersClockIsSlewed) {
+TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
   set_replies({one, ":9920\r\n", one});
   proxy.on_next({});
   proxy.on_next({.down = {.withhold = true}});  // the connection for WAIT
@@ -44,21 +44,21 @@ TEST_F(ALeaseThatReplicasMustHave, IsWholeThoughTheServersClockIsSlewed) {
 }
 
 // The release may still be on its way.
-TEST_F(ALeaseThatReplicasMustHave, IsNotAskedForAgainWithATokenThatWasGivenBack) {
+TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
   set_replies({granted, whole, closed, one});
   EXPECT_EQ(std::get<Error>(acked.acquire(request, within(10s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
 // A wait goes on then.
-TEST_F(ALeaseThatReplicasMustHave, IsAskedForAgainIfItsNodeIsReplaced) {
+TEST_F(ReplicaAckRules, AckedRenewalIsNotReadyIfNodeIsReplaced) {
   set_replies({one, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
   set_replies({one, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
 }
 
-TEST_F(ALeaseThatReplicasMustHave, RenewalIsUnknownIfAckConnectionBreaks) {
+TEST_F(ReplicaAckRules, RenewalIsUnknownIfAckConnectionBreaks) {
   set_replies({one, whole, closed, one, whole, one});
   EXPECT_EQ(renew().outcome, RenewOutcome::unknown);
   EXPECT_EQ(renew().outcome, RenewOutcome::renewed);
@@ -119,7 +119,7 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
   for (auto* other : {&first, &before, &after}) EXPECT_TRUE(std::holds_alternative<Granted>(other->get()));
 }
 
-TEST_F(GroupCommit, CallerWithShortTimeoutGivesLeaseBackDuringLongWait) {
+TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   replication.stall();
   auto long_timeout = start_acquire("patient");
   EXPECT_EQ(std::get<Error>(start_acquire("hasty", 3s).get()).code, Errc::too_few_acks);

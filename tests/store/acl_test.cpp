@@ -93,7 +93,7 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
 
-TEST_F(Acl, TheRulesThatAreWrittenDownAreTakenByTheServerAndGrantALease) {
+TEST_F(Acl, DocumentedRulesAreAcceptedAndAllowAcquire) {
   int tried = 0;
   std::ifstream page(REDLEASE_SOURCE_DIR "/docs/acl.md");
   for (std::string line; std::getline(page, line);) {
@@ -128,7 +128,7 @@ TEST_F(Acl, WithTheDocumentedRulesWaitersAreWokenAndTheAclLogStaysEmpty) {
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
 
-TEST_F(Acl, WithoutTheQueuesCommandsLeasesAreTakenKeptWaitedForAndGivenBack) {
+TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
   make_user(no_queue);
   struct PollingObserver final : Observer {
     std::atomic<int> times{0};
@@ -151,13 +151,13 @@ TEST_F(Acl, WithoutTheQueuesCommandsLeasesAreTakenKeptWaitedForAndGivenBack) {
   EXPECT_TRUE(contains(observer->why, "SUBSCRIBE") || contains(observer->why, "ZADD")) << observer->why;
 }
 
-TEST_F(Acl, WithoutClientTheNameIsNotSetAndAllElseWorks) {
+TEST_F(Acl, DeniedClientCommandOnlyLeavesNameUnset) {
   make_user(documented);
   Client limited(as_limited);
   EXPECT_EQ(taken(limited, key).release(), ReleaseOutcome::released);
 }
 
-TEST_F(Acl, FencedSetAndPingNeedTheirOwn) {
+TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
   make_user({"+eval", "+evalsha", "+hget", "+hset", "+exists", "+ping"});
   Client limited(as_limited);
   EXPECT_TRUE(fenced_set(limited, key, "v", FencingToken{1}).value().accepted);
@@ -186,7 +186,7 @@ TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
   }
 }
 
-TEST_F(Acl, ACommandRefusedInsideABusyAnswerIsNamed) {
+TEST_F(Acl, CommandRefusedInBusyAcquireIsNamed) {
   truth.command({"SET", key, "another", "PX", "60000"});
   make_user(all_but("+pttl"));
   Client limited(as_limited);
@@ -230,7 +230,7 @@ TEST_F(Acl, ACommandRefusedInsideAReleaseIsNamedAndTheKeyStays) {
   }
 }
 
-TEST_F(Acl, WithoutEvalOrEvalshaItIsDenied) {
+TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
   for (const std::string rule : {"+eval", "+evalsha"}) {
     truth.command({"SCRIPT", "FLUSH"});
     make_user(all_but(rule));
@@ -259,7 +259,7 @@ TEST_F(Acl, AWrongPasswordAndAnUnknownUserAreDenied) {
   }
 }
 
-TEST_F(Acl, AServerThatWantsAPasswordIsDeniedWithoutOne) {
+TEST_F(Acl, MissingPasswordIsDenied) {
   RedisServer locked({"requirepass " + secret});
   const std::string port = std::to_string(locked.port());
   Client without(locked.url());
@@ -296,7 +296,7 @@ TEST_F(Acl, APasswordThatChangedIsAClearErrorOnceTheConnectionIsGone) {
   EXPECT_TRUE(lease.held());
 }
 
-TEST_F(Acl, NothingIsEverSentThatALimitedUserOrAManagedServerRefuses) {
+TEST_F(Acl, ClientSendsNoRestrictedCommands) {
   Monitor monitor(server.url());
   {
     Client named(server.url(), {.name = "worker-7"});

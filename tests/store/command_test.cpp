@@ -49,7 +49,7 @@ std::string frame_of(Encode encode, const Arguments&... arguments) {
   return frame;
 }
 
-TEST(Commands, NameTheirKeysAndArguments) {
+TEST(Commands, CommandsEncodeKeysAndArguments) {
   const std::string sha(Scripts::renew.sha());
   EXPECT_EQ(frame_of(encode_renew, 9s, RenewRequest{"k", "t", 30s}, false),
             "*6 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 ");
@@ -65,7 +65,7 @@ TEST(Commands, NameTheirKeysAndArguments) {
   EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v "));
 }
 
-TEST(MetaRefreshes, HappenHourlyEvenIfEachRenewalIsAsLateAsItCanBe) {
+TEST(MetaRefreshes, MetaIsRefreshedHourlyDespiteLateRenewals) {
   for (const Millis ttl : std::initializer_list<Millis>{7s, 30s, 59min, 24h}) {
     int refreshes = 0;
     Millis last{0};
@@ -120,7 +120,7 @@ TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
   }
 }
 
-TEST(Commands, AnAdoptionTellsTheFence) {
+TEST(Commands, AdoptReturnsFence) {
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
       decode_adopt, "*2\r\n:1\r\n$2\r\n17\r\n", [](const Renewal& r) { return r.fence == FencingToken{17}; }, doubt);
@@ -152,7 +152,7 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   EXPECT_TRUE(doubt(release(gone)));
 }
 
-TEST(Commands, ABreakTellsWhetherThereWasALeaseOrWhyItWasLeftAlone) {
+TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
   const auto doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
       decode_break, ":1\r\n", [](const Result<bool>& r) { return r.value(); }, doubt);
@@ -175,7 +175,7 @@ TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
       doubt);
 }
 
-TEST(Commands, InspectReadsTheHolderAndWhoWaits) {
+TEST(Commands, InspectReadsHolderAndWaiters) {
   const auto doubt = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
   const std::string reply =
       "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$7\r\n1000000\r\n$7\r\n5000000\r\n$10\r\n h:1 a job\r\n:1\r\n"
@@ -221,7 +221,7 @@ TEST(Commands, AHandOverHasAPingInFrontAndOnlyOnce) {
   EXPECT_EQ(frame_of(hand_over, true).find("PING"), std::string::npos);
 }
 
-TEST(QueueTexts, AnEntryIsReadAsItWasWrittenAndAGrantOnlyForItsKey) {
+TEST(QueueTexts, EntryRoundTripsAndGrantMatchesOnlyItsKey) {
   std::string entry = "old";
   QueueEntry::write(entry, "t",
                     {.key = "k", .token = {}, .ttl = 30s, .floor = FencingToken{5}, .holder = "h:1", .label = "a b"},

@@ -131,7 +131,7 @@ class CutConnection : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, CutConnection, both_ways, name_of);
 
-TEST_P(CutConnection, AnAcquireOnAStandingConnectionIsNeverToldAgainstTheTruth) {
+TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
   lease_of(cut_off.try_acquire(name(), options)).release();  // the server knows the scripts now
   const std::string measured = name();
   std::optional<Lease> lease;
@@ -150,7 +150,7 @@ TEST_P(CutConnection, AnAcquireOnAStandingConnectionIsNeverToldAgainstTheTruth) 
   EXPECT_GT(not_executed, 0);
 }
 
-TEST_P(CutConnection, AnAcquireThatMustConnectFirstIsNeverToldAgainstTheTruth) {
+TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
   lease_of(cut_off.try_acquire(name(), options)).release();
   const auto connected = proxy.connections();
   const std::string measured = name();
@@ -172,7 +172,7 @@ TEST_P(CutConnection, AnAcquireThatMustConnectFirstIsNeverToldAgainstTheTruth) {
   expect_never_executed();
 }
 
-TEST_P(CutConnection, AnAcquireByTheTextOfAScriptIsNeverToldAgainstTheTruth) {
+TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
   lease_of(cut_off.try_acquire(name(), options)).release();
   truth.command({"SCRIPT", "FLUSH"});
   const std::string measured = name();
@@ -209,7 +209,7 @@ TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
   EXPECT_GT(count(AcquireOutcome::unknown), 0);
 }
 
-TEST_P(CutConnection, ARenewalIsNeverToldAgainstTheTruth) {
+TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
   Lease lease = lease_of(cut_off.try_acquire(key, options));
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   const Size whole = measure([&] { lease.renew(); });
@@ -245,7 +245,7 @@ TEST_P(CutConnection, ARenewalIsNeverToldAgainstTheTruth) {
   EXPECT_GT(outcomes[static_cast<std::size_t>(RenewOutcome::unavailable)], 0);
 }
 
-TEST_P(CutConnection, AReleaseIsNeverToldAgainstTheTruth) {
+TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
   std::string of = name();
   Lease lease = lease_of(cut_off.try_acquire(of, options));
   lease.release();

@@ -16,7 +16,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST_F(MemoryWait, AStopOrADeadlineThatCrossesAGrantLosesNothing) {
+TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
   int acquired = 0, not_acquired = 0;
   std::minstd_rand random(7);
   for (int i = 0; i < 600; ++i) {
@@ -44,7 +44,7 @@ TEST_F(MemoryWait, AStopOrADeadlineThatCrossesAGrantLosesNothing) {
   EXPECT_GT(not_acquired, 0);
 }
 
-TEST_F(MemoryWait, NothingRemainsOfAThousandThatLeaveAtOnce) {
+TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
   Lease lease = taken(client, key, long_wait());
   std::stop_source source;
   std::atomic<int> acquired{0}, unknown{0};
@@ -65,7 +65,7 @@ TEST_F(MemoryWait, NothingRemainsOfAThousandThatLeaveAtOnce) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryWait, TwoHundredTakeTurns) {
+TEST_F(MemoryWait, TwoHundredWaitersTakeTurns) {
   constexpr std::size_t crew_size = 200;
   constexpr int turns = 5;
   std::vector<int> acquired(crew_size, 0);  // guarded by the lease
@@ -93,7 +93,7 @@ TEST_F(MemoryWait, TwoHundredTakeTurns) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryWait, TwoHundredInACrowdExcludeEachOther) {
+TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
   std::atomic<int> inside{0};
   std::vector<std::pair<FencingToken, bool>> entered;  // guarded by the lease
   std::atomic<int> acquired{0};

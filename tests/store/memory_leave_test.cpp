@@ -14,7 +14,7 @@ using namespace testing_support;
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
-TEST_F(MemoryQueue, LeavingGivesTheTurnToTheNext) {
+TEST_F(MemoryQueue, LeavingWaiterPassesTurnToNext) {
   auto first = queued(), second = queued(), third = queued(), fourth = queued();
   EXPECT_EQ(second->leave({}).outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(info().waiters, 3U);
@@ -29,7 +29,7 @@ TEST_F(MemoryQueue, LeavingGivesTheTurnToTheNext) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryQueue, ASeatThatGoesLeavesNothingBehindButALeaseThatWasTaken) {
+TEST_F(MemoryQueue, DestroyedWaiterLeavesOnlyAnAcceptedLease) {
   auto first = queued(), second = queued(), third = queued();
   second.reset();
   EXPECT_EQ(info().waiters, 2U);
@@ -43,7 +43,7 @@ TEST_F(MemoryQueue, ASeatThatGoesLeavesNothingBehindButALeaseThatWasTaken) {
   session().reset();
 }
 
-TEST_F(MemoryQueue, TheLastQuestionLeavesIt) {
+TEST_F(MemoryQueue, LastRequestLeavesQueue) {
   for (const QueueMode how : {QueueMode::last, QueueMode::once}) {
     const auto one = queued();
     EXPECT_TRUE(std::holds_alternative<Busy>(ask(*one, how)));
@@ -54,7 +54,7 @@ TEST_F(MemoryQueue, TheLastQuestionLeavesIt) {
   EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, QueueMode::last)));
 }
 
-TEST_F(MemoryQueue, AWaiterThatNoFenceIsLeftForIsPassedByAndToldWhy) {
+TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
   const auto hopeless = queued({}, 1min, FencingToken{highest}), next = queued();
   release();
   EXPECT_TRUE(granted(*next));
@@ -75,7 +75,7 @@ TEST_F(MemoryQueue, AKeyThatIsNoLeaseCannotBeWaitedFor) {
   EXPECT_EQ(std::get<Error>(ask(*session())).code, Errc::not_a_lease);
 }
 
-TEST_F(MemoryQueue, ObeysItsLimits) {
+TEST_F(MemoryQueue, WaiterObeysRequestLimits) {
   std::stop_source source;
   source.request_stop();
   const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};

@@ -23,7 +23,7 @@ TEST_F(MemoryQueue, AFreeKeyIsGrantedWithoutAWait) {
   EXPECT_EQ(one->doubt().refused_after, Deadline::min());
 }
 
-TEST_F(MemoryQueue, TellsThePlaceInIt) {
+TEST_F(MemoryQueue, WaiterLearnsQueuePosition) {
   const auto first = queued(), second = session();
   clock.advance(20s + 300ns);
   const auto reply = second->request(QueueMode::queue, 3s, {});
@@ -66,7 +66,7 @@ TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryQueue, TheNextHasItByItsOwnTermsAndName) {
+TEST_F(MemoryQueue, NextWaiterIsGrantedWithOwnOptionsAndLabel) {
   const FencingToken floor{std::uint64_t{1} << 52};
   const auto one = queued("nightly", 5s, floor);
   release();
@@ -76,7 +76,7 @@ TEST_F(MemoryQueue, TheNextHasItByItsOwnTermsAndName) {
   EXPECT_EQ(info().holder, "h:1");
 }
 
-TEST_F(MemoryQueue, ATryDoesNotOvertakeIt) {
+TEST_F(MemoryQueue, TryAcquireDoesNotOvertakeQueue) {
   const auto one = queued("first");
   clock.advance(1min);  // the lease is over, and nobody has called since
   EXPECT_FALSE(info().held);
@@ -88,7 +88,7 @@ TEST_F(MemoryQueue, ATryDoesNotOvertakeIt) {
   EXPECT_FALSE(takes("b"));
 }
 
-TEST_F(MemoryQueue, NorDoesOneThatAsksOnceOrAFencedValue) {
+TEST_F(MemoryQueue, SingleRequestAndFencedSetDoNotOvertakeQueue) {
   const auto one = queued(), two = queued();
   clock.advance(1min);
   EXPECT_TRUE(std::holds_alternative<Busy>(ask(*session(), QueueMode::once)));
@@ -98,14 +98,14 @@ TEST_F(MemoryQueue, NorDoesOneThatAsksOnceOrAFencedValue) {
   EXPECT_TRUE(granted(*two));
 }
 
-TEST_F(MemoryQueue, BreakingHandsOverToo) {
+TEST_F(MemoryQueue, BreakHandsOverToFirstWaiter) {
   const auto one = queued();
   EXPECT_TRUE(store.break_lease(key, {}).value());
   EXPECT_TRUE(granted(*one));
   EXPECT_EQ(store.renew(key, "another", 1min, {}).cause, LossCause::taken);
 }
 
-TEST_F(MemoryQueue, AfterExpiryAnyonesQuestionServesTheFirst) {
+TEST_F(MemoryQueue, AnyRequestAfterExpiryServesFirstWaiter) {
   const auto first = queued(), second = queued(), third = queued();
   clock.advance(1min);
   EXPECT_EQ(ahead_of(*second), 0U) << "its request is another's turn";
@@ -117,7 +117,7 @@ TEST_F(MemoryQueue, AfterExpiryAnyonesQuestionServesTheFirst) {
   EXPECT_TRUE(granted(*third));
 }
 
-TEST_F(MemoryQueue, AskingFindsAGrantThatWasNotHeardAndMakesItWhole) {
+TEST_F(MemoryQueue, PollFindsMissedGrantAndRestoresFullTtl) {
   const auto one = queued();
   release();
   const FencingToken fence = info().fence;
@@ -130,7 +130,7 @@ TEST_F(MemoryQueue, AskingFindsAGrantThatWasNotHeardAndMakesItWhole) {
   EXPECT_FALSE(receive(*one));
 }
 
-TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
+TEST_F(MemoryQueue, WaiterWithExpiredGrantIsNotifiedAndRegainsPosition) {
   for (const bool broken : {false, true}) {
     const auto slow = queued(), next = queued(), last = queued();
     (void)store.break_lease(key, {});
@@ -151,14 +151,14 @@ TEST_F(MemoryQueue, WhoSleptThroughItsGrantIsToldToAskAndHasItsPlaceAgain) {
   EXPECT_TRUE(acquires(*slow)) << "first to ask, and still before the next";
 }
 
-TEST_F(MemoryQueue, AReservedTurnIsOneToo) {
+TEST_F(MemoryQueue, ReservingWaiterIsGrantedAfterRelease) {
   const auto one = session();
   EXPECT_TRUE(ahead_of(*one, QueueMode::reserve));
   release();
   EXPECT_TRUE(std::holds_alternative<Granted>(ask(*one, QueueMode::reserve)));
 }
 
-TEST_F(MemoryQueue, InspectShowsWhoWaits) {
+TEST_F(MemoryQueue, InspectShowsWaiters) {
   std::vector<std::unique_ptr<BlockingWaiter>> sessions;
   sessions.push_back(queued());
   clock.advance(3s + 999us);

@@ -84,7 +84,7 @@ TEST(MemoryStore, ARenewalCountsFromNow) {
   EXPECT_EQ(store.inspect("k", {}).value().held_for, 4s) << "since the grant, not the renewal";
 }
 
-TEST(MemoryStore, ATtlForEverDoesNotOverflow) {
+TEST(MemoryStore, InfiniteTtlDoesNotOverflow) {
   ManualClock clock;
   MemoryStore store(clock);
   take(store, "k", "a", forever);
@@ -120,7 +120,7 @@ TEST(MemoryStore, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   }
 }
 
-TEST(MemoryStore, ForgetsFreeNamesInTheEndButTheirFencesStillGrow) {
+TEST(MemoryStore, FreeNamesAreForgottenButFencesStillGrow) {
   ManualClock clock;
   MemoryStore store(clock);
   const std::uint64_t raised = highest - 100;
@@ -171,7 +171,7 @@ TEST(SharedMemoryStore, OneNameIsOneStore) {
   EXPECT_TRUE(takes(own, "k", "b"));
 }
 
-TEST(SharedMemoryStore, LivesAsLongAsSomebodyHasIt) {
+TEST(SharedMemoryStore, SharedStoreLivesWhileReferenced) {
   auto first = MemoryStore::shared("passing");
   auto second = MemoryStore::shared("passing");
   ASSERT_TRUE(takes(*first, "k", "a"));
@@ -191,7 +191,7 @@ TEST(SharedMemoryStore, InAForkedChildOneNameIsStillOneStore) {
             0);
 }
 
-TEST(MemoryUrl, WithMoreThanANameIsRefused) {
+TEST(MemoryUrl, MemoryUrlWithMoreThanANameIsRejected) {
   for (const char* url : {"memory:/jobs", "memory://jobs", "memory:jobs?ttl=1"}) {
     EXPECT_THROW(Client{url}, std::invalid_argument) << url;
   }
@@ -201,7 +201,7 @@ TEST(MemoryUrl, WithMoreThanANameIsRefused) {
   EXPECT_NO_THROW(Client{"memory:jobs"});
 }
 
-TEST(MemoryStore, TellsWhereItKeepsItsLeases) {
+TEST(MemoryStore, StoreReportsItsLocation) {
   EXPECT_EQ(MemoryStore().server(), "memory:");
   EXPECT_EQ(MemoryStore::shared("jobs")->server(), "memory:jobs");
 }

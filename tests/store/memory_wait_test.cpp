@@ -18,7 +18,7 @@ namespace {
 
 using namespace testing_support;
 
-TEST_F(MemoryWait, FiftyAreServedInTheOrderTheyCame) {
+TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
   Lease lease = taken(client, key, long_wait());
   std::vector<std::size_t> served;  // guarded by the lease
   std::vector<FencingToken> fences;
@@ -39,7 +39,7 @@ TEST_F(MemoryWait, FiftyAreServedInTheOrderTheyCame) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryWait, AReleaseOrABreakIsHeardAtOnce) {
+TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
   for (const bool broken : {false, true}) {
     const Millis best = best_of_three(300ms, [&] {
       Lease lease = taken(client, key, long_wait());
@@ -58,7 +58,7 @@ TEST_F(MemoryWait, AReleaseOrABreakIsHeardAtOnce) {
   }
 }
 
-TEST_F(MemoryWait, AnExpiryIsFoundSoonAfterIt) {
+TEST_F(MemoryWait, WaiterDetectsExpiryPromptly) {
   const Millis best = best_of_three(300ms, [&] {
     const Deadline end = LeaseClock::now() + 200ms;  // read first: the machine may pause this thread
     taken(client, key, {.ttl = 200ms}).abandon();
@@ -69,7 +69,7 @@ TEST_F(MemoryWait, AnExpiryIsFoundSoonAfterIt) {
   EXPECT_IN_TIME(best, 300ms);
 }
 
-TEST_F(MemoryWait, AtItsDeadlineAWaiterIsToldBusyAndLeaves) {
+TEST_F(MemoryWait, WaiterReturnsBusyAndLeavesAtDeadline) {
   const Lease lease = taken(client, key, long_wait());
   const Millis best = best_of_three(260ms, [&] {
     const Stopwatch watch;
@@ -100,7 +100,7 @@ TEST_F(MemoryWait, StopRequestEndsTheWait) {
   EXPECT_IN_TIME(best, 300ms);
 }
 
-TEST_F(MemoryWait, EachIsGrantedByItsOwnTerms) {
+TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
   Lease lease = taken(client, key, long_wait());
   constexpr std::uint64_t floor = std::uint64_t{1} << 51;
   std::jthread waiter([&] {
@@ -137,7 +137,7 @@ TEST(SharedMemoryWait, ClientsOfOneNameShareTheQueue) {
   EXPECT_EQ(served, (std::vector<int>{0, 1, 2, 3, 4, 5}));
 }
 
-class MemoryWaitByAManualClock : public testing::Test {
+class ManualClockMemoryWait : public testing::Test {
  protected:
   std::size_t waiters() { return client.inspect(key).value().waiters; }
 
@@ -145,7 +145,7 @@ class MemoryWaitByAManualClock : public testing::Test {
   Client client{std::make_shared<MemoryStore>(clock), {.clock = &clock}};
 };
 
-TEST_F(MemoryWaitByAManualClock, AWaiterGetsWhatExpiresWhenItIsMoved) {
+TEST_F(ManualClockMemoryWait, WaiterAcquiresWhenManualClockExpiresLease) {
   taken(client, key, {.ttl = 1h}).abandon();
   std::atomic<bool> got{false};
   std::jthread waiter([&] {
@@ -164,7 +164,7 @@ TEST_F(MemoryWaitByAManualClock, AWaiterGetsWhatExpiresWhenItIsMoved) {
   EXPECT_TRUE(got);
 }
 
-TEST_F(MemoryWaitByAManualClock, AGrantThatIsHeardCountsFromItsTimeAndNoLater) {
+TEST_F(ManualClockMemoryWait, NotifiedGrantCountsFromNoLaterThanGrantTime) {
   for (const auto waited : {0ms, 500ms, 900ms}) {
     Lease lease = taken(client, key, {.ttl = 10min});
     Deadline deadline{};
@@ -183,7 +183,7 @@ TEST_F(MemoryWaitByAManualClock, AGrantThatIsHeardCountsFromItsTimeAndNoLater) {
   }
 }
 
-TEST_F(MemoryWaitByAManualClock, AWaitEndsByIt) {
+TEST_F(ManualClockMemoryWait, WaitTimesOutByManualClock) {
   const Lease lease = taken(client, key, {.ttl = 24h});
   std::jthread waiter([&] { busy_of(client.acquire(key, {.ttl = 10min, .wait = 1h})); });
   ASSERT_TRUE(eventually([&] { return waiters() == 1; }));

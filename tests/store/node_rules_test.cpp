@@ -14,15 +14,15 @@ namespace {
 
 using namespace testing_support;
 
-class AnAcquire : public ScriptedStore {};
+class NodeAcquireRules : public ScriptedStore {};
 
-TEST_F(AnAcquire, ThatCameTooLateIsSentOnceMore) {
+TEST_F(NodeAcquireRules, LateAcquireIsResentOnce) {
   set_replies({"*2\r\n:-1\r\n" + bulk(server_time), granted});
   EXPECT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   EXPECT_EQ(scripts(), 2);
 }
 
-TEST_F(AnAcquire, MayBeExecutedForAsLongAsTheServersClockIsUncertain) {
+TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   proxy.delay(150ms);
   set_replies({granted, closed});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
@@ -31,7 +31,7 @@ TEST_F(AnAcquire, MayBeExecutedForAsLongAsTheServersClockIsUncertain) {
 }
 
 // The server's clock may run slower than ours until the end.
-TEST(AnUnansweredRequest, IsRefusedOnceTheServersClockHasReachedTheLimitThoughItIsSlow) {
+TEST(PendingRequestRules, PendingRequestCutoffAllowsForSlowServerClock) {
   std::string output;
   ConnectionState connection;
   const Deadline now = LeaseClock::now();
@@ -67,7 +67,7 @@ TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 
-class ADoubt : public ScriptedStore {
+class InDoubtAcquireRules : public ScriptedStore {
  protected:
   Acquisition acquire(const Limits& limits) {
     return backend.loop().run([&] { return backend.acquire(request, doubt, limits); });
@@ -86,33 +86,33 @@ class ADoubt : public ScriptedStore {
   Client client{std::make_shared<Foreground>(proxy.url())};
 };
 
-TEST_F(ADoubt, ThatIsRetriedRemembersTheLatestOfItsTimes) {
+TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
   const Deadline later = doubt.refused_after = deadline_in(1h);
   EXPECT_EQ(std::get<Doubtful>(acquire(within(300ms))).doubt.refused_after, later);
 }
 
 // Some servers drop the commands of a closed connection.
-TEST_F(ADoubt, ThatIsAbandonedLeavesItsConnectionOpen) {
+TEST_F(InDoubtAcquireRules, AbandonedInDoubtAcquireLeavesConnectionOpen) {
   claim().abandon();
   ASSERT_TRUE(reachable(client));
   EXPECT_TRUE(proxy.stats(1).open);
   EXPECT_EQ(scripts(), 1) << "nothing is withdrawn";
 }
 
-TEST_F(ADoubt, ThatIsDroppedIsWithdrawnBehindItsRequest) {
+TEST_F(InDoubtAcquireRules, DroppedInDoubtAcquireIsWithdrawnBehindItsRequest) {
   (void)claim();
   EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
-TEST_F(ADoubt, IsOverOnlyWhenTheServerWouldRefuseItsRequest) {
+TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
   set_replies({zero});
   const Deadline refused_after = doubt.refused_after = deadline_in(300ms);
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::not_held);
   EXPECT_GE(LeaseClock::now(), refused_after);
 }
 
-TEST_F(ADoubt, ThatCannotBeOverInTimeIsToldAtOnce) {
+TEST_F(InDoubtAcquireRules, WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline) {
   set_replies({zero});
   doubt.refused_after = deadline_in(1h);
   const Limits limits = within(20s);
@@ -120,7 +120,7 @@ TEST_F(ADoubt, ThatCannotBeOverInTimeIsToldAtOnce) {
   EXPECT_LT(LeaseClock::now(), limits.deadline);
 }
 
-TEST_F(ADoubt, SecondWithdrawalLeavesSilentConnection) {
+TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
   set_replies({one});
   proxy.withhold_requests();
   ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(within(500ms))));
@@ -128,7 +128,7 @@ TEST_F(ADoubt, SecondWithdrawalLeavesSilentConnection) {
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
 }
 
-TEST_F(ADoubt, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
+TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   set_replies({closed, granted, one});
   const Limits first = within(1h);
   ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(first)));
@@ -137,7 +137,7 @@ TEST_F(ADoubt, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   EXPECT_GE(doubt.refused_after, first.deadline);
 }
 
-class AWaiter : public ScriptedStore {
+class NodeWaiterRules : public ScriptedStore {
  protected:
   template <class Outcome>
   bool gets(const Limits& limits) {
@@ -150,7 +150,7 @@ class AWaiter : public ScriptedStore {
   BlockingWaiter waiter{store, request};
 };
 
-TEST_F(AWaiter, AsksOnAnotherConnectionOnceItsOwnIsClosed) {
+TEST_F(NodeWaiterRules, WaiterUsesNewConnectionAfterClose) {
   set_replies({silence, granted});
   ASSERT_TRUE(gets<Doubtful>(within(300ms)));
   ASSERT_TRUE(eventually([&] { return scripts() == 1; }));
@@ -159,14 +159,14 @@ TEST_F(AWaiter, AsksOnAnotherConnectionOnceItsOwnIsClosed) {
   EXPECT_TRUE(gets<Granted>(within(10s)));
 }
 
-TEST_F(AWaiter, WaiterFollowsUnansweredRequestOncePerConnection) {
+TEST_F(NodeWaiterRules, WaiterFollowsPendingRequestOncePerConnection) {
   for (const std::size_t connections : {1U, 1U, 2U, 2U}) {
     ASSERT_TRUE(gets<Doubtful>(within(700ms)));
     EXPECT_EQ(proxy.connections(), connections);
   }
 }
 
-TEST_F(AWaiter, RemembersTheLatestTimeOfItsLostRequests) {
+TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
   set_replies({closed});
   const Limits longer = within(1h);
   ASSERT_TRUE(gets<Doubtful>(longer));
@@ -174,14 +174,14 @@ TEST_F(AWaiter, RemembersTheLatestTimeOfItsLostRequests) {
   EXPECT_GE(waiter.doubt().refused_after, longer.deadline);
 }
 
-TEST_F(AWaiter, LeavesBehindItsUnansweredRequest) {
+TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {
   ASSERT_TRUE(gets<Doubtful>(within(300ms)));
   (void)waiter.leave(within(300ms));
   EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
   EXPECT_EQ(proxy.connections(), 1U) << "on another connection it could overtake the request";
 }
 
-TEST_F(AWaiter, ThatGoesAwayInTheQueueLeavesItsInboxToNobody) {
+TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
   set_replies({"*7\r\n:0\r\n:1000\r\n" + bulk("") + bulk(server_time) + zero + bulk(server_time) + one});
   {
     BlockingWaiter gone(store, request);
@@ -192,18 +192,18 @@ TEST_F(AWaiter, ThatGoesAwayInTheQueueLeavesItsInboxToNobody) {
   EXPECT_FALSE(next.subscribed_at_once()) << "the former waiter may still be granted the lease there";
 }
 
-TEST_F(AWaiter, TakesAGrantOfAnotherKeyForAHint) {
+TEST_F(NodeWaiterRules, WaiterTreatsGrantForOtherKeyAsHint) {
   push({waiter.token().str() + " 17 1700000000000000 another"});
   EXPECT_EQ(notification().kind, Notification::Kind::hint);
 }
 
-TEST_F(AWaiter, DoesNotHearWhatWasSaidToAnother) {
+TEST_F(NodeWaiterRules, WaiterIgnoresMessageForAnotherWaiter) {
   push({"another 17 1700000000000000 key"});
   ASSERT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
   EXPECT_FALSE(waiter.listen(within(200ms)));
 }
 
-TEST_F(AWaiter, MessageForFormerWaiterHidesNoGrant) {
+TEST_F(NodeWaiterRules, MessageForFormerWaiterHidesNoGrant) {
   const std::string stale = "another 17 1700000000000000 key";
   push({stale, waiter.token().str() + " 18 1700000000000000 key"});
   EXPECT_EQ(notification().fence, FencingToken{18});

@@ -83,7 +83,7 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-TEST_F(SharedConnection, BrokenSocketLeavesOnlyUnansweredAcquiresInDoubt) {
+TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   Lease renewed = taken(client, "renewed", limited(30s, 100s)),
         released = taken(client, "released", limited(30s, 100s));
   const FaultProxy::Stats before = proxy.newest();

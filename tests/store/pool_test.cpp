@@ -12,20 +12,20 @@ namespace {
 
 using namespace testing_support;
 
-class PoolOfAClient : public OverBothWays {
+class ClientConnections : public OverBothWays {
  protected:
   FaultProxy proxy{url};
 };
-INSTANTIATE_TEST_SUITE_P(Over, PoolOfAClient, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, ClientConnections, both_ways, name_of);
 
-TEST_P(PoolOfAClient, ConnectsOnlyWhenItMustAndThenOnce) {
+TEST_P(ClientConnections, ClientConnectsLazilyAndOnce) {
   Client lazy(proxy.url());
   EXPECT_EQ(proxy.connections(), 0U);
   for (int i = 0; i < 50; ++i) taken(lazy, key).release();
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-TEST_P(PoolOfAClient, ManyThreadsStayWithinTheBound) {
+TEST_P(ClientConnections, ManyThreadsStayWithinConnectionLimit) {
   Client bounded(proxy.url(), {.max_connections = 3});
   std::atomic<int> done{0};
   {
@@ -43,7 +43,7 @@ TEST_P(PoolOfAClient, ManyThreadsStayWithinTheBound) {
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-TEST_P(PoolOfAClient, AStopEndsTheWaitForAConnection) {
+TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
   Client bounded(proxy.url(), {.max_connections = 1});
   proxy.stall();
   std::jthread occupant([&] { (void)bounded.inspect(key); });
@@ -60,7 +60,7 @@ TEST_P(PoolOfAClient, AStopEndsTheWaitForAConnection) {
   EXPECT_EQ(error_of(result).code, Errc::cancelled) << describe(result);
 }
 
-TEST_P(PoolOfAClient, ConnectionsThatTheServerClosedAreReplacedBeforeAnythingIsWritten) {
+TEST_P(ClientConnections, ClosedConnectionsAreReplacedBeforeWriting) {
   Client long_timeout(url, {.name = "patient"});
   Lease lease = taken(long_timeout, key);
   for (int i = 0; i < 5; ++i) {
@@ -72,7 +72,7 @@ TEST_P(PoolOfAClient, ConnectionsThatTheServerClosedAreReplacedBeforeAnythingIsW
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(PoolOfAClient, AnIdleTimeOutOfTheServerIsNotNoticed) {
+TEST_P(ClientConnections, ServerIdleTimeoutIsTransparent) {
   truth.config_set("timeout", "1");
   Client long_timeout(url);
   Lease lease = taken(long_timeout, key);
@@ -90,13 +90,13 @@ TEST_P(PoolOfAClient, AnIdleTimeOutOfTheServerIsNotNoticed) {
   EXPECT_EQ(another.outcome(), AcquireOutcome::acquired) << describe(another);
 }
 
-TEST_P(PoolOfAClient, TheServerSeesItsNameAndAsManyAsAreOpen) {
+TEST_P(ClientConnections, ServerSeesClientNameOnEachOpenConnection) {
   Client named(url, {.name = "just-me"});
   ASSERT_TRUE(reachable(named));
   EXPECT_TRUE(contains(truth.command({"CLIENT", "LIST"}).text, "name=just-me "));
 }
 
-TEST_P(PoolOfAClient, ItsConnectionsAreClosedWithIt) {
+TEST_P(ClientConnections, ConnectionsCloseWithClient) {
   {
     Client named(url, {.name = "passing"});
     ASSERT_TRUE(reachable(named));
@@ -104,7 +104,7 @@ TEST_P(PoolOfAClient, ItsConnectionsAreClosedWithIt) {
   EXPECT_TRUE(eventually([&] { return !contains(truth.command({"CLIENT", "LIST"}).text, "name=passing "); }));
 }
 
-TEST_P(PoolOfAClient, AStuckReplyDoesNotHoldUpOtherNames) {
+TEST_P(ClientConnections, AStuckReplyDoesNotHoldUpOtherNames) {
   Client stuck(proxy.url());
   ASSERT_TRUE(reachable(stuck));
   proxy.withhold_replies();
@@ -115,7 +115,7 @@ TEST_P(PoolOfAClient, AStuckReplyDoesNotHoldUpOtherNames) {
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
-TEST_P(PoolOfAClient, ConnectionsThatOweAReplyAreKeptWithinTheBoundAndNotForEver) {
+TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
   Client doubtful(std::make_shared<Foreground>(proxy.url(), 4));
   for (int i = 0; i < 5; ++i) {
     ASSERT_TRUE(reachable(doubtful));
@@ -138,7 +138,7 @@ TEST_P(PoolOfAClient, ConnectionsThatOweAReplyAreKeptWithinTheBoundAndNotForEver
 }
 
 // The server has moved to another address, and the former one does not answer.
-TEST_P(PoolOfAClient, DeadIdleConnectionsCostOneCallTogether) {
+TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
   for (const bool by_ping : {false, true}) {
     RedisServer former;
     proxy.retarget(former.url());
@@ -155,7 +155,7 @@ TEST_P(PoolOfAClient, DeadIdleConnectionsCostOneCallTogether) {
   }
 }
 
-TEST_P(PoolOfAClient, TheSameNameInTwoDatabasesIsTwoLeases) {
+TEST_P(ClientConnections, TheSameNameInTwoDatabasesIsTwoLeases) {
   const std::string other = GetParam() == Way::tcp ? url + "/1" : url + "?db=1";
   Client elsewhere(other);
   const Lease here = taken(client, key);

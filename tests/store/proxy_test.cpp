@@ -27,7 +27,7 @@ class Proxy : public ::testing::Test {
   const std::string key{fresh_key()};
 };
 
-TEST_F(Proxy, ThatClosesOnWhatIsOptionalIsUsedWithoutIt) {
+TEST_F(Proxy, OptionalCommandsAreSkippedIfProxyClosesOnThem) {
   Client client(proxy.url());
   Lease lease = lease_of(client.try_acquire(key, limited(10s)));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
@@ -36,7 +36,7 @@ TEST_F(Proxy, ThatClosesOnWhatIsOptionalIsUsedWithoutIt) {
   EXPECT_TRUE(client.ping().has_value());
 }
 
-TEST_F(Proxy, IsLearntOnceForAllConnectionsToIt) {
+TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
   Client client(proxy.url());
   lease_of(client.try_acquire(key, limited(10s))).release();
   const std::size_t learning = proxy.connections();
@@ -49,7 +49,7 @@ TEST_F(Proxy, IsLearntOnceForAllConnectionsToIt) {
 }
 
 // Without TIME in the introduction a script tells the server's time.
-TEST_F(Proxy, RequestsThroughItStillEndAtAKnownTime) {
+TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   Monitor monitor(server.url());
   Client client(proxy.url());
   lease_of(client.try_acquire(key, limited(10s))).release();
@@ -62,7 +62,7 @@ TEST_F(Proxy, RequestsThroughItStillEndAtAKnownTime) {
   EXPECT_GE(acquires, 1);
 }
 
-TEST_F(Proxy, WaitersBehindItTakeTheirTurnsByAskingAndTheObserverIsTold) {
+TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
   struct PollingObserver final : Observer {
     std::promise<std::string> why;
     void unheard(const Event& event) noexcept override { why.set_value(event.error->detail); }  // once for a Client
@@ -85,7 +85,7 @@ TEST_F(Proxy, WaitersBehindItTakeTheirTurnsByAskingAndTheObserverIsTold) {
   for (auto& waiter : waiters) EXPECT_EQ(waiter.get(), ReleaseOutcome::released);
 }
 
-TEST_F(Proxy, ThatClosesOnSelectIsToldAtOnceWithTheCommand) {
+TEST_F(Proxy, ProxyClosingOnSelectFailsFastNamingCommand) {
   Client client(proxy.url() + "/1");
   const Error error = error_of(client.acquire(key, {.wait = 20s}));
   EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
@@ -93,7 +93,7 @@ TEST_F(Proxy, ThatClosesOnSelectIsToldAtOnceWithTheCommand) {
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
 }
 
-TEST_F(Proxy, ThatClosesOnAUserIsToldAtOnceWithTheCommand) {
+TEST_F(Proxy, ProxyClosingOnUsernameFailsFastNamingCommand) {
   proxy.on_new({.cut_at = {"AUTH"}});
   Client client("redis://someone:" + secret + "@127.0.0.1:" + std::to_string(proxy.port()));
   const Error error = error_of(client.acquire(key, {.wait = 20s}));
@@ -102,7 +102,7 @@ TEST_F(Proxy, ThatClosesOnAUserIsToldAtOnceWithTheCommand) {
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
 }
 
-TEST_F(Proxy, AServerThatClosedOnceIsNoSuchProxy) {
+TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
   proxy.on_new({});
   for (const std::uint64_t answered : {0U, 5U}) {  // before its first reply, and in the middle of the second
     const std::string name = "met-" + std::to_string(answered);
@@ -113,7 +113,7 @@ TEST_F(Proxy, AServerThatClosedOnceIsNoSuchProxy) {
   }
 }
 
-TEST_F(Proxy, AServerThatAlwaysClosesIsUnavailableAndNothingIsLearnt) {
+TEST_F(Proxy, AlwaysClosingServerIsUnavailableNotAProxy) {
   proxy.on_new({.down = {.cut_after = 0}});
   Client client(proxy.url(), {.name = "met-later"});
   EXPECT_EQ(error_of(client.try_acquire(key, limited(10s))).code, Errc::connection_closed);
@@ -123,7 +123,7 @@ TEST_F(Proxy, AServerThatAlwaysClosesIsUnavailableAndNothingIsLearnt) {
   EXPECT_TRUE(has_connection_named("met-later"));
 }
 
-TEST_F(Proxy, WhatWasLearntIsForgottenAfterAWhile) {
+TEST_F(Proxy, ProxyDetectionExpires) {
   Client client(proxy.url(), {.name = "met-again"});
   ASSERT_TRUE(reachable(client));
   proxy.on_new({});  // it was replaced
@@ -137,7 +137,7 @@ TEST_F(Proxy, WhatWasLearntIsForgottenAfterAWhile) {
 }
 
 // Redis says so and closes, whatever it was asked. With nothing but TIME to ask that looks like a refusal of TIME.
-TEST_F(Proxy, AFullServerIsToldAsSuchWithoutANameToo) {
+TEST_F(Proxy, FullServerIsReportedWithoutClientName) {
   const ScriptedServer full(
       [](const ScriptedServer::Command&) { return "-ERR max number of clients reached\r\n" + std::string(hang_up); });
   Client client(full.url(), {.name = ""});

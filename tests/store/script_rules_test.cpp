@@ -78,7 +78,7 @@ TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
   EXPECT_GT(truth.pttl(key), 30'000);
 }
 
-TEST_F(ScriptRules, NobodyStandsInAQueueThatCannotExpire) {
+TEST_F(ScriptRules, WaiterIsNotQueuedIfQueueCannotExpire) {
   hold();
   const RawAcquire w{.token = "w"};
   const std::string refused = reply_without(
@@ -96,14 +96,14 @@ TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
   EXPECT_EQ(busy.elements.at(2).text, "");
 }
 
-TEST_F(ScriptRules, AReleaseTellsThatTheNextHolderMayNotKnow) {
+TEST_F(ScriptRules, ReleaseReportsFailedNotification) {
   hold();
   plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_without("pubsub", Scripts::release, {"holder", retention}), "2");
   EXPECT_EQ(holder(), "w");
 }
 
-TEST_F(ScriptRules, WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserved) {
+TEST_F(ScriptRules, UnannouncedTurnReportsItsReservationTime) {
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:inbox:channel"});
   plant(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
@@ -112,7 +112,7 @@ TEST_F(ScriptRules, WhoFindsATurnThatCouldNotBeAnnouncedIsToldHowLongItIsReserve
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
-TEST_F(ScriptRules, AWaiterWhoseTurnIsToBeReservedStandsWithoutItsInbox) {
+TEST_F(ScriptRules, ReservingWaiterIsQueuedWithoutChannel) {
   hold();
   const RawAcquire subscribed{.token = "w", .subscription = "channel"};
   ask(subscribed);
@@ -121,7 +121,7 @@ TEST_F(ScriptRules, AWaiterWhoseTurnIsToBeReservedStandsWithoutItsInbox) {
   EXPECT_EQ(members(), Tokens{RawAcquire{.token = "w"}.member()});
 }
 
-TEST_F(ScriptRules, NoSignOfLifeIsLeftOfAWaiterThatIsServed) {
+TEST_F(ScriptRules, ServedWaitersHeartbeatIsRemoved) {
   hold();
   plant(RawAcquire{.token = "w"}.member(), seconds_ago(100));
   truth.command({"HSET", seen, "w", std::to_string(server_now() / 1000 + 30'000)});
@@ -169,14 +169,14 @@ TEST_F(ScriptRules, OnlyTheHolderAdopts) {
   EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[1, " + fence + "]");
 }
 
-TEST_F(ScriptRules, WhoAdoptsALeaseWhoseFenceWasLostGetsANewOne) {
+TEST_F(ScriptRules, AdoptIssuesNewFenceIfOldWasLost) {
   const std::uint64_t lost = hold();
   truth.del(meta);
   ASSERT_TRUE(reply_of(Scripts::adopt, {"holder", "120000", retention}).starts_with("[1, "));
   EXPECT_GT(fence(), lost);
 }
 
-TEST_F(ScriptRules, NobodyAdoptsWhatWasGivenBack) {
+TEST_F(ScriptRules, ReleasedLeaseCannotBeAdopted) {
   hold();
   ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "60000"}), "1");
   ASSERT_EQ(holder(), "holder") << "until its min_hold is over";
@@ -185,7 +185,7 @@ TEST_F(ScriptRules, NobodyAdoptsWhatWasGivenBack) {
   EXPECT_EQ(holder(), "holder");
 }
 
-TEST_F(ScriptRules, AServerWithoutMemoryRemembersWhatWasGivenBack) {
+TEST_F(ScriptRules, OutOfMemoryServerRemembersReleasedToken) {
   hold();
   truth.config_set("maxmemory", "1");
   const std::string released = reply_of(Scripts::release, {"holder", retention, "", "60000"});
@@ -233,13 +233,13 @@ TEST_F(ScriptRules, OnlyTheHolderFrees) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(ScriptRules, ABreakLeavesWhatIsNoLease) {
+TEST_F(ScriptRules, BreakLeavesNonLeaseKey) {
   truth.set(key, std::string(300, 'x'));
   EXPECT_EQ(reply_of(Scripts::break_lease, {retention}), "[-4, 300]");
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_F(ScriptRules, ABreakTellsThatTheNextHolderMayNotKnow) {
+TEST_F(ScriptRules, BreakReportsFailedNotification) {
   hold();
   plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
   EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {retention}), "2");
@@ -267,18 +267,18 @@ class QuorumScripts : public ScriptRules {
   }
 };
 
-TEST_F(QuorumScripts, GrantNothingTooLate) {
+TEST_F(QuorumScripts, LateAcquireIsNotGranted) {
   EXPECT_TRUE(acquire("t", seconds_ago(1)).starts_with("[-1, "));
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QuorumScripts, GrantNothingToATokenThatWasGivenBack) {
+TEST_F(QuorumScripts, ReleasedTokenIsNotGranted) {
   EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "1", "0", retention}), "0");
   EXPECT_EQ(acquire("t"), "[0, 0, , ]");
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QuorumScripts, GrantOneLeaseWithTheFenceOfACommonTime) {
+TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
   const std::int64_t time = server_now() + 5'000;  // this server's clock is behind the others
   EXPECT_TRUE(acquire("t", "0", std::to_string(time)).starts_with("[1, "));
   EXPECT_EQ(fence(), fence_at(time));
@@ -291,7 +291,7 @@ TEST_F(QuorumScripts, GrantOneLeaseWithTheFenceOfACommonTime) {
   EXPECT_LT(fence(), fence_at(server_now())) << "a time that is far ahead is not used";
 }
 
-TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {
+TEST_F(QuorumScripts, FenceIsRaisedOnlyForHolderAndNeverLowered) {
   const auto raise = [&](const std::string& token, std::uint64_t to) {
     return reply_of(Scripts::quorum_raise, {token, std::to_string(to)});
   };
@@ -305,7 +305,7 @@ TEST_F(QuorumScripts, RaiseOnlyTheHoldersFenceAndNeverLowerIt) {
   EXPECT_EQ(fence(), first + 5);
 }
 
-TEST_F(QuorumScripts, ReleaseOnlyTheHolders) {
+TEST_F(QuorumScripts, OnlyHolderReleases) {
   acquire("t");
   EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "-1");
   EXPECT_EQ(holder(), "t");
@@ -313,7 +313,7 @@ TEST_F(QuorumScripts, ReleaseOnlyTheHolders) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QuorumScripts, TellThoseWhoWaitHowManyTheyAre) {
+TEST_F(QuorumScripts, NotificationCarriesWaiterCount) {
   acquire("t");
   RawClient waiter(server.url());
   waiter.command({"SUBSCRIBE", "redlease:inbox:free:" + key});
@@ -321,7 +321,7 @@ TEST_F(QuorumScripts, TellThoseWhoWaitHowManyTheyAre) {
   EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:inbox:free:" + key + ", 1]");
 }
 
-TEST_F(QuorumScripts, PutALostLeaseBackWithItsFence) {
+TEST_F(QuorumScripts, RenewalRestoresLostLeaseWithItsFence) {
   const std::uint64_t fence_elsewhere = fence_at(server_now());
   EXPECT_EQ(renew("t", fence_elsewhere), "2");
   EXPECT_EQ(holder(), "t");
@@ -330,7 +330,7 @@ TEST_F(QuorumScripts, PutALostLeaseBackWithItsFence) {
   EXPECT_EQ(renew("other", fence_elsewhere), "-1");
 }
 
-TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
+TEST_F(QuorumScripts, RenewalDoesNotRestorePossiblyEndedLease) {
   EXPECT_EQ(renew("t", 0), "0") << "without a fence";
   EXPECT_TRUE(renew("t", 7, -1).starts_with("[0, ")) << "too late";
   acquire("t");
@@ -344,7 +344,7 @@ TEST_F(QuorumScripts, PutNothingBackThatMayBeOver) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(QuorumScripts, PutALeaseBackBehindAGrantThatTheCallerKnows) {
+TEST_F(QuorumScripts, RenewalRestoresLeaseAfterGrantKnownToCaller) {
   acquire("other");
   const std::uint64_t known = fence();
   EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "1");

@@ -46,7 +46,7 @@ INSTANTIATE_TEST_SUITE_P(ByFirstWord, ServerReply,
                            return std::to_string(tested.index) + word.substr(0, word.find(' '));
                          });
 
-TEST_P(ServerReply, ProvesThatNothingWasExecutedAndIsClassifiedByItsFirstWord) {
+TEST_P(ServerReply, ErrorReplyProvesNonExecutionAndIsClassifiedByPrefix) {
   const ScriptedServer server(answering("-" + std::string(GetParam().reply) + "\r\n"));
   Client client(server.url());
   const Error error = error_of(client.try_acquire("some-key", limited(5s)));
@@ -61,7 +61,7 @@ TEST_P(ServerReply, ProvesThatNothingWasExecutedAndIsClassifiedByItsFirstWord) {
   EXPECT_EQ(client.inspect("some-key").error().code, GetParam().code);
 }
 
-TEST_P(ServerReply, IsWaitedThroughOnlyIfItMayPass) {
+TEST_P(ServerReply, WaitRetriesOnlyTransientErrors) {
   int refusals = 0;
   const auto refusing = answering("-" + std::string(GetParam().reply) + "\r\n");
   const ScriptedServer server([&](const Command& command) -> std::string {
@@ -76,7 +76,7 @@ TEST_P(ServerReply, IsWaitedThroughOnlyIfItMayPass) {
   }
 }
 
-TEST(ServerReplies, NoscriptIsCuredByTheTextWhateverItSays) {
+TEST(ServerReplies, AnyNoscriptErrorResendsScriptText) {
   for (const std::string text : {"NOSCRIPT foo", "NOSCRIPT", "NOSCRIPT No matching script."}) {
     const ScriptedServer server([&](const Command& command) -> std::string {
       if (command[0] == "TIME") return time_reply;
@@ -108,7 +108,7 @@ TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
 }
 
 // Each Client spends one op_timeout in its destructor, on a withdrawal that is never confirmed.
-TEST(ServerReplies, WhatIsNoAnswerToTheScriptIsNeverASuccess) {
+TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
   const std::vector<std::string> nonsense{"+OK\r\n",
                                           "$2\r\nhi\r\n",
                                           "*0\r\n",
@@ -136,7 +136,7 @@ TEST(ServerReplies, WhatIsNoAnswerToTheScriptIsNeverASuccess) {
   }
 }
 
-TEST(ServerReplies, RenewalsAndReleasesDoNotTakeNonsenseForAnAnswer) {
+TEST(ServerReplies, RenewAndReleaseRejectMalformedReplies) {
   for (const std::string reply :
        {"+OK\r\n", "$2\r\nhi\r\n", "*0\r\n", "$-1\r\n", ":7\r\n", "*1\r\n:1\r\n", ":-7\r\n"}) {
     int scripts = 0;
@@ -168,7 +168,7 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
   }
 }
 
-TEST(ServerReplies, AServerThatIsNoRedisIsToldAsSuch) {
+TEST(ServerReplies, NonRedisServerIsReported) {
   const ScriptedServer server([](const Command&) { return "HTTP/1.1 400 Bad Request\r\n\r\n"; });
   Client client(server.url());
   const Error error = error_of(client.try_acquire("some-key", limited(5s)));
@@ -176,7 +176,7 @@ TEST(ServerReplies, AServerThatIsNoRedisIsToldAsSuch) {
   EXPECT_TRUE(contains(error.detail, "Is it a Redis or Valkey server?")) << error.detail;
 }
 
-TEST(ServerReplies, AHangUpBehindTheRequestIsADoubt) {
+TEST(ServerReplies, DisconnectAfterRequestLeavesItInDoubt) {
   const ScriptedServer server(answering(std::string(hang_up)));
   Client client(server.url());
   Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));

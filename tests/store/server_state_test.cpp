@@ -43,7 +43,7 @@ TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
 }
 
 // As behind a DNS name or a load balancer that leads to the new primary after a failover.
-TEST(ServerBehindAName, IsLeftWhenItHasBecomeAReplica) {
+TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   RedisServer former, next;
   FaultProxy name(former.url());
   Client client(name.url());
@@ -75,7 +75,7 @@ TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
   EXPECT_TRUE(eventually([&] { return !truth.exists(key + "held"); })) << "given back as soon as that can be";
 }
 
-TEST_F(ServerState, TooFewReplicasAreNotReadyAndTheReleaseIsMadeUpForAfterwards) {
+TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
   Lease lease = taken(client, key + "held");
   truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
   truth.config_set("min-replicas-to-write", "1");
@@ -154,26 +154,26 @@ class LoadingServer : public ServerState {
   Client of_slow{slow.url()};
 };
 
-TEST_F(LoadingServer, IsNotReady) {
+TEST_F(LoadingServer, LoadingServerIsNotReady) {
   const AcquireResult refused = of_slow.try_acquire(key);
   const Error error = error_of(refused);
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "LOADING")) << error.detail;
 }
 
-TEST_F(LoadingServer, IsWaitedForUntilItHasLoaded) {
+TEST_F(LoadingServer, AcquireWaitsUntilServerHasLoaded) {
   const AcquireResult result = of_slow.acquire(key, {.ttl = 30s, .wait = 20s});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_F(LoadingServer, IsTheLastTruthOfAWaitThatEndsBefore) {
+TEST_F(LoadingServer, WaitTimingOutDuringLoadReportsLoading) {
   const Stopwatch watch;
   const AcquireResult result = of_slow.acquire(key, {.ttl = 30s, .wait = 300ms});
   EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
   EXPECT_TRUE(contains(error_of(result).detail, "LOADING")) << describe(result);
 }
 
-TEST_F(ServerState, ARestartIsALossForTheHolderAndNothingToTheNextCall) {
+TEST_F(ServerState, RestartLosesLeaseButNextCallSucceeds) {
   RedisServer mortal;
   Client of_mortal(mortal.url());
   Lease lease = taken(of_mortal, key);
@@ -185,7 +185,7 @@ TEST_F(ServerState, ARestartIsALossForTheHolderAndNothingToTheNextCall) {
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_F(ServerState, AServerThatGoesAwayForEverIsToldWithTheLeaseIntactUntilItsDeadline) {
+TEST_F(ServerState, DeadServerIsReportedAndLeaseHoldsUntilDeadline) {
   RedisServer mortal;
   Client of_mortal(mortal.url());
   Lease lease = taken(of_mortal, key);
@@ -197,7 +197,7 @@ TEST_F(ServerState, AServerThatGoesAwayForEverIsToldWithTheLeaseIntactUntilItsDe
   EXPECT_NE(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_F(ServerState, TooManyClientsIsUnavailableAndPasses) {
+TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   RawClient one(server.url());
   ASSERT_EQ(one.command({"PING"}).text, "PONG");
   truth.config_set("maxclients", truth.info("connected_clients"));
@@ -210,7 +210,7 @@ TEST_F(ServerState, TooManyClientsIsUnavailableAndPasses) {
   EXPECT_EQ(refused.try_acquire(key).outcome(), AcquireOutcome::acquired);
 }
 
-TEST_F(ServerState, AClusterNodeWithoutTheSlotIsUnsupportedAndPointsToTheSchemeForClusters) {
+TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
   RedisServer node({"cluster-enabled yes"});
   RawClient raw(node.url());
   Client of_node(node.url());
@@ -239,7 +239,7 @@ TEST_F(ServerState, WithoutScriptCommandEverythingWorks) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_F(ServerState, WithoutEvalOrEvalshaItIsUnsupportedAndNothingWasExecuted) {
+TEST_F(ServerState, ServerWithoutEvalIsUnsupportedAndExecutesNothing) {
   for (const std::string renamed : {"EVAL", "EVALSHA"}) {
     RedisServer lame({"rename-command " + renamed + " \"\""});
     RawClient raw(lame.url());
@@ -253,7 +253,7 @@ TEST_F(ServerState, WithoutEvalOrEvalshaItIsUnsupportedAndNothingWasExecuted) {
   }
 }
 
-TEST_F(ServerState, ACommandThatIsRenamedIsUnsupportedAndNotAMissingRight) {
+TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
   struct Case {
     const char* command;
     bool busy;  // needed only for what is told then
@@ -273,7 +273,7 @@ TEST_F(ServerState, ACommandThatIsRenamedIsUnsupportedAndNotAMissingRight) {
   }
 }
 
-TEST_F(ServerState, WithoutTheQueuesCommandsWaitersAsk) {
+TEST_F(ServerState, WaitersPollWithoutQueueCommands) {
   RedisServer lame({"rename-command ZADD xx-zadd"});
   Client of_lame(lame.url());
   Lease first = taken(of_lame, key);
@@ -283,7 +283,7 @@ TEST_F(ServerState, WithoutTheQueuesCommandsWaitersAsk) {
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
 }
 
-TEST_F(ServerState, AScriptThatOccupiesTheServerIsToldWithWhatToDo) {
+TEST_F(ServerState, BlockingScriptIsReportedWithAdvice) {
   RedisServer busy({"lua-time-limit 100"});
   Client met(busy.url());
   Lease lease = taken(met, key);

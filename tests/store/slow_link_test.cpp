@@ -34,7 +34,7 @@ class SlowLink : public QueueFaults {
   FaultProxy proxy{server.url()};
 };
 
-TEST_F(SlowLink, AWaitThatEndsIsToldBusyAndWithinItsDeadline) {
+TEST_F(SlowLink, WaitReturnsBusyWithinDeadline) {
   held_by_another();
   for (const Millis each_way : {12ms, 30ms}) {
     Client far(url_over(each_way));
@@ -43,7 +43,7 @@ TEST_F(SlowLink, AWaitThatEndsIsToldBusyAndWithinItsDeadline) {
   expect_no_queue();
 }
 
-TEST_F(SlowLink, SoItIsAtAStoreOfTheProgramsOwn) {
+TEST_F(SlowLink, CustomStoreWaitReturnsBusyWithinDeadline) {
   held_by_another();
   for (const Millis each_way : {12ms, 30ms}) {
     Client far(std::make_shared<SpyStore>(std::make_shared<RedisStore>(parse_endpoint(url_over(each_way)))));
@@ -51,7 +51,7 @@ TEST_F(SlowLink, SoItIsAtAStoreOfTheProgramsOwn) {
   }
 }
 
-TEST_F(SlowLink, AWaitThatIsStoppedIsToldCancelled) {
+TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
   held_by_another();
   Client far(url_over(14ms));
   int cancelled = 0;
@@ -104,7 +104,7 @@ TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
   expect_no_queue();
 }
 
-TEST_F(SlowLink, ManyWaitersOnOneConnectionAreAllToldBusyAtTheirDeadline) {
+TEST_F(SlowLink, ManyWaitersOnOneConnectionReturnBusyAtDeadline) {
   held_by_another();
   constexpr int waiters = 40;
   int maximum = 0;

@@ -13,15 +13,15 @@ namespace redlease {
 REGISTER_TYPED_TEST_SUITE_P(
     LeaseStoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall, AHeldKeyIsBusyForEveryOtherToken,
     TheSameTokenIsGrantedTheSameFenceAgain, AcquiringAgainLengthens, AcquiringAgainNeverShortens,
-    AnExpiredTokenThatComesBackIsANewGrant, OfManyAtOnceOneIsGranted, FencesGrowThroughReleaseExpiryAndBreak,
-    TheFenceIsAboveTheFloorAndStaysThere, ALowFloorChangesNothing, LabelsOfAnyBytesAreShown, NamesOfAnyBytesAreDistinct,
-    TheBoundsOfTheTtlWork, NothingIsDoneOnceStopIsAskedOrTheDeadlinePast, RenewalLengthensAndCountsFromBeforeTheCall,
-    RenewalNeverShortens, RenewalNeverCreatesAndTellsGoneFromTaken, ALateRenewalDoesNotRevive,
-    AReleasedLeaseFreesTheKey, AReleaseWithAnotherTokenLeavesTheKey, AReleaseTellsGoneFromTaken,
-    AdoptAnswersTheFenceOfTheGrant, AdoptComparesAsRenewDoes, InspectShowsTheHolder, InspectOfAFreeKeyShowsNobody,
-    BreakFreesTheKeyForTheNext, GivenBackEarlyItStaysBusyForWhatIsLeft, GivenBackEarlyItIsFreeWhenItsMinimumIsOver,
-    GivenBackLateItIsFreeAtOnce, TheMinimumCountsFromTheGrantAlsoBeyondTheTtl, ATokenThatWasGivenBackEarlyIsSpent,
-    WhatWasNotGivenBackEarlyIsFreeAtOnceWithoutAMinimum, BreakEndsAMinimumAtOnce, AFencedValueRefusesOlderFences,
-    FencedValuesAndLeasesDoNotMix, PingAnswersAndTheServerHasAName);
+    AnExpiredTokenThatComesBackIsANewGrant, OneOfManyConcurrentAcquiresIsGranted,
+    FencesGrowThroughReleaseExpiryAndBreak, TheFenceIsAboveTheFloorAndStaysThere, ALowFloorChangesNothing,
+    LabelsOfAnyBytesAreShown, NamesOfAnyBytesAreDistinct, TheBoundsOfTheTtlWork, NothingIsExecutedAfterStopOrDeadline,
+    RenewalLengthensAndCountsFromBeforeTheCall, RenewalNeverShortens, RenewalNeverCreatesAndDistinguishesGoneFromTaken,
+    ALateRenewalDoesNotRevive, AReleasedLeaseFreesTheKey, AReleaseWithAnotherTokenLeavesTheKey,
+    ReleaseDistinguishesGoneFromTaken, AdoptReturnsFenceOfGrant, AdoptComparesAsRenewDoes, InspectShowsTheHolder,
+    InspectOfAFreeKeyShowsNobody, BreakFreesTheKeyForTheNext, EarlyReleaseStaysBusyForRestOfMinHold,
+    EarlyReleaseFreesKeyAfterMinHold, ReleaseAfterMinHoldFreesKeyImmediately, MinHoldCountsFromGrantEvenBeyondTtl,
+    TokenReleasedEarlyCannotBeReused, ReleaseWithoutMinHoldFreesKeyImmediately, BreakEndsMinHoldImmediately,
+    AFencedValueRefusesOlderFences, FencedValuesAndLeasesDoNotMix, PingSucceedsAndServerHasName);
 
 }  // namespace redlease

@@ -55,7 +55,7 @@ TYPED_TEST_P(LeaseStoreSuite, AnExpiredTokenThatComesBackIsANewGrant) {
   EXPECT_GT(this->grant("a"), first);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, OfManyAtOnceOneIsGranted) {
+TYPED_TEST_P(LeaseStoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
   std::atomic<int> grants{0};
   std::atomic<int> refusals{0};
   {
@@ -163,7 +163,7 @@ TYPED_TEST_P(LeaseStoreSuite, TheBoundsOfTheTtlWork) {
   EXPECT_GT(this->remaining(), day - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, NothingIsDoneOnceStopIsAskedOrTheDeadlinePast) {
+TYPED_TEST_P(LeaseStoreSuite, NothingIsExecutedAfterStopOrDeadline) {
   std::stop_source source;
   source.request_stop();
   const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};

@@ -24,7 +24,7 @@ TYPED_TEST_P(LeaseStoreSuite, RenewalNeverShortens) {
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, RenewalNeverCreatesAndTellsGoneFromTaken) {
+TYPED_TEST_P(LeaseStoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
   this->expect_lost(this->renew("a"), LossCause::gone);
   EXPECT_FALSE(this->inspect().held);
   this->grant("b", this->minute);
@@ -59,7 +59,7 @@ TYPED_TEST_P(LeaseStoreSuite, AReleaseWithAnotherTokenLeavesTheKey) {
   EXPECT_EQ(to_string(this->renew("a").outcome), "renewed");
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AReleaseTellsGoneFromTaken) {
+TYPED_TEST_P(LeaseStoreSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("a");
   this->expect_released("a");
@@ -71,7 +71,7 @@ TYPED_TEST_P(LeaseStoreSuite, AReleaseTellsGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::taken);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AdoptAnswersTheFenceOfTheGrant) {
+TYPED_TEST_P(LeaseStoreSuite, AdoptReturnsFenceOfGrant) {
   const FencingToken fence = this->grant("a", this->minute);
   const Deadline before = this->env.now();
   const Renewal adopted = this->store.adopt(this->key, "a", this->hour, {});

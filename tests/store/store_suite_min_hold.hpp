@@ -4,7 +4,7 @@
 
 namespace redlease {
 
-TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItStaysBusyForWhatIsLeft) {
+TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   const auto busy = this->busy("b");
@@ -23,7 +23,7 @@ TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItStaysBusyForWhatIsLeft) {
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItIsFreeWhenItsMinimumIsOver) {
+TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
   const Deadline before = this->env.now();
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->past_brief);
@@ -33,7 +33,7 @@ TYPED_TEST_P(LeaseStoreSuite, GivenBackEarlyItIsFreeWhenItsMinimumIsOver) {
   EXPECT_FALSE(this->inspect().given_back);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, GivenBackLateItIsFreeAtOnce) {
+TYPED_TEST_P(LeaseStoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   this->grant("a", this->hour);
   this->env.advance(this->past_brief);
   this->expect_released_after("a", this->brief);
@@ -42,7 +42,7 @@ TYPED_TEST_P(LeaseStoreSuite, GivenBackLateItIsFreeAtOnce) {
   EXPECT_FALSE(this->busy("c")->given_back);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, TheMinimumCountsFromTheGrantAlsoBeyondTheTtl) {
+TYPED_TEST_P(LeaseStoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
   this->grant("a", this->minute);
   this->env.advance(this->brief);
   this->expect_released_after("a", this->hour);
@@ -50,7 +50,7 @@ TYPED_TEST_P(LeaseStoreSuite, TheMinimumCountsFromTheGrantAlsoBeyondTheTtl) {
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ATokenThatWasGivenBackEarlyIsSpent) {
+TYPED_TEST_P(LeaseStoreSuite, TokenReleasedEarlyCannotBeReused) {
   this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   for (const Millis min_hold : {Millis{}, this->hour}) {
@@ -63,14 +63,14 @@ TYPED_TEST_P(LeaseStoreSuite, ATokenThatWasGivenBackEarlyIsSpent) {
   this->expect_not_held(this->store.release_after(this->key, "b", this->minute, {}), LossCause::taken);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, WhatWasNotGivenBackEarlyIsFreeAtOnceWithoutAMinimum) {
+TYPED_TEST_P(LeaseStoreSuite, ReleaseWithoutMinHoldFreesKeyImmediately) {
   this->expect_not_held(this->store.release_after(this->key, "a", this->minute, {}), LossCause::gone);
   this->grant("a");
   this->expect_released_after("a", Millis{});
   EXPECT_FALSE(this->inspect().held);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, BreakEndsAMinimumAtOnce) {
+TYPED_TEST_P(LeaseStoreSuite, BreakEndsMinHoldImmediately) {
   this->grant("a");
   this->expect_released_after("a", this->minute);
   EXPECT_TRUE(this->store.break_lease(this->key, {}).value());

@@ -45,7 +45,7 @@ TYPED_TEST_P(LeaseStoreSuite, FencedValuesAndLeasesDoNotMix) {
   EXPECT_EQ(still.highest_seen, FencingToken{9});
 }
 
-TYPED_TEST_P(LeaseStoreSuite, PingAnswersAndTheServerHasAName) {
+TYPED_TEST_P(LeaseStoreSuite, PingSucceedsAndServerHasName) {
   EXPECT_TRUE(this->store.ping({}).has_value());
   EXPECT_FALSE(this->store.server().empty());
 }

@@ -25,7 +25,7 @@ class TlsAdvice : public ::testing::Test {
   const std::string key{fresh_key()};
 };
 
-TEST_F(TlsAdvice, ARedisUrlToATlsPortIsToldToTryRediss) {
+TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
   const RedisServer server = strict("TLSv1.3");
   Client client("redis://" + address());
   for (int i = 0; i < 10; ++i) {
@@ -35,7 +35,7 @@ TEST_F(TlsAdvice, ARedisUrlToATlsPortIsToldToTryRediss) {
   }
 }
 
-TEST_F(TlsAdvice, ARedissUrlToAPlainPortIsToldToTryRedis) {
+TEST_F(TlsAdvice, TlsUrlToPlainPortSuggestsRedis) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
   Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
   const Error error = error_of(client.try_acquire(key, limited(2s)));
@@ -45,7 +45,7 @@ TEST_F(TlsAdvice, ARedissUrlToAPlainPortIsToldToTryRedis) {
 
 // With TLS 1.3 the server looks at the certificate when our side of the handshake is over: it may have closed the
 // connection before the first command leaves.
-TEST_F(TlsAdvice, AClientCertificateThatIsMissingOrRefusedIsToldWithTheOptions) {
+TEST_F(TlsAdvice, ClientCertificateErrorNamesOptions) {
   const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = ""});
   for (const std::string protocols : {"TLSv1.2", "TLSv1.3"}) {
     const RedisServer server = strict(protocols);

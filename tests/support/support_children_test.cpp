@@ -13,7 +13,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-TEST(SharedPage, SeesTwoInsideAtOnce) {
+TEST(SharedPage, OverlappingHoldersAreDetected) {
   SharedPage page;
   const auto statuses = run_children(2, [&](int) {
     page.enter();
@@ -26,7 +26,7 @@ TEST(SharedPage, SeesTwoInsideAtOnce) {
   EXPECT_EQ(page.violations(), 1U);
 }
 
-TEST(SharedPage, HasNoComplaintAboutOneAfterTheOther) {
+TEST(SharedPage, SequentialHoldersAreNoViolation) {
   SharedPage page;
   const auto statuses = run_children(4, [&](int index) {
     for (int round = 0; round < 100; ++round) {
@@ -42,7 +42,7 @@ TEST(SharedPage, HasNoComplaintAboutOneAfterTheOther) {
   EXPECT_EQ(page.died_inside(), 0U);
 }
 
-TEST(SharedPage, WhoDiesInsideHasLeft) {
+TEST(SharedPage, KilledProcessLeavesCriticalSection) {
   SharedPage page;
   Children children(1, [&](int) {
     page.enter();
@@ -60,7 +60,7 @@ TEST(SharedPage, WhoDiesInsideHasLeft) {
   EXPECT_EQ(children.wait(), std::vector<int>{-SIGKILL});
 }
 
-TEST(Children, TellTheirFatesAndStragglersAreKilled) {
+TEST(Children, ChildrenReportExitStatusAndStragglersAreKilled) {
   const auto statuses = run_children(
       4,
       [](int index) {

@@ -25,7 +25,7 @@ std::string refusal_of(const std::string& url) {
   return "none";
 }
 
-TEST(FaultProxy, KeepsTheLoginAndTheDatabaseOfTheUrl) {
+TEST(FaultProxy, ProxyUrlKeepsLoginAndDatabase) {
   const RedisServer server;
   const std::string port = std::to_string(server.port());
   for (const std::string scheme : {"redis", "rediss"}) {
@@ -38,7 +38,7 @@ TEST(FaultProxy, KeepsTheLoginAndTheDatabaseOfTheUrl) {
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
 
-TEST(FaultProxy, RefusesWhatIsNotTheUrlOfOneServerAndTellsNoPassword) {
+TEST(FaultProxy, ProxyRequiresSingleServerUrlAndHidesPassword) {
   for (const std::string url :
        {"127.0.0.1:6379", "quorum:redis://:secret@a,redis://b", "redis+cluster://:secret@a",
         "memory:", "redis://:secret@127.0.0.1:port", "redis://:secret@127.0.0.1:99999", "redis://:secret@no host"}) {
@@ -48,7 +48,7 @@ TEST(FaultProxy, RefusesWhatIsNotTheUrlOfOneServerAndTellsNoPassword) {
   }
 }
 
-TEST(FaultProxy, DelaysDribblesAndStallsOpenConnectionsAndNewOnes) {
+TEST(FaultProxy, FaultsApplyToOpenAndNewConnections) {
   const RedisServer server;
   FaultProxy proxy(server.url());
   RawClient open(proxy.url());
@@ -76,7 +76,7 @@ TEST(FaultProxy, DelaysDribblesAndStallsOpenConnectionsAndNewOnes) {
   EXPECT_EQ(fresh.receive().text, "PONG");
 }
 
-TEST(FaultProxy, DelaysTheEndOfAConnectionToo) {
+TEST(FaultProxy, ProxyDelaysConnectionClose) {
   RedisServer server;
   FaultProxy proxy(server.url());
   RawClient stays(proxy.url());
@@ -96,7 +96,7 @@ TEST(FaultProxy, DelaysTheEndOfAConnectionToo) {
   EXPECT_EQ(proxy.stats(1).down, std::string("+PONG\r\n").size()) << "known after the end of the connection";
 }
 
-TEST(FaultProxy, WhenStalledKeepsTheEndOfAConnectionToItself) {
+TEST(FaultProxy, StalledProxyWithholdsConnectionClose) {
   RedisServer server;
   FaultProxy proxy(server.url());
   RawClient left(proxy.url());
@@ -119,7 +119,7 @@ TEST(FaultProxy, WhenStalledKeepsTheEndOfAConnectionToItself) {
   EXPECT_TRUE(proxy.settled());
 }
 
-TEST(FaultProxy, CutsAtACommandWhoseBytesComeInPieces) {
+TEST(FaultProxy, ProxyCutsAtFragmentedCommand) {
   const RedisServer server;
   FaultProxy proxy(server.url());
   proxy.on_new({.cut_at = {"INCR"}});

@@ -51,7 +51,7 @@ class FaultProxyTest : public testing::TestWithParam<Way> {
 INSTANTIATE_TEST_SUITE_P(Ways, FaultProxyTest, testing::Values(Way::tcp, Way::unix_socket),
                          [](const auto& way) { return way.param == Way::tcp ? "Tcp" : "Unix"; });
 
-TEST_P(FaultProxyTest, ForwardsAndCounts) {
+TEST_P(FaultProxyTest, ProxyForwardsAndCountsTraffic) {
   RawClient first(proxy.url());
   EXPECT_EQ(first.command({"SET", "k", "v"}).text, "OK");
   RawClient second(proxy.url());
@@ -63,7 +63,7 @@ TEST_P(FaultProxyTest, ForwardsAndCounts) {
   EXPECT_TRUE(proxy.newest().open);
 }
 
-TEST_P(FaultProxyTest, ForwardsMoreThanASocketHolds) {
+TEST_P(FaultProxyTest, ProxyForwardsMoreThanSocketBuffer) {
   RawClient client(proxy.url());
   const std::string large(8'000'000, 'x');
   client.set("k", large);
@@ -97,7 +97,7 @@ TEST_P(FaultProxyTest, EveryCutDeliversExactlyItsBytes) {
   EXPECT_EQ(executed, reply.size() + 1);
 }
 
-TEST_P(FaultProxyTest, CutsALiveConnectionRelativeToWhatItHasCarried) {
+TEST_P(FaultProxyTest, CutOfLiveConnectionIsRelativeToBytesForwarded) {
   RawClient client(proxy.url());
   EXPECT_EQ(client.command({"PING"}).text, "PONG");
   proxy.cut_after(request.size(), 2);
@@ -109,7 +109,7 @@ TEST_P(FaultProxyTest, CutsALiveConnectionRelativeToWhatItHasCarried) {
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
 
-TEST_P(FaultProxyTest, IsNotSettledBeforeTheServerHasActedOnWhatTheCutLetThrough) {
+TEST_P(FaultProxyTest, ProxySettlesOnlyAfterServerProcessedForwardedBytes) {
   RawClient client(proxy.url());
   client.command({"PING"});
   proxy.cut_after(request.size(), 0);
@@ -147,7 +147,7 @@ TEST_P(FaultProxyTest, WithheldRequestsDoNotReachTheServer) {
   EXPECT_EQ(client.receive().text, "OK");
 }
 
-TEST_P(FaultProxyTest, DelaysEachWay) {
+TEST_P(FaultProxyTest, ProxyDelaysBothDirections) {
   Faults faults;
   faults.up.delay = milliseconds(30);
   faults.down.delay = milliseconds(50);
@@ -158,7 +158,7 @@ TEST_P(FaultProxyTest, DelaysEachWay) {
   EXPECT_GE(watch.elapsed(), milliseconds(80));
 }
 
-TEST_P(FaultProxyTest, Dribbles) {
+TEST_P(FaultProxyTest, ProxyDribblesBytes) {
   Faults faults;
   faults.down.dribble = 1;
   faults.down.every = milliseconds(10);
@@ -169,7 +169,7 @@ TEST_P(FaultProxyTest, Dribbles) {
   EXPECT_GE(watch.elapsed(), milliseconds(60));  // 7 bytes have 6 pauses between them
 }
 
-TEST_P(FaultProxyTest, RefusesAndTakesAgainAtTheSameAddress) {
+TEST_P(FaultProxyTest, ProxyRefusesThenAcceptsAtSameAddress) {
   RawClient before(proxy.url());
   before.command({"PING"});
   proxy.refuse();
@@ -179,7 +179,7 @@ TEST_P(FaultProxyTest, RefusesAndTakesAgainAtTheSameAddress) {
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
 
-TEST_P(FaultProxyTest, CutAllEndsWhatLivesAndNothingElse) {
+TEST_P(FaultProxyTest, CutAllClosesOnlyExistingConnections) {
   RawClient one(proxy.url()), two(proxy.url());
   one.command({"PING"});
   two.command({"PING"});
@@ -189,7 +189,7 @@ TEST_P(FaultProxyTest, CutAllEndsWhatLivesAndNothingElse) {
   EXPECT_EQ(RawClient(proxy.url()).command({"PING"}).text, "PONG");
 }
 
-TEST_P(FaultProxyTest, PassesOnTheEndOfEitherSide) {
+TEST_P(FaultProxyTest, ProxyForwardsCloseFromEitherSide) {
   { RawClient(proxy.url()).command({"PING"}); }
   EXPECT_TRUE(eventually([&] { return proxy.newest().server_done; }));
   const TestFd client = connect_to(proxy.url());
@@ -223,7 +223,7 @@ TEST(FaultProxyOverTcp, ACutEndsInAnOrderlyWayOrInAReset) {
   }
 }
 
-TEST(FaultProxyOverTcp, WithoutFreeDescriptorsWaitsAndTakesNoProcessorTime) {
+TEST(FaultProxyOverTcp, ProxyWithoutFreeDescriptorsDoesNotSpin) {
   const RedisServer server;
   const FaultProxy proxy(server.url());
   const ServerAddress front(proxy.url());

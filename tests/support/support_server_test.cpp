@@ -54,7 +54,7 @@ void write_server(const std::string& path) {
   std::filesystem::permissions(path, std::filesystem::perms::owner_all);
 }
 
-TEST(RedisServer, TakesTheProgramThatItIsGiven) {
+TEST(RedisServer, ServerUsesGivenExecutable) {
   const TempDir dir;
   const std::string program = dir.path() + "/some-server";
   write_server(program);
@@ -64,7 +64,7 @@ TEST(RedisServer, TakesTheProgramThatItIsGiven) {
   EXPECT_EQ(RawClient(server.url()).command({"CONFIG", "GET", "maxmemory"}).elements.at(1).text, "10485760");
 }
 
-TEST(RedisServer, TakesValkeyWhereThereIsNoRedisAndSaysWhatToInstallWhereThereIsNeither) {
+TEST(RedisServer, ServerFallsBackToValkeyThenToInstallAdvice) {
   const TempDir dir;
   const std::string program = dir.path() + "/valkey-server";
   write_server(program);
@@ -82,7 +82,7 @@ TEST(RedisServer, TakesValkeyWhereThereIsNoRedisAndSaysWhatToInstallWhereThereIs
   }
 }
 
-TEST(RedisServer, MayHaveAFolderWhosePathIsWrittenOtherwiseInAUrl) {
+TEST(RedisServer, ServerDirectoryMayNeedUrlEscaping) {
   const TempDir dir;
   const std::string spaced = dir.path() + "/a b@c,%41?";
   std::filesystem::create_directory(spaced);
@@ -106,7 +106,7 @@ void fork_hoarder() {
   while (true) ::pause();
 }
 
-TEST(RedisServer, StartsWhileAForkedChildKeepsAllDescriptors) {
+TEST(RedisServer, ServerStartsWhileForkedChildHoldsDescriptors) {
   ASSERT_EQ(::pthread_atfork(nullptr, fork_hoarder, nullptr), 0);
   hoard = true;
   const RedisServer server;
@@ -116,7 +116,7 @@ TEST(RedisServer, StartsWhileAForkedChildKeepsAllDescriptors) {
   ::waitpid(hoarder, nullptr, 0);
 }
 
-TEST(RedisServer, MayBePausedAndResumedTwiceAndEndedWhilePaused) {
+TEST(RedisServer, ServerToleratesDoublePauseAndShutdownWhilePaused) {
   RedisServer server;
   server.pause();
   server.pause();
@@ -132,7 +132,7 @@ TEST(RedisServer, MayBePausedAndResumedTwiceAndEndedWhilePaused) {
   EXPECT_THROW(server.pause(), std::logic_error);
 }
 
-TEST(RedisServer, ThatHasEndedByItselfIsDown) {
+TEST(RedisServer, ExitedServerIsDown) {
   RedisServer server;
   server.pause();
   ::kill(server.pid(), SIGKILL);
@@ -143,7 +143,7 @@ TEST(RedisServer, ThatHasEndedByItselfIsDown) {
   EXPECT_EQ(RawClient(server.url()).command({"PING"}).text, "PONG");
 }
 
-TEST(RedisServer, ThatWasKilledWhilePausedIsDownAfterResume) {
+TEST(RedisServer, ServerKilledWhilePausedIsDownAfterResume) {
   RedisServer server;
   server.pause();
   ::kill(server.pid(), SIGKILL);
@@ -151,7 +151,7 @@ TEST(RedisServer, ThatWasKilledWhilePausedIsDownAfterResume) {
   EXPECT_EQ(server.pid(), -1);
 }
 
-TEST(RedisServer, WhenItIsDownResumeLeavesOtherChildrenAlone) {
+TEST(RedisServer, ResumingDeadServerLeavesOtherChildrenAlone) {
   RedisServer server;
   server.pause();
   server.kill();
@@ -166,7 +166,7 @@ TEST(RedisServer, WhenItIsDownResumeLeavesOtherChildrenAlone) {
   EXPECT_EQ(WEXITSTATUS(status), 3);
 }
 
-TEST(RedisServer, AndItsProxyOutliveAForkedChildThatDestroysItsCopies) {
+TEST(RedisServer, ServerAndProxySurviveDestructionInForkedChild) {
   auto server = std::make_unique<RedisServer>();
   auto proxy = std::make_unique<FaultProxy>(server->unix_url());
   const auto statuses = run_children(1, [&](int) {

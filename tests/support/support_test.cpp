@@ -50,7 +50,7 @@ class ServerName {
   std::string before_;
 };
 
-TEST(RedisServer, AnswersOnBothItsAddressesAndLeavesNothingBehind) {
+TEST(RedisServer, ServerRepliesOnBothAddressesAndCleansUp) {
   std::string dir;
   pid_t pid = 0;
   {
@@ -67,19 +67,19 @@ TEST(RedisServer, AnswersOnBothItsAddressesAndLeavesNothingBehind) {
   EXPECT_EQ(::kill(pid, 0), -1);
 }
 
-TEST(RedisServer, AMissingProgramIsLoud) {
+TEST(RedisServer, MissingExecutableIsReported) {
   const ServerName name("/nonexistent/redis-server");
   const std::string failure = failure_of([] { RedisServer server; });
   EXPECT_NE(failure.find("/nonexistent/redis-server"), std::string::npos) << failure;
   EXPECT_NE(failure.find("No such file"), std::string::npos) << failure;
 }
 
-TEST(RedisServer, AServerThatEndsWhileStartingIsLoudAndShowsItsLog) {
+TEST(RedisServer, StartupFailureIsReportedWithLog) {
   const std::string failure = failure_of([] { RedisServer server({"no-such-directive yes"}); });
   EXPECT_NE(failure.find("no-such-directive"), std::string::npos) << failure;
 }
 
-TEST(RedisServer, RunsUnderAWrapper) {
+TEST(RedisServer, ServerRunsUnderWrapper) {
   const char* before = std::getenv("REDLEASE_TEST_SERVER");
   const std::string wrapped = "nice -n 1 " + std::string(before != nullptr ? before : "redis-server");
   const ServerName name(wrapped.c_str());
@@ -89,7 +89,7 @@ TEST(RedisServer, RunsUnderAWrapper) {
   server.resume();
 }
 
-TEST(RedisServer, TakesConfigurationAndComesUpBehindAPassword) {
+TEST(RedisServer, ServerStartsWithConfigurationAndPassword) {
   const RedisServer server({"requirepass secret", "maxmemory 10mb", "user limited on >pw ~a* +get"});
   RawClient client(server.url());
   EXPECT_TRUE(client.command({"GET", "k"}).text.starts_with("NOAUTH"));
@@ -100,7 +100,7 @@ TEST(RedisServer, TakesConfigurationAndComesUpBehindAPassword) {
   EXPECT_TRUE(limited.command({"SET", "a", "1"}).text.starts_with("NOPERM"));
 }
 
-TEST(RedisServer, StandsStillBetweenStopAndCont) {
+TEST(RedisServer, ServerIsPausedBetweenStopAndCont) {
   RedisServer server;
   RawClient client(server.url());
   server.pause();
@@ -110,7 +110,7 @@ TEST(RedisServer, StandsStillBetweenStopAndCont) {
   EXPECT_EQ(client.receive().text, "PONG");
 }
 
-TEST(RedisServer, AStoppedOneCanBeLeftBehind) {
+TEST(RedisServer, PausedServerCanBeDestroyed) {
   pid_t pid = 0;
   {
     RedisServer server;
@@ -120,7 +120,7 @@ TEST(RedisServer, AStoppedOneCanBeLeftBehind) {
   EXPECT_EQ(::kill(pid, 0), -1);
 }
 
-TEST(RedisServer, RestartsEmptyAtTheSameAddresses) {
+TEST(RedisServer, ServerRestartsEmptyAtSameAddresses) {
   RedisServer server;
   RawClient(server.url()).set("k", "v");
   const pid_t before = server.pid();
@@ -131,14 +131,14 @@ TEST(RedisServer, RestartsEmptyAtTheSameAddresses) {
   EXPECT_EQ(RawClient(server.url()).keys(), std::vector<std::string>{});
 }
 
-TEST(RedisServer, KeepsItsDataWhenAsked) {
+TEST(RedisServer, RestartKeepsDataOnRequest) {
   RedisServer server;
   RawClient(server.url()).set("k", "v");
   server.restart_with_data();
   EXPECT_EQ(RawClient(server.unix_url()).get("k"), "v");
 }
 
-TEST(RedisServer, KeepsWhatItsAppendOnlyFileHasThroughAKill) {
+TEST(RedisServer, AppendOnlyDataSurvivesKill) {
   RedisServer server({"appendonly yes", "appendfsync always"});
   RawClient(server.url()).set("k", "v");
   server.kill();
@@ -151,7 +151,7 @@ TEST(RedisServer, KeepsWhatItsAppendOnlyFileHasThroughAKill) {
   EXPECT_EQ(RawClient(server.url()).get("k"), std::nullopt);
 }
 
-TEST(RedisServer, CanBeMetWhileItIsLoading) {
+TEST(RedisServer, ServerIsReachableWhileLoading) {
   RedisServer server({"key-load-delay 2000", "loading-process-events-interval-bytes 1024"});
   RawClient client(server.url());
   for (int i = 0; i < 500; ++i) client.set("k" + std::to_string(i), std::string(100, 'v'));
@@ -163,7 +163,7 @@ TEST(RedisServer, CanBeMetWhileItIsLoading) {
   EXPECT_EQ(RawClient(server.url()).get("k0"), std::string(100, 'v'));
 }
 
-TEST(RedisServer, DiesWithTheProcessThatMadeIt) {
+TEST(RedisServer, ServerDiesWithParentProcess) {
   SharedPage page;
   const TempDir inherited;  // the child leaves its server's directory in it
   const auto statuses = run_children(1, [&](int) {
@@ -184,7 +184,7 @@ TEST(RedisServer, DiesWithTheProcessThatMadeIt) {
   EXPECT_TRUE(eventually(dead));
 }
 
-TEST(RawClient, TellsValuesOfEveryKind) {
+TEST(RawClient, RawClientReadsEveryReplyType) {
   const RedisServer server;
   RawClient client(server.unix_url());
   client.set("k", std::string("\0\r\n", 3));
@@ -203,7 +203,7 @@ TEST(RawClient, TellsValuesOfEveryKind) {
   EXPECT_THROW(client.config_set("no-such", "1"), std::runtime_error);
 }
 
-TEST(RawClient, WritingToADeadServerThrowsAndKillsNobody) {
+TEST(RawClient, WriteToDeadServerThrowsWithoutSigpipe) {
   RedisServer server;
   RawClient client(server.unix_url());
   server.kill();
@@ -211,7 +211,7 @@ TEST(RawClient, WritingToADeadServerThrowsAndKillsNobody) {
   EXPECT_THROW(client.command({"PING"}), std::runtime_error);
 }
 
-TEST(Monitor, SyncHasSeenAllThatWasAnsweredBefore) {
+TEST(Monitor, SyncSeesAllCompletedCommands) {
   const RedisServer server;
   RawClient client(server.unix_url());
   // Valkey 8.1 tells quotes and backslashes as they are, so that nobody can take its lines apart.
@@ -245,7 +245,7 @@ TEST(Monitor, ADeadServerFailsTheSync) {
   EXPECT_THROW(monitor.sync(), std::runtime_error);
 }
 
-TEST(ScriptedServer, SaysWhatItIsToldToAndRecordsWhatCame) {
+TEST(ScriptedServer, ServerSendsScriptedRepliesAndRecordsRequests) {
   ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
     if (command.front() == "LOAD") return "-LOADING foo\r\n";
     if (command.front() == "GARBAGE") return "?!\r\n";

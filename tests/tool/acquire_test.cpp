@@ -32,7 +32,7 @@ class ToolAcquire : public ::testing::Test {
   RawClient raw_{server_.unix_url()};
 };
 
-TEST_F(ToolAcquire, PrintsTheTokenAloneAndTheLeaseStays) {
+TEST_F(ToolAcquire, AcquirePrintsOnlyTokenAndKeepsLease) {
   const auto result = run({"acquire", "nightly", "--ttl", "1m"});
   EXPECT_EQ(result.exit, 0);
   EXPECT_EQ(result.err, "");
@@ -40,7 +40,7 @@ TEST_F(ToolAcquire, PrintsTheTokenAloneAndTheLeaseStays) {
   EXPECT_GT(raw_.pttl("nightly"), 50'000);
 }
 
-TEST_F(ToolAcquire, AsJsonTellsTokenFenceAndValidity) {
+TEST_F(ToolAcquire, AcquireJsonHasTokenFenceAndValidity) {
   const auto result = run({"acquire", "nightly", "--ttl", "1m", "--json"});
   const Json json = Json::parse(result.out);
   EXPECT_EQ(json.at("key"), "nightly");
@@ -75,7 +75,7 @@ TEST_F(ToolAcquire, AHeldKeyIsBusyAndSaysWhoHasIt) {
   EXPECT_EQ(Json::parse(json.out).at("error").at("code"), "busy");
 }
 
-TEST_F(ToolAcquire, WaitsUntilTheKeyIsFree) {
+TEST_F(ToolAcquire, AcquireWaitsUntilKeyIsFree) {
   raw_.command({"SET", "nightly", "someone", "PX", "400"});
   EXPECT_EQ(run({"acquire", "nightly", "--wait", "20s"}).exit, 0);
   EXPECT_EQ(exit_without_doubt([&] { return run({"acquire", "nightly", "--wait", "300ms"}); }), 75);
@@ -92,7 +92,7 @@ TEST_F(ToolAcquire, AnInterruptedWaitEndsAtOnceAndLeavesNothing) {
   }
 }
 
-TEST_F(ToolAcquire, ATokenThatNobodyCouldReadIsGivenBack) {
+TEST_F(ToolAcquire, LeaseIsReleasedIfTokenCannotBePrinted) {
   const auto gone = run({"acquire", "nightly"}, {.closed_output = true});
   EXPECT_EQ(gone.exit, 1);
   EXPECT_NE(gone.err.find("could not write to standard output"), std::string::npos) << gone.err;
@@ -101,7 +101,7 @@ TEST_F(ToolAcquire, ATokenThatNobodyCouldReadIsGivenBack) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolAcquire, ALongWaitForAServerThatIsNotThereSaysSoSoon) {
+TEST_F(ToolAcquire, LongWaitReportsUnreachableServerEarly) {
   const ToolSetup nowhere{.url = "unix:///nowhere/redis.sock"};
   Tool tool({"acquire", "nightly", "--wait", "forever"}, nowhere);
   Tool in_cron({"acquire", "nightly", "--wait", "forever", "--busy-exit", "0"}, nowhere);
@@ -114,7 +114,7 @@ TEST_F(ToolAcquire, ALongWaitForAServerThatIsNotThereSaysSoSoon) {
       << result.err;
 }
 
-TEST_F(ToolAcquire, WhoeverSaysThatBusyIsNoFailureIsNotToldOfIt) {
+TEST_F(ToolAcquire, BusyExitZeroSuppressesBusyMessage) {
   raw_.set("nightly", "another's");
   const auto silent = run({"acquire", "nightly", "--busy-exit", "0"});
   EXPECT_EQ(silent.exit, 0);
@@ -124,14 +124,14 @@ TEST_F(ToolAcquire, WhoeverSaysThatBusyIsNoFailureIsNotToldOfIt) {
   EXPECT_NE(reported.err.find("nightly is held by another"), std::string::npos) << reported.err;
 }
 
-TEST_F(ToolAcquire, HelpThatNobodyCouldReadIsNoSuccess) {
+TEST_F(ToolAcquire, HelpFailsIfOutputCannotBeWritten) {
   for (const char* wanted : {"--help", "--version"}) {
     EXPECT_EQ(run({wanted}, {.output_file = "/dev/full"}).exit, 1) << wanted;
     EXPECT_EQ(run({wanted}).exit, 0) << wanted;
   }
 }
 
-TEST_F(ToolAcquire, WhereNobodyReadsItObeysSignalsAndTheLeaseIsGivenBack) {
+TEST_F(ToolAcquire, AcquireWithBlockedOutputObeysSignalsAndReleases) {
   Tool tool({"acquire", "nightly", "--ttl", "10m"}, {.url = server_.unix_url(), .stuck_output = true});
   ASSERT_TRUE(becomes([&] { return raw_.exists("nightly"); }));
   tool.signal(SIGTERM);
@@ -139,7 +139,7 @@ TEST_F(ToolAcquire, WhereNobodyReadsItObeysSignalsAndTheLeaseIsGivenBack) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolAcquire, ATokenThatIsToldTooLateIsAnError) {
+TEST_F(ToolAcquire, TokenPrintedAfterLossIsAnError) {
   Tool tool({"acquire", "nightly", "--ttl", "3s"}, {.url = server_.unix_url(), .stuck_output = true});
   ASSERT_TRUE(becomes([&] { return raw_.exists("nightly"); }));
   ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
@@ -149,7 +149,7 @@ TEST_F(ToolAcquire, ATokenThatIsToldTooLateIsAnError) {
   EXPECT_NE(result.err.find("was lost before its token was printed"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolAcquire, InMemoryNothingWouldBeExcluded) {
+TEST_F(ToolAcquire, MemoryUrlIsAUsageError) {
   for (const Words& arguments :
        {Words{"acquire", "k"}, Words{"renew", "k", "--token", "t"}, Words{"release", "k", "--token", "t"},
         Words{"show", "k"}, Words{"wait", "k"}, Words{"break", "k", "--yes"}}) {
@@ -167,7 +167,7 @@ TEST_F(ToolAcquire, RenewGivesAnotherFullTtl) {
   EXPECT_EQ(raw_.get("nightly"), token);
 }
 
-TEST_F(ToolAcquire, ReleaseFreesItOnce) {
+TEST_F(ToolAcquire, ReleaseFreesLeaseOnce) {
   const std::string token = acquired("nightly");
   EXPECT_EQ(run({"release", "nightly"}, {.env = {{"REDLEASE_TOKEN", token}}}).exit, 0);
   EXPECT_FALSE(raw_.exists("nightly"));
@@ -176,7 +176,7 @@ TEST_F(ToolAcquire, ReleaseFreesItOnce) {
   EXPECT_NE(again.err.find("it is free"), std::string::npos) << again.err;
 }
 
-TEST_F(ToolAcquire, WhatAnotherHoldsIsNeitherRenewedNorReleased) {
+TEST_F(ToolAcquire, OtherHoldersLeaseIsNeitherRenewedNorReleased) {
   const std::string token = acquired("nightly");
   raw_.set("nightly", "someone");
   for (const auto* verb : {"renew", "release"}) {
@@ -193,7 +193,7 @@ TEST_F(ToolAcquire, AKeyOfAnotherTypeIsNoLease) {
   EXPECT_EQ(run({"acquire", "nightly", "--wait", "forever"}).exit, 65);
 }
 
-TEST_F(ToolAcquire, WhoMayNotIsDenied) {
+TEST_F(ToolAcquire, UnauthorizedUserIsDenied) {
   raw_.command({"ACL", "SETUSER", "weak", "on", ">word", "~other:*", "+@all"});
   const std::string url = "unix://weak@" + server_.socket_path();
   const auto result = run_tool({"acquire", "nightly", "--url", url}, {.env = {{"REDLEASE_PASSWORD", "word"}}});
@@ -221,13 +221,13 @@ TEST_F(ToolAcquire, APasswordComesFromAFileAndIsNeverShown) {
   EXPECT_EQ(help.out.find("secret"), std::string::npos) << help.out;
 }
 
-TEST_F(ToolAcquire, WhereNoServerIsNothingWasDone) {
+TEST_F(ToolAcquire, UnreachableServerMeansNothingWasExecuted) {
   const auto result = run_tool({"acquire", "nightly", "--url", "unix:///nowhere/redis.sock"});
   EXPECT_EQ(result.exit, 69);
   EXPECT_NE(result.err.find("unix:///nowhere/redis.sock"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolAcquire, AServerThatDoesNotEvenTakeTheConnectionLeavesNothing) {
+TEST_F(ToolAcquire, UnacceptedConnectionLeavesNoLease) {
   server_.pause();
   const auto result = run({"acquire", "nightly", "--op-timeout", "200ms"});
   server_.resume();
@@ -245,7 +245,7 @@ TEST_F(ToolAcquire, EveryCommandTakesTheOpTimeout) {
   }
 }
 
-TEST_F(ToolAcquire, AnAnswerThatDoesNotComeLeavesItUnknownAndNothingBehind) {
+TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
   // So that the server knows the scripts.
   ASSERT_EQ(run({"release", "other", "--token", acquired("other")}).exit, 0);
   const std::string token = acquired("held");
@@ -266,7 +266,7 @@ TEST_F(ToolAcquire, AnAnswerThatDoesNotComeLeavesItUnknownAndNothingBehind) {
   EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); })) << "what the acquire got is withdrawn";
 }
 
-TEST_F(ToolAcquire, ARenewalThatCannotBePrintedStands) {
+TEST_F(ToolAcquire, RenewalTakesEffectEvenIfOutputFails) {
   const std::string token = acquired("nightly");
   const auto result =
       run({"renew", "nightly", "--token", token, "--json", "--ttl", "5m"}, {.output_file = "/dev/full"});
@@ -275,7 +275,7 @@ TEST_F(ToolAcquire, ARenewalThatCannotBePrintedStands) {
   EXPECT_GT(raw_.pttl("nightly"), 200'000);
 }
 
-TEST_F(ToolAcquire, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
+TEST_F(ToolAcquire, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
   const std::vector<std::vector<std::string>> invalid{
       {"acquire"},
       {"acquire", ""},

@@ -17,7 +17,7 @@ namespace {
 using Json = nlohmann::json;
 using namespace std::chrono_literals;
 
-TEST(Latencies, AQuantileIsTheTimeThatSoManyDidNotExceed) {
+TEST(Latencies, QuantileBoundsItsShareOfSamples) {
   cli::Latencies latencies;
   EXPECT_EQ(latencies.quantile(0.5).count(), 0);
   for (int i = 100; i > 0; --i) latencies.add(std::chrono::microseconds(i));
@@ -29,7 +29,7 @@ TEST(Latencies, AQuantileIsTheTimeThatSoManyDidNotExceed) {
   EXPECT_EQ(latencies.count(), 100U);
 }
 
-TEST(Latencies, BucketsHoldAllWithoutAGapBetween) {
+TEST(Latencies, BucketsCoverAllSamplesWithoutGaps) {
   cli::Latencies latencies;
   for (const auto time : {2us, 2us, 3us, 40us}) latencies.add(time);
   const auto buckets = latencies.buckets();
@@ -72,7 +72,7 @@ void check(const Json& json) {
   EXPECT_EQ(json.at("cycle").at("count"), sum);
 }
 
-TEST_F(ToolBench, MeasuresAndLeavesNothingBehind) {
+TEST_F(ToolBench, BenchMeasuresAndCleansUp) {
   const auto result = run_tool({"bench", "--for", "2s", "--json"}, {.url = server_.unix_url()});
   ASSERT_EQ(result.exit, 0) << result.err;
   check(Json::parse(result.out));
@@ -82,13 +82,13 @@ TEST_F(ToolBench, MeasuresAndLeavesNothingBehind) {
   EXPECT_NE(text.out.find("cycles/s"), std::string::npos) << text.out;
 }
 
-TEST_F(ToolBench, WorksInMemory) {
+TEST_F(ToolBench, BenchWorksInMemory) {
   const auto result = run_tool({"bench", "--for", "2s", "--json"}, {.url = "memory:"});
   ASSERT_EQ(result.exit, 0) << result.err;
   check(Json::parse(result.out));
 }
 
-TEST_F(ToolBench, AnInterruptEndsItInOrder) {
+TEST_F(ToolBench, InterruptEndsBenchCleanly) {
   Tool tool({"bench", "--for", "10s"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return !raw_.keys("redlease-bench:*").empty(); }, Millis(30'000)));
   tool.signal(SIGINT);
@@ -96,7 +96,7 @@ TEST_F(ToolBench, AnInterruptEndsItInOrder) {
   EXPECT_EQ(raw_.keys(), std::vector<std::string>{});
 }
 
-TEST_F(ToolBench, WhatCannotWorkIsTold) {
+TEST_F(ToolBench, BenchReportsUnusableSetup) {
   EXPECT_EQ(run_tool({"bench", "--for", "1ms"}, {.url = server_.unix_url()}).exit, 64);
   EXPECT_EQ(run_tool({"bench", "--for", "1h"}, {.url = server_.unix_url()}).exit, 64);
   EXPECT_EQ(run_tool({"bench"}, {.url = "unix:///nowhere/redis.sock"}).exit, 69);

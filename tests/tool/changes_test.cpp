@@ -25,7 +25,7 @@ std::string summarize(const LeaseInfo* before, const LeaseInfo& now, Millis elap
 
 const LeaseInfo free_key{};
 
-TEST(Changes, WhatIsThereAtFirstIsHeldAndWhatComesLaterAcquired) {
+TEST(Changes, InitialLeaseIsHeldAndLaterLeaseIsAcquired) {
   const auto a = held("a:1", 7, Millis(30'000));
   EXPECT_EQ(summarize(nullptr, a), "held a:1; ");
   EXPECT_EQ(summarize(&free_key, a), "acquired a:1; ");
@@ -33,18 +33,18 @@ TEST(Changes, WhatIsThereAtFirstIsHeldAndWhatComesLaterAcquired) {
   EXPECT_EQ(summarize(&free_key, free_key), "");
 }
 
-TEST(Changes, ARenewalIsNone) {
+TEST(Changes, RenewalIsNotAChange) {
   const auto before = held("a:1", 7, Millis(10)), now = held("a:1", 7, Millis(30'000));
   EXPECT_EQ(summarize(&before, now), "");
 }
 
-TEST(Changes, WhatEndsBeforeItsTimeWasReleasedElseItExpired) {
+TEST(Changes, EarlyEndIsReleaseOtherwiseExpiry) {
   const auto a = held("a:1", 7, Millis(1'001));
   EXPECT_EQ(summarize(&a, free_key), "released a:1; ");
   EXPECT_EQ(summarize(&a, free_key, Millis(1'001)), "expired a:1; ");
 }
 
-TEST(Changes, WhatStaysBusyForItsMinimumWasReleasedBeforeAndDoesNotExpire) {
+TEST(Changes, MinHoldCountsAsReleaseNotExpiry) {
   const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(30'000));
   auto given_back = a;
   given_back.given_back = true;
@@ -56,14 +56,14 @@ TEST(Changes, WhatStaysBusyForItsMinimumWasReleasedBeforeAndDoesNotExpire) {
   EXPECT_EQ(summarize(nullptr, given_back), "");
 }
 
-TEST(Changes, AnotherGrantIsAHandOverUnlessTheTimeOfTheFirstWasOver) {
+TEST(Changes, NewGrantIsHandOverUnlessPreviousExpired) {
   const auto a = held("a:1", 7, Millis(1'001)), b = held("b:2", 8, Millis(30'000)), again = held("a:1", 9, Millis(5));
   EXPECT_EQ(summarize(&a, b), "handed_over b:2 from a:1; ");
   EXPECT_EQ(summarize(&a, again), "handed_over a:1 from a:1; ");
   EXPECT_EQ(summarize(&a, b, Millis(2'000)), "expired a:1; acquired b:2; ");
 }
 
-TEST(Changes, AForeignHolderIsOneAsLongAsItStays) {
+TEST(Changes, ForeignHolderCountsAsOneWhilePresent) {
   LeaseInfo foreign = held_by_another(Millis(30'000));
   EXPECT_EQ(summarize(&foreign, foreign), "");
   const auto a = held("a:1", 7, Millis(30'000));
@@ -72,7 +72,7 @@ TEST(Changes, AForeignHolderIsOneAsLongAsItStays) {
   EXPECT_EQ(summarize(&foreign, free_key, Millis(100'000'000)), "released ; ");
 }
 
-TEST(Changes, AnotherNumberOfWaitersIsTold) {
+TEST(Changes, WaiterCountChangeIsReported) {
   auto a = held("a:1", 7, Millis(30'000)), more = a;
   more.waiters = 2;
   EXPECT_EQ(summarize(&a, more), "waiting a:1; ");

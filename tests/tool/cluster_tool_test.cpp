@@ -23,7 +23,7 @@ TestCluster& cluster() {
 
 std::string name_of(std::size_t node) { return "127.0.0.1:" + std::to_string(cluster().node(node).port()); }
 
-TEST(ToolOnACluster, RunsAndFindsTheLeasesOfAllNodes) {
+TEST(ToolOnACluster, ToolRunsAndFindsLeasesOnAllNodes) {
   Client client(cluster().url());
   std::vector<Lease> held;
   std::set<std::string> names;
@@ -42,7 +42,7 @@ TEST(ToolOnACluster, RunsAndFindsTheLeasesOfAllNodes) {
   EXPECT_EQ(run({"break", *names.begin(), "--yes"}).exit, 0);
 }
 
-TEST(ToolOnACluster, KeysOfOthersThatNoLeaseCanHaveAreNotListed) {
+TEST(ToolOnACluster, ForeignNonLeaseKeysAreNotListed) {
   const Words keys{"page:{}", "a}b", "plain"};
   for (const std::string& key : keys) {
     RawClient(cluster().node(cluster().owner(key)).unix_url()).command({"SET", key, "x", "PX", "600000"});
@@ -54,7 +54,7 @@ TEST(ToolOnACluster, KeysOfOthersThatNoLeaseCanHaveAreNotListed) {
   for (const std::string& key : keys) RawClient(cluster().node(cluster().owner(key)).unix_url()).del(key);
 }
 
-TEST(DoctorCluster, AGoodOneIsCalledGoodButForItsOneHost) {
+TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
   const auto keys = [] {
     Words all;
     for (std::size_t i = 0; i < 3; ++i) {
@@ -81,7 +81,7 @@ TEST(DoctorCluster, AGoodOneIsCalledGoodButForItsOneHost) {
   EXPECT_EQ(keys(), before) << "the scratch keys are still there";
 }
 
-TEST(DoctorCluster, WhatIsTheSameAtAllNodesIsToldOnce) {
+TEST(DoctorCluster, FindingCommonToAllNodesIsReportedOnce) {
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory", "100mb");
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory-policy", "allkeys-lru");
   const auto reported = run_tool({"doctor", "--server-only"}, {.url = cluster().url()}, Millis(120'000));
@@ -99,7 +99,7 @@ TEST(DoctorCluster, WhatIsTheSameAtAllNodesIsToldOnce) {
   RawClient(cluster().node(1).unix_url()).config_set("maxmemory", "0");
 }
 
-TEST(DoctorCluster, ANodeOfTheUrlThatIsNoPartOfItIsNamed) {
+TEST(DoctorCluster, SeedNodeOutsideClusterIsNamed) {
   const RedisServer plain;
   const std::string url = cluster().url() + ",127.0.0.1:" + std::to_string(plain.port());
   expect_found(examine(url), "cluster.nodes", "warn", "its URL begins with redis://");
@@ -110,7 +110,7 @@ TEST(DoctorCluster, ANodeOfTheUrlThatIsNoPartOfItIsNamed) {
   expect_found(two, "cluster.nodes", "fail", "another cluster");
 }
 
-TEST(DoctorCluster, WhatIsNotExaminedIsSaid) {
+TEST(DoctorCluster, DoctorReportsSkippedChecks) {
   const Examined one = examine(cluster().url(), {"--prefix", "{" + cluster().key_at(2) + "}:"});
   EXPECT_EQ(one.json.at("servers").size(), 1U);
   expect_found(one, "cluster.primaries", "ok", name_of(2) + "/0 alone");
@@ -148,7 +148,7 @@ TEST(DoctorCluster, SettingsThatMakeAFailoverCostlyAreFound) {
   EXPECT_EQ(examine(cluster().url()).status("cluster.coverage"), "ok");
 }
 
-TEST(DoctorCluster, WithTheRulesForLeasesAloneItTellsWhatItCannotAsk) {
+TEST(DoctorCluster, DoctorReportsChecksDeniedByLeaseOnlyAcl) {
   for (std::size_t i = 0; i < cluster().size(); ++i) {
     RawClient node(cluster().node(i).unix_url());
     Words rules = lease_rules();
@@ -164,7 +164,7 @@ TEST(DoctorCluster, WithTheRulesForLeasesAloneItTellsWhatItCannotAsk) {
   EXPECT_EQ(examined.status("cluster.primaries"), "ok");
 }
 
-TEST(ToolOnACluster, ReleasesALeaseWhileItsSlotMoves) {
+TEST(ToolOnACluster, ReleaseWorksDuringSlotMigration) {
   const std::string key = cluster().key_at(2);
   const auto run = [&](const std::vector<std::string>& words) { return run_tool(words, {.url = cluster().url()}); };
   const auto token = Json::parse(run({"acquire", key, "--ttl", "10m", "--json"}).out).at("token").get<std::string>();
@@ -175,7 +175,7 @@ TEST(ToolOnACluster, ReleasesALeaseWhileItsSlotMoves) {
   EXPECT_EQ(released.exit, 0) << released.err;
 }
 
-TEST(DoctorCluster, ASlotOnItsWayAndOneWithoutANodeAreFound) {
+TEST(DoctorCluster, MigratingAndUnassignedSlotsAreFound) {
   const std::string key = cluster().key_at(0), slot = std::to_string(detail::slot_of(key));
   cluster().begin_move(key, 1);
   expect_found(examine(cluster().url()), "cluster.moves", "warn", slot + " at ");

@@ -106,7 +106,7 @@ Names joined(Names one, const Names& other) {
   return one;
 }
 
-TEST(Completion, OfBashOffersJustWhatTheToolHas) {
+TEST(Completion, BashCompletionMatchesTool) {
   auto expected = options_by_command();
   const Names every = joined(expected["every"], {"--help"});
   expected.erase("every");
@@ -117,7 +117,7 @@ TEST(Completion, OfBashOffersJustWhatTheToolHas) {
   }
 }
 
-TEST(Completion, OfBashKnowsWhatAnOptionTakes) {
+TEST(Completion, BashCompletesOptionValues) {
   EXPECT_EQ(completed("redlease ac"), Names{"acquire"});
   EXPECT_EQ(completed("redlease wait key --wait f"), Names{"forever"});
   EXPECT_EQ(completed("redlease wait key --wait = f"), Names{"forever"});
@@ -130,7 +130,7 @@ TEST(Completion, OfBashKnowsWhatAnOptionTakes) {
   EXPECT_EQ(completed("redlease run key -- bash --"), Names{});
 }
 
-TEST(Completion, OfZshIsSoundAndOffersJustWhatTheToolHas) {
+TEST(Completion, ZshCompletionIsValidAndMatchesTool) {
   const auto [said, status] = output_of("zsh -n '" REDLEASE_SOURCE_DIR "/src/cli/completions/_redlease'");
   EXPECT_EQ(status, 0) << said;
   const std::string script = content("src/cli/completions/_redlease");
@@ -153,7 +153,7 @@ Names options_mentioned(const std::string& text) {
   return {std::sregex_token_iterator(text.begin(), text.end(), option), std::sregex_token_iterator()};
 }
 
-TEST(Manual, DescribesEveryOptionUnderItsCommand) {
+TEST(Manual, ManualDescribesEveryOptionUnderItsCommand) {
   const std::string page = content("docs/tool.md");
   for (const auto& [command, options] : options_by_command()) {
     const std::string rest = after(page, command == "every" ? "\n## Options\n" : "\n### " + command + "\n");
@@ -162,7 +162,7 @@ TEST(Manual, DescribesEveryOptionUnderItsCommand) {
   }
 }
 
-TEST(Manual, HasNoOptionThatTheToolLacks) {
+TEST(Manual, ManualHasNoUnknownOption) {
   Names known{"--help", "--version", "--foreground"};  // the last belongs to timeout(1)
   for (const auto& [command, options] : options_by_command()) known = joined(known, options);
   for (const auto& option : options_mentioned(content("docs/tool.md"))) EXPECT_TRUE(known.contains(option)) << option;

@@ -39,7 +39,7 @@ std::vector<Missing> missing_rules() {
 
 class DoctorAcl : public ::testing::TestWithParam<Missing> {};
 
-TEST_P(DoctorAcl, ARuleThatIsMissingIsNamedAndGrantingItMends) {
+TEST_P(DoctorAcl, MissingAclRuleIsNamedAndGrantingItFixesCheck) {
   const Missing& missing = GetParam();
   RedisServer server({"appendonly yes"});
   RawClient raw(server.unix_url());
@@ -77,7 +77,7 @@ class DoctorUsers : public ::testing::Test {
   const std::string url_{url_as_limited(server_)};
 };
 
-TEST_F(DoctorUsers, OneWhoMayNotTouchTheKeysIsToldOfTheKeysAlone) {
+TEST_F(DoctorUsers, UserWithoutKeyAccessGetsOnlyKeyFinding) {
   make_user(raw_, "~other:*", everything());
   const Examined before = examine(url_, {"--prefix", "a*[b]:"});
   expect_found(before, "acl.lease", "fail", "~a\\*\\[b\\]:*");
@@ -92,13 +92,13 @@ TEST_F(DoctorUsers, OneWhoMayNotTouchTheKeysIsToldOfTheKeysAlone) {
   EXPECT_EQ(raw_.keys(), Words{});
 }
 
-TEST_F(DoctorUsers, OneWhoMayOnlyReadTheKeysIsToldSo) {
+TEST_F(DoctorUsers, ReadOnlyKeyAccessIsReported) {
   make_user(raw_, "%R~billing:*", everything());
   const Examined before = examine(url_, {"--prefix", "billing:"});
   expect_found(before, "acl.lease", "fail", "~billing:*");
 }
 
-TEST_F(DoctorUsers, OneWhoMayDoNothingIsAFailureAndNothingIsCalledWell) {
+TEST_F(DoctorUsers, UserWithoutPermissionsFailsAndNoCheckPasses) {
   make_user(raw_, "~*", {});
   const Examined examined = examine(url_);
   EXPECT_EQ(examined.exit, 2);
@@ -112,7 +112,7 @@ TEST_F(DoctorUsers, OneWhoMayDoNothingIsAFailureAndNothingIsCalledWell) {
   }
 }
 
-TEST_F(DoctorUsers, WithoutInfoTheSettingsTellWhatTheyCan) {
+TEST_F(DoctorUsers, DoctorFallsBackToConfigWithoutInfo) {
   Words rules = everything();
   std::erase(rules, "+info");
   make_user(raw_, "~*", rules);
@@ -124,7 +124,7 @@ TEST_F(DoctorUsers, WithoutInfoTheSettingsTellWhatTheyCan) {
   EXPECT_EQ(examined.status("memory.evictions"), "unknown");
 }
 
-TEST_F(DoctorUsers, ACommandThatWasRenamedIsNotCalledAllowed) {
+TEST_F(DoctorUsers, RenamedCommandIsNotReportedAllowed) {
   RedisServer renamed({"rename-command EVAL \"\"", "rename-command CONFIG \"\"", "rename-command INFO \"\"",
                        "rename-command ZADD \"\""});
   const Examined examined = examine(renamed.unix_url());

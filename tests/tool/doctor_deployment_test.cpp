@@ -184,7 +184,7 @@ const std::vector<Bad>& bad_deployments() {
 
 class DoctorDeployment : public ::testing::TestWithParam<Bad> {};
 
-TEST_P(DoctorDeployment, IsFoundNamedAndMendedAsTold) {
+TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   const Bad& bad = GetParam();
   RedisServer server(bad.config);
   {
@@ -208,7 +208,7 @@ INSTANTIATE_TEST_SUITE_P(Rows, DoctorDeployment, ::testing::ValuesIn(bad_deploym
 
 void PrintTo(const Bad& bad, std::ostream* out) { *out << bad.name; }
 
-TEST(DoctorDeployments, OneThatIsLoadingIsFoundAndIsWellWhenThatIsOver) {
+TEST(DoctorDeployments, LoadingServerIsReportedAndPassesOnceLoaded) {
   RedisServer server({"key-load-delay 4000", "loading-process-events-interval-bytes 1024", "rdbcompression no"});
   {
     RawClient raw(server.unix_url());
@@ -229,7 +229,7 @@ TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
   expect_found(loading, "durability.persistence", "ok", "appendfsync always");
 }
 
-TEST(DoctorDeployments, ASlowWayTakesNoLongerThanTheLimit) {
+TEST(DoctorDeployments, DoctorKeepsTimeLimitOnSlowLink) {
   RedisServer server;
   FaultProxy proxy(server.url());
   Faults slow;
@@ -242,7 +242,7 @@ TEST(DoctorDeployments, ASlowWayTakesNoLongerThanTheLimit) {
   EXPECT_EQ(RawClient(server.unix_url()).keys(), Words{});
 }
 
-TEST(DoctorDeployments, ASlowWayIsFoundAndALongerTtlMendsIt) {
+TEST(DoctorDeployments, SlowLinkIsReportedAndLongerTtlFixesIt) {
   RedisServer server;
   FaultProxy proxy(server.url());
   Faults slow;

@@ -42,7 +42,7 @@ const std::string elsewhere = "a 10.0.0.1:7001@1 slave id 0 0 1 connected\n",
                   failed = "b 10.0.0.2:7002@1 slave,fail id 0 0 1 disconnected\n",
                   here = "c 127.0.0.1:7003@1 slave id 0 0 1 connected\n";
 
-TEST(DoctorPlayedCluster, AReplicaThatIsMissingBesideAnotherIsNamed) {
+TEST(DoctorScriptedCluster, AReplicaThatIsMissingBesideAnotherIsNamed) {
   const PlayedPrimary primary("ok", elsewhere + failed);
   const Examined examined = examine(primary.url());
   expect_found(examined, "cluster.replicas", "warn",
@@ -51,7 +51,7 @@ TEST(DoctorPlayedCluster, AReplicaThatIsMissingBesideAnotherIsNamed) {
   expect_found(examined, "cluster.primaries", "warn", "run three primaries or more");
 }
 
-TEST(DoctorPlayedCluster, APrimaryOnOneHostWithAllItsReplicasIsWarnedOf) {
+TEST(DoctorScriptedCluster, APrimaryOnOneHostWithAllItsReplicasIsWarnedOf) {
   const PlayedPrimary primary("fail", here);
   const Examined examined = examine(primary.url());
   expect_found(examined, "cluster.hosts", "warn", "on one host with all their replicas: redis://" + primary.host());
@@ -59,7 +59,7 @@ TEST(DoctorPlayedCluster, APrimaryOnOneHostWithAllItsReplicasIsWarnedOf) {
   expect_found(examined, "cluster.state", "fail", "not ok at redis://" + primary.host());
 }
 
-TEST(DoctorPlayedCluster, WhoMayNotFollowAMovingSlotIsTold) {
+TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
   const Json server = examine(PlayedPrimary("ok", elsewhere).url()).json.at("servers").at(0);
   const auto check =
       std::ranges::find(server.at("checks"), "acl.cluster", [](const Json& each) { return each.at("id"); });
@@ -69,14 +69,14 @@ TEST(DoctorPlayedCluster, WhoMayNotFollowAMovingSlotIsTold) {
   EXPECT_NE(check->at("mend").get<std::string>().find("+asking"), std::string::npos) << *check;
 }
 
-TEST(DoctorPlayedCluster, ANodeOfTheUrlThatKnowsNoSlotsIsNamed) {
+TEST(DoctorScriptedCluster, ANodeOfTheUrlThatKnowsNoSlotsIsNamed) {
   const PlayedPrimary primary("ok", elsewhere);
   const ScriptedServer fresh([](const Command&) { return "*0\r\n"; });
   const std::string host = "127.0.0.1:" + std::to_string(fresh.port());
   expect_found(examine(primary.url() + "," + host), "cluster.nodes", "warn", host + "/0 knows no node that has slots");
 }
 
-TEST(DoctorPlayedCluster, ANodeThatDoesNotTellTheSlotsIsAnErrorThatSaysWhy) {
+TEST(DoctorScriptedCluster, FailedSlotQueryIsAnErrorWithReason) {
   const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-NOPERM this user has no permissions\r\n", 77, "allow +cluster|slots"},
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "answered CLUSTER SLOTS with LOADING"},
@@ -115,7 +115,7 @@ class PlayedSentinel {
   ScriptedServer server_{[this](const Command& command) { return response(command); }};
 };
 
-TEST(DoctorPlayedSentinels, AnEvenNumberAndOneWithoutAMajorityAreWarnedOf) {
+TEST(DoctorScriptedSentinels, DoctorWarnsOfEvenSentinelCountAndMissingMajority) {
   const RedisServer primary;
   const PlayedSentinel well(primary, "+OK 4 usable Sentinels.\r\n"),
       cut_off(primary, "-NOQUORUM 1 usable Sentinels.\r\n");

@@ -14,7 +14,7 @@ std::string quorum_of(const Words& urls) {
   return out;
 }
 
-TEST(DoctorQuorum, AGoodOneIsCalledGood) {
+TEST(DoctorQuorum, HealthyQuorumPasses) {
   QuorumServers servers(3, forgets_nothing);
   const Examined examined = examine(servers.url(), {"--accept", "quorum.hosts"});
   EXPECT_EQ(examined.exit, 0) << examined.json;
@@ -73,9 +73,9 @@ TEST(DoctorQuorum, ServersThatStartedLatelyGrantNothing) {
   expect_found(examine(servers.url(), {"--quarantine", "20s"}), "quorum.quarantine", "fail", "the ttl is 30 s");
 }
 
-class DoctorQuorumThatForgets : public ::testing::TestWithParam<Words> {};
+class DoctorNonDurableQuorum : public ::testing::TestWithParam<Words> {};
 
-TEST_P(DoctorQuorumThatForgets, WithoutAQuarantineIsAFailure) {
+TEST_P(DoctorNonDurableQuorum, NonDurableQuorumWithoutQuarantineFails) {
   QuorumServers servers(3, GetParam());
   const Words options{"--quarantine", "0"};
   const Examined before = examine(servers.url(), options);
@@ -87,7 +87,7 @@ TEST_P(DoctorQuorumThatForgets, WithoutAQuarantineIsAFailure) {
   expect_mended(servers.url(), "quorum.persistence", options);
 }
 
-INSTANTIATE_TEST_SUITE_P(Settings, DoctorQuorumThatForgets,
+INSTANTIATE_TEST_SUITE_P(Settings, DoctorNonDurableQuorum,
                          ::testing::Values(Words{}, Words{"appendonly yes", "appendfsync always",
                                                           "no-appendfsync-on-rewrite yes"}));
 
@@ -118,7 +118,7 @@ TEST(DoctorQuorum, AServerThatRefusesInfoHasNoVote) {
   expect_mended(url, "quorum.info");
 }
 
-TEST(DoctorQuorum, SettingsThatAServerDoesNotTellAreUnknown) {
+TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
   QuorumServers servers(3, forgets_nothing);
   RawClient raw(servers[1].unix_url());
   Words rules = lease_rules();
@@ -146,7 +146,7 @@ TEST(DoctorQuorum, ServersThatRefuseLeasesAreNotCountedAsGranting) {
       "quorum.majority", "fail", "0 of 3 servers grant leases now");
 }
 
-TEST(DoctorQuorum, TellsPeopleWhereAFaultIs) {
+TEST(DoctorQuorum, TextReportLocatesFault) {
   QuorumServers servers(3, forgets_nothing);
   RawClient(servers[2].unix_url()).config_set("maxmemory", "100mb");
   RawClient(servers[2].unix_url()).config_set("maxmemory-policy", "allkeys-lru");

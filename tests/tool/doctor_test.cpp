@@ -15,7 +15,7 @@
 namespace redlease {
 namespace {
 
-class DoctorOfAGoodOne : public ::testing::TestWithParam<const char*> {
+class DoctorHealthyServer : public ::testing::TestWithParam<const char*> {
  protected:
   // What is less than the ttl after a start is rightly warned of.
   void grow_old() {
@@ -27,7 +27,7 @@ class DoctorOfAGoodOne : public ::testing::TestWithParam<const char*> {
   RawClient raw_{server_.unix_url()};
 };
 
-TEST_P(DoctorOfAGoodOne, GivesACleanBillAndLeavesNothingBehind) {
+TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
   Words rules = lease_rules();
   rules.insert(rules.end(), doctor_rules().begin(), doctor_rules().end());
   make_user(raw_, "~billing:*", rules);
@@ -49,7 +49,7 @@ TEST_P(DoctorOfAGoodOne, GivesACleanBillAndLeavesNothingBehind) {
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
 
-INSTANTIATE_TEST_SUITE_P(Fsync, DoctorOfAGoodOne, ::testing::Values("always", "everysec"),
+INSTANTIATE_TEST_SUITE_P(Fsync, DoctorHealthyServer, ::testing::Values("always", "everysec"),
                          [](const auto& row) { return row.param; });
 
 class Doctor : public ::testing::Test {
@@ -62,7 +62,7 @@ class Doctor : public ::testing::Test {
   RawClient raw_{server_.unix_url()};
 };
 
-TEST_F(Doctor, WritesToTheScratchKeyAloneAndChangesNoSetting) {
+TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
   Monitor monitor(server_.unix_url());
   EXPECT_EQ(run({"--scratch-key", "tried", "--prefix", "billing:"}).exit, 2);
   std::set<std::string> asked;
@@ -86,7 +86,7 @@ TEST_F(Doctor, WritesToTheScratchKeyAloneAndChangesNoSetting) {
   EXPECT_EQ(raw_.keys(), Words{});
 }
 
-TEST_F(Doctor, TellsTheWorstFirstAndInShortWithQuiet) {
+TEST_F(Doctor, ReportListsWorstFirstAndQuietShortensIt) {
   const auto whole = run({});
   EXPECT_EQ(whole.exit, 2);
   EXPECT_EQ(whole.err, "");
@@ -109,7 +109,7 @@ TEST_F(Doctor, WarningsAloneAreExit1) {
   EXPECT_EQ(run({"--ttl", "20h"}).exit, 1);
 }
 
-TEST_F(Doctor, RefusesAScratchKeyThatIsInUse) {
+TEST_F(Doctor, DoctorRefusesScratchKeyInUse) {
   ASSERT_EQ(run_tool({"acquire", "nightly", "--ttl", "1h"}, {.url = server_.unix_url()}).exit, 0);
   const auto before = raw_.keys();
   EXPECT_EQ(run({"--scratch-key", "nightly"}).exit, 64);
@@ -120,7 +120,7 @@ TEST_F(Doctor, RefusesAScratchKeyThatIsInUse) {
   EXPECT_EQ(raw_.keys().size() + 1, before.size());
 }
 
-TEST_F(Doctor, FlawedArgumentsAreAUsageError) {
+TEST_F(Doctor, InvalidArgumentsAreAUsageError) {
   for (const Words& invalid : std::vector<Words>{{"--ttl", "0"},
                                                  {"--ttl", "30"},
                                                  {"--op-timeout", "20s"},
@@ -132,14 +132,14 @@ TEST_F(Doctor, FlawedArgumentsAreAUsageError) {
   EXPECT_EQ(raw_.keys(), Words{});
 }
 
-TEST_F(Doctor, WhatOthersWroteCannotPlayWithTheTerminal) {
+TEST_F(Doctor, DoctorEscapesUntrustedText) {
   raw_.set("billing:\x1b[31m", "x");
   const auto result = run({"--prefix", "billing:"});
   EXPECT_NE(result.out.find("billing:\\x1b[31m"), std::string::npos) << result.out;
   EXPECT_EQ(result.out.find('\x1b'), std::string::npos);
 }
 
-TEST_F(Doctor, InterruptedItEndsAtOnceAndLeavesNothing) {
+TEST_F(Doctor, InterruptedDoctorExitsPromptlyAndCleansUp) {
   for (const auto& [signal, exit] : {std::pair{SIGINT, 130}, std::pair{SIGTERM, 143}}) {
     Tool tool({"doctor", "--scratch-key", "tried"}, {.url = server_.unix_url()});
     ASSERT_TRUE(becomes([&] { return raw_.exists("tried:{tried}lease:meta"); }));
@@ -149,7 +149,7 @@ TEST_F(Doctor, InterruptedItEndsAtOnceAndLeavesNothing) {
   }
 }
 
-TEST_F(Doctor, KilledItLeavesNothingThatStaysLongerThanAMinute) {
+TEST_F(Doctor, KilledDoctorsKeysExpireWithinAMinute) {
   Tool tool({"doctor", "--scratch-key", "tried"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] {
     const auto left = raw_.pttl("tried:{tried}lease:meta");
@@ -165,7 +165,7 @@ TEST_F(Doctor, KilledItLeavesNothingThatStaysLongerThanAMinute) {
   }
 }
 
-TEST_F(Doctor, AServerThatFallsSilentIsNotWaitedForAtEveryQuestion) {
+TEST_F(Doctor, UnresponsiveServerDoesNotCostTimeoutPerRequest) {
   server_.pause();
   const Deadline begun = LeaseClock::now();
   EXPECT_EQ(run({}).exit, 69);
@@ -181,7 +181,7 @@ TEST_F(Doctor, AServerThatFallsSilentIsNotWaitedForAtEveryQuestion) {
   EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(30'000));
 }
 
-TEST(DoctorHost, ASuspendAndAThrottledGroupAreWarnedOf) {
+TEST(DoctorHost, DoctorWarnsOfSuspendAndThrottledCgroup) {
   using namespace cli::doctor;
   using namespace std::chrono_literals;
   const auto stat = [](const std::string& text) {
@@ -200,7 +200,7 @@ TEST(DoctorHost, ASuspendAndAThrottledGroupAreWarnedOf) {
   EXPECT_EQ(stat("nr_periods x\n").status, Status::unknown);
 }
 
-TEST(DoctorHost, TheQuotaOfAGroupAboveCountsToo) {
+TEST(DoctorHost, ParentCgroupQuotaCounts) {
   for (const auto& [mount, line] : {std::pair{"", "0::/jobs.slice/nightly.service"},
                                     {"/cpu", "5:memory:/x\n4:cpu,cpuacct:/jobs.slice/nightly.service"}}) {
     const TempDir root;
@@ -214,7 +214,7 @@ TEST(DoctorHost, TheQuotaOfAGroupAboveCountsToo) {
   }
 }
 
-TEST(DoctorHost, TheHostIsLookedAtUnlessToldOtherwise) {
+TEST(DoctorHost, HostIsCheckedByDefault) {
   RedisServer server;
   const auto with = run_tool({"doctor", "--json"}, {.url = server.unix_url()});
   EXPECT_NE(with.out.find("\"host.suspended\""), std::string::npos) << with.out;

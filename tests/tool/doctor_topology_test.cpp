@@ -46,7 +46,7 @@ TEST_F(DoctorReplication, AReplicaAtTheUrlIsAFailureThatNamesItsPrimary) {
   expect_mended(replica_.unix_url(), "topology.role");
 }
 
-TEST_F(DoctorReplication, IsUnknownIfTheServerDoesNotAnswerWhetherScriptsNeedReplicas) {
+TEST_F(DoctorReplication, MinReplicasCheckIsUnknownWithoutReply) {
   ASSERT_TRUE(linked(replica_));
   RawClient raw(primary_.unix_url());
   raw.config_set("min-replicas-to-write", "1");
@@ -103,7 +103,7 @@ TEST(DoctorTopology, ASentinelIsAFailure) {
                "redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/main");
 }
 
-TEST(DoctorTopology, WhereNoServerIsTheLibrarysErrorIsToldAndNothingElse) {
+TEST(DoctorTopology, UnreachableServerReportsOnlyLibraryError) {
   RedisServer plain;
   const std::vector<std::pair<std::string, std::string>> refused{
       {"unix:///nowhere/redis.sock", "unix:///nowhere/redis.sock"},
@@ -138,7 +138,7 @@ TEST(DoctorProducts, MultiMasterAndStrangeProductsAreNamed) {
   }
 }
 
-TEST(DoctorProducts, AFieldIsBelievedAsFarAsItGoes) {
+TEST(DoctorProducts, FindingsClaimNoMoreThanInfoFieldsShow) {
   const std::vector<std::tuple<std::string, std::string, std::string>> fields{
       {"rdb_last_bgsave_status:ok\r\naof_last_write_status:err\r\n", "durability.disk", "fail"},
       {"rdb_last_bgsave_status:err\r\n", "durability.disk", "warn"},  // writes may be refused: CONFIG does not tell
@@ -165,7 +165,7 @@ TEST(DoctorProducts, AFieldIsBelievedAsFarAsItGoes) {
 }
 
 // Before Redis 7.0 scripts write however many replicas are missing, and leases are taken by scripts.
-TEST(DoctorProducts, AServerThatDoesNotApplyMinReplicasToScriptsIsNotCalledSafe) {
+TEST(DoctorProducts, ServerIgnoringMinReplicasInScriptsIsNotReportedSafe) {
   const std::string some = "role:master\r\nconnected_slaves:2\r\nmin_slaves_good_slaves:2\r\n";
   expect_found(examine(Played(some, ":0\r\n").url()), "replication.replicas", "warn", "upgrade to Redis 7.0");
   expect_found(examine(Played(some, ":1\r\n").url()), "replication.replicas", "ok", "writes need some of them");
@@ -182,7 +182,7 @@ TEST(DoctorProducts, PrimariesOfOneHistoryAreNotIndependent) {
   expect(one, silent, "unknown", silent.url().c_str());
 }
 
-TEST(DoctorProducts, ThePasswordAtASentinelIsTheSentinels) {
+TEST(DoctorProducts, AdviceAtSentinelNamesSentinelPasswordVariable) {
   const ScriptedServer sentinel([](const ScriptedServer::Command& command) {
     return command[0] == "INFO" ? text("redis_mode:sentinel\r\n") : "+OK\r\n";
   });
@@ -190,7 +190,7 @@ TEST(DoctorProducts, ThePasswordAtASentinelIsTheSentinels) {
   expect_found(examine(url), "topology.mode", "fail", "which then comes from REDLEASE_SENTINEL_PASSWORD");
 }
 
-TEST(DoctorProducts, OneIsSingularAndAnUptimeOfNoSecondIsNoFigure) {
+TEST(DoctorProducts, ReportFormatsSingularsAndZeroUptime) {
   const Examined examined = examine(Played("role:master\r\nconnected_slaves:1\r\nmin_slaves_good_slaves:1\r\n"
                                            "uptime_in_seconds:0\r\nevicted_keys:1\r\n")
                                         .url());
@@ -199,7 +199,7 @@ TEST(DoctorProducts, OneIsSingularAndAnUptimeOfNoSecondIsNoFigure) {
   expect_found(examined, "memory.evictions", "warn", "1 key since");
 }
 
-TEST(DoctorProducts, AClockThatIsOffIsFoundAndIsWellWhenItIsSetRight) {
+TEST(DoctorProducts, ClockOffsetIsReportedUntilCorrected) {
   Played server(well);
   for (const std::int64_t hours : {-1, 1}) {
     server.offset = hours * 3'600'000'000;
@@ -209,7 +209,7 @@ TEST(DoctorProducts, AClockThatIsOffIsFoundAndIsWellWhenItIsSetRight) {
   expect_mended(server.url(), "clock.offset");
 }
 
-TEST(DoctorProducts, AClockThatRunsAtAnotherRateIsFoundAndIsWellWhenItDoesNot) {
+TEST(DoctorProducts, ClockDriftIsReportedUntilCorrected) {
   Played server(well);
   for (const double rate : {1.055, 0.945}) {
     server.rate = rate;
@@ -219,7 +219,7 @@ TEST(DoctorProducts, AClockThatRunsAtAnotherRateIsFoundAndIsWellWhenItDoesNot) {
   expect_mended(server.url(), "clock.rate");
 }
 
-TEST(DoctorProducts, AnswersThatAreNoneAreUnknownAndExit3) {
+TEST(DoctorProducts, InvalidRepliesAreUnknownAndExit3) {
   for (const auto* reply : {":7\r\n", "*1\r\n+x\r\n", "$-1\r\n"}) {
     ScriptedServer server([reply](const ScriptedServer::Command&) { return reply; });
     const Examined examined = examine(server.url());

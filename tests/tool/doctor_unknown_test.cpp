@@ -8,7 +8,7 @@ namespace {
 // Warnings that a young server and a busy machine give.
 const std::string young = "durability.restart,lease.latency,lease.handover,clock";
 
-class DoctorInTheDark : public ::testing::Test {
+class DoctorUnknownFindings : public ::testing::Test {
  protected:
   void expect_unknown(const Examined& examined, const std::vector<std::string>& ids) {
     EXPECT_EQ(examined.exit, 3) << examined.json;
@@ -26,7 +26,7 @@ class DoctorInTheDark : public ::testing::Test {
   const std::string url_{url_as_limited(server_)};
 };
 
-TEST_F(DoctorInTheDark, AUserWhoMayLeaseAndNoMoreGetsNoCleanBill) {
+TEST_F(DoctorUnknownFindings, LeaseOnlyUserDoesNotPassAllChecks) {
   make_user(raw_, "~*", lease_rules());
   const Examined examined = examine(url_);
   expect_unknown(examined,
@@ -40,12 +40,12 @@ TEST_F(DoctorInTheDark, AUserWhoMayLeaseAndNoMoreGetsNoCleanBill) {
   EXPECT_EQ(granted.exit, 0) << granted.json;
 }
 
-TEST_F(DoctorInTheDark, AServerThatDoesNotTellItsSettingsGetsNoCleanBill) {
+TEST_F(DoctorUnknownFindings, ServerHidingSettingsDoesNotPassAllChecks) {
   RedisServer mute({"appendonly yes", "rename-command INFO \"\"", "rename-command CONFIG \"\""});
   expect_unknown(examine(mute.unix_url()), {"memory.policy", "durability.persistence"});
 }
 
-TEST_F(DoctorInTheDark, AServerWhoseWritesArePausedGetsNoCleanBill) {
+TEST_F(DoctorUnknownFindings, ServerWithPausedWritesDoesNotPassAllChecks) {
   raw_.command({"CLIENT", "PAUSE", "100000", "WRITE"});
   const Examined paused = examine(server_.unix_url(), {"--accept", young});
   expect_unknown(paused, {"lease.cycle"});
@@ -54,7 +54,7 @@ TEST_F(DoctorInTheDark, AServerWhoseWritesArePausedGetsNoCleanBill) {
   EXPECT_EQ(examine(server_.unix_url(), {"--accept", young}).exit, 0);
 }
 
-TEST_F(DoctorInTheDark, WhatIsKnownFromElsewhereCanBeAccepted) {
+TEST_F(DoctorUnknownFindings, UnknownFindingCanBeAccepted) {
   make_user(raw_, "~*", lease_rules());
   EXPECT_EQ(examine(url_, {"--accept", "topology,memory"}).exit, 3);
   const Examined accepted = examine(url_, {"--accept", "topology,memory.policy", "--accept", "durability," + young});
@@ -67,20 +67,20 @@ TEST_F(DoctorInTheDark, WhatIsKnownFromElsewhereCanBeAccepted) {
   EXPECT_EQ(in_cron.out + in_cron.err, "");
 }
 
-TEST_F(DoctorInTheDark, AFailureCanNotBeAccepted) {
+TEST_F(DoctorUnknownFindings, AFailureCanNotBeAccepted) {
   raw_.config_set("maxmemory", "100mb");
   raw_.config_set("maxmemory-policy", "allkeys-lru");
   expect_found(examine(server_.unix_url(), {"--accept", "memory," + young}), "memory.policy", "fail", "allkeys-lru");
 }
 
-TEST_F(DoctorInTheDark, AcceptingACheckThatDoesNotExistIsAUsageError) {
+TEST_F(DoctorUnknownFindings, AcceptingACheckThatDoesNotExistIsAUsageError) {
   for (const auto* name : {"memry", "memory.", "memory.poli", "", "host.suspended,x"}) {
     const auto result = run_tool({"doctor", "--accept", name}, {.url = server_.unix_url()});
     EXPECT_EQ(result.exit, 64) << name;
   }
 }
 
-TEST(DoctorOnATerminal, ShowsWhatItIsAtAndLeavesTheReportAlone) {
+TEST(DoctorOnATerminal, DoctorShowsProgressWithoutAlteringReport) {
   RedisServer server;
   Terminal terminal({"doctor", "--server-only"}, server.unix_url());
   EXPECT_EQ(terminal.wait(), 2);

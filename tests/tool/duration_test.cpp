@@ -5,7 +5,7 @@
 namespace redlease::cli {
 namespace {
 
-TEST(Duration, ReadsOneUnitOrSeveralFromTheLargestDown) {
+TEST(Duration, DurationParsesUnitsInDescendingOrder) {
   EXPECT_EQ(parse_duration("250ms"), Millis(250));
   EXPECT_EQ(parse_duration("10s"), Millis(10'000));
   EXPECT_EQ(parse_duration("5m"), Millis(300'000));
@@ -18,7 +18,7 @@ TEST(Duration, ReadsOneUnitOrSeveralFromTheLargestDown) {
   EXPECT_EQ(parse_duration("0s"), Millis(0));
 }
 
-TEST(Duration, RefusesWhatCouldBeMeantInTwoWaysOrInNone) {
+TEST(Duration, AmbiguousOrInvalidDurationIsRejected) {
   for (const auto* text : {"", "30", "s", "-1s", "+1s", "1.s", ".5s", "1 s", "1s1h", "1s1s", "1sec", "1e3s", "0.5ms",
                            "1.0001s", "99999999999999999999s", "300000d", "ten seconds"}) {
     EXPECT_EQ(parse_duration(text), std::nullopt) << text;

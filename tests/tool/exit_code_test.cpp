@@ -24,7 +24,7 @@ void expect_error(const ToolResult& result, int exit, const std::string& code) {
   EXPECT_EQ(document.at("error").at("code"), code) << result.err;
 }
 
-TEST(ExitCode, TheNamesAreThoseInTheDocs) {
+TEST(ExitCode, ExitCodeNamesMatchDocs) {
   std::ifstream page(REDLEASE_SOURCE_DIR "/docs/errors.md");
   std::set<std::string> reported, named;
   const std::regex row("^\\| `([a-z_]+)` \\|.*");
@@ -38,7 +38,7 @@ TEST(ExitCode, TheNamesAreThoseInTheDocs) {
   EXPECT_EQ(named, reported);
 }
 
-TEST(ExitCode, SaysWhatTheServerAnswered) {
+TEST(ExitCode, ExitCodeReflectsServerReply) {
   const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "not_ready"},
       {"no reply at all\r\n", 69, "bad_reply"},
@@ -52,7 +52,7 @@ TEST(ExitCode, SaysWhatTheServerAnswered) {
   }
 }
 
-TEST(ExitCode, OfLsSaysTheSame) {
+TEST(ExitCode, LsExitCodeReflectsServerReply) {
   const std::vector<std::tuple<std::string, int, std::string>> replies{
       {"-LOADING Redis is loading the dataset in memory\r\n", 69, "not_ready"},
       {"-ERR command SCAN is not allowed\r\n", 65, "unsupported"},
@@ -67,7 +67,7 @@ TEST(ExitCode, OfLsSaysTheSame) {
   }
 }
 
-TEST(ExitCode, SaysWhetherARenewalMayHaveHappened) {
+TEST(ExitCode, ExitCodeShowsWhetherRenewalIsInDoubt) {
   const ScriptedServer silent(
       [](const ScriptedServer::Command& command) { return command[0].starts_with("EVAL") ? "" : "+OK\r\n"; });
   const Words renew{"renew", "nightly", "--token", "t", "--json"};
@@ -78,13 +78,13 @@ TEST(ExitCode, SaysWhetherARenewalMayHaveHappened) {
   }
 }
 
-TEST(ExitCode, SaysThatNoSentinelKnowsTheName) {
+TEST(ExitCode, ExitCodeReportsNameUnknownToSentinels) {
   const ScriptedServer sentinel([](const ScriptedServer::Command&) { return "$-1\r\n"; });
   const std::string url = "redis+sentinel://127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";
   expect_error(run_tool({"show", "nightly", "--json"}, {.url = url}), 69, "resolve_failed");
 }
 
-TEST(ExitCode, SaysThatReplicasAreMissing) {
+TEST(ExitCode, ExitCodeReportsMissingReplicas) {
   const RedisServer server;
   expect_error(run_tool({"acquire", "nightly", "--acks", "1", "--json"}, {.url = server.unix_url()}), 69,
                "too_few_acks");

@@ -38,7 +38,7 @@ void each_match(const fs::path& folder, const std::regex& expression, OnMatch on
 
 bool is_of_the_tool(const fs::path& file) { return fs::relative(file, sources).string().starts_with("cli/"); }
 
-TEST(Flags, StandForEveryMemberThatTheLibrarysErrorsName) {
+TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
   int found = 0;
   each_match(sources, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
              [&](const fs::path& file, const std::smatch& literal) {
@@ -50,7 +50,7 @@ TEST(Flags, StandForEveryMemberThatTheLibrarysErrorsName) {
   EXPECT_GE(found, 4);
 }
 
-TEST(Flags, StandForEveryLeaseOptionThatCanHaveAFlaw) {
+TEST(Flags, FlagsReplaceEveryValidatedLeaseOption) {
   const std::string all = text_of(sources / "base/options.cpp");
   const auto begin = all.find("validate(const LeaseOptions&"), end = all.find("validate(const ClientOptions&");
   ASSERT_LT(begin, end);
@@ -63,13 +63,13 @@ TEST(Flags, StandForEveryLeaseOptionThatCanHaveAFlaw) {
   EXPECT_GE(found, 7);
 }
 
-TEST(Flags, AreAskedForWhereverTheToolReadsAnError) {
+TEST(Flags, ToolReadsErrorDetailOnlyThroughUserMessage) {
   each_match(sources / "cli", std::regex(R"re((\.|->)detail\b)re"), [](const fs::path& file, const std::smatch&) {
     EXPECT_EQ(file.filename(), "flags.cpp") << "user_message(error) says it in the words of the command line";
   });
 }
 
-TEST(Flags, StandInWhatTheToolPrints) {
+TEST(Flags, ToolOutputNamesFlags) {
   const testing_support::TlsRedisServer server;
   struct Case {
     std::vector<std::string> given;
@@ -93,7 +93,7 @@ TEST(Flags, StandInWhatTheToolPrints) {
   }
 }
 
-TEST(Flags, SayWhereAPasswordIsSafe) {
+TEST(Flags, AdviceNamesSafePasswordSources) {
   const RedisServer server({"requirepass s3cret"});
   const ToolResult result = run_tool({"show", "nightly"}, {.url = server.unix_url()});
   EXPECT_EQ(result.exit, 77);

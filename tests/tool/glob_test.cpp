@@ -12,7 +12,7 @@
 namespace redlease::cli {
 namespace {
 
-TEST(Glob, SaysOfRandomPatternsAndNamesWhatTheServerSays) {
+TEST(Glob, GlobAgreesWithServerOnRandomPatterns) {
   const RedisServer server;
   RawClient raw(server.unix_url());
   std::mt19937 random(7);

@@ -72,7 +72,7 @@ class ToolInput : public ::testing::Test {
   std::optional<Lease> lease_;
 };
 
-TEST_F(ToolInput, APasswordIsReadOnceFromWhateverCanBeRead) {
+TEST_F(ToolInput, PasswordIsReadOnceFromAnyReadableFile) {
   // Commands that connect once, twice, and many times.
   for (const Words& command : {Words{"show", "nightly"}, Words{"ls"}, Words{"trace", "nightly", "--for", "200ms"},
                                Words{"run", "other", "--", "true"}}) {
@@ -106,7 +106,7 @@ TEST_F(ToolInput, APasswordMayComeLateIntoANamedPipe) {
   EXPECT_EQ(tool.wait().exit, 0) << tool.err();
 }
 
-TEST_F(ToolInput, WhatFollowsThePasswordIsTheCommandsInput) {
+TEST_F(ToolInput, InputAfterPasswordGoesToCommand) {
   const auto result =
       run({"run", "other", "--", "cat"}, "/dev/stdin", {.before_exec = given_at(0, password_ + "\nfirst\nsecond\n")});
   EXPECT_EQ(result.out, "first\nsecond\n") << result.err;
@@ -161,7 +161,7 @@ TEST_F(ToolInput, CertificatesAreReadOnceTooWhereTheyComeThroughAPipe) {
   EXPECT_NE(result.out.find("nightly"), std::string::npos) << result.out;
 }
 
-TEST_F(ToolInput, ADrawingThatNobodyReadsDoesNotKeepTheToolFromObeyingSignals) {
+TEST_F(ToolInput, BlockedTraceOutputDoesNotBlockSignals) {
   ASSERT_EQ(::mkfifo(file("fifo").c_str(), 0600), 0);
   const int reader = ::open(file("fifo").c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   ::fcntl(reader, F_SETPIPE_SZ, 4096);  // a drawing is larger
@@ -185,7 +185,7 @@ std::string complaint(const std::string& path, Millis limit, Read read) {
   return "none";
 }
 
-TEST(InputFile, IsReadWithinALimitOfTimeAndSize) {
+TEST(InputFile, InputFileIsReadWithinTimeAndSizeLimits) {
   using cli::InputFile;
   const TempDir directory;
   const std::string fifo = directory.path() + "/fifo", large = directory.path() + "/large";

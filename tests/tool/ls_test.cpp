@@ -49,7 +49,7 @@ class ToolLs : public ::testing::Test {
   std::vector<Lease> held_;
 };
 
-TEST_F(ToolLs, ListsWhatIsHeldByNameAndNothingElse) {
+TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
   hold("stock:7");
   hold("nightly");
   client_.try_acquire("given back").lease()->release();
@@ -68,7 +68,7 @@ TEST_F(ToolLs, ListsWhatIsHeldByNameAndNothingElse) {
   EXPECT_LT(text.find("nightly"), text.find("stock:7")) << text;
 }
 
-TEST_F(ToolLs, WithAllAlsoWhatIsFreeButKnownAndWhatOthersHold) {
+TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   hold("nightly");
   client_.try_acquire("given back").lease()->release();
   raw_.set("data", "x");
@@ -108,7 +108,7 @@ TEST_F(ToolLs, ThePrefixIsTakenAsItIsAndNotShown) {
   EXPECT_EQ(names({"--prefix", "a"}), (std::vector<std::string>{"*:nightly", "b:nightly"}));
 }
 
-TEST_F(ToolLs, LooksAtAHundredThousandOtherKeysAPageAtATime) {
+TEST_F(ToolLs, LsScansHundredThousandKeysInPages) {
   fill(100'000, "other:");
   hold("nightly");
   Monitor monitor(server_.unix_url());
@@ -124,13 +124,13 @@ TEST_F(ToolLs, LooksAtAHundredThousandOtherKeysAPageAtATime) {
   EXPECT_LE(scans, 1'000U);
 }
 
-TEST_F(ToolLs, ListsThousandsOfLeases) {
+TEST_F(ToolLs, LsListsThousandsOfLeases) {
   for (int i = 0; i < 5'000; ++i) hold("order:" + std::to_string(i));
   EXPECT_EQ(names({}).size(), 5'000U);
   for (Lease& lease : held_) lease.abandon();
 }
 
-TEST_F(ToolLs, NeedsOneRoundTripPerPage) {
+TEST_F(ToolLs, LsNeedsOneRoundTripPerPage) {
   raw_.command({"EVAL", "for i = 1, 5000 do redis.call('SET', '{' .. i .. '}:lease:meta', '7 t 1 h:1 ') end", "0"});
   for (int i = 0; i < 500; ++i) hold("order:" + std::to_string(i));
   for (const bool all : {false, true}) {
@@ -140,7 +140,7 @@ TEST_F(ToolLs, NeedsOneRoundTripPerPage) {
   }
 }
 
-TEST_F(ToolLs, ForgetsAFreeNameAfterTheFenceRetention) {
+TEST_F(ToolLs, LsOmitsFreeNameAfterFenceRetention) {
   ASSERT_EQ(run({"run", "kept", "--", "true"}).exit, 0);
   ASSERT_EQ(run({"run", "order:1", "--fence-retention", "1s", "--", "true"}).exit, 0);
   EXPECT_TRUE(becomes([&] { return raw_.keys("order:*").empty(); }));
@@ -150,14 +150,14 @@ TEST_F(ToolLs, ForgetsAFreeNameAfterTheFenceRetention) {
   EXPECT_NE(refused.err.find("--fence-retention must be"), std::string::npos) << refused.err;
 }
 
-TEST_F(ToolLs, NamesTooLongForOnePageAreAskedForInSmallerOnes) {
+TEST_F(ToolLs, LongNamesAreRequestedInSmallerPages) {
   fill(1'000, std::string(8'000, 'k'));
   hold("nightly");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "nightly"}));
 }
 
-TEST_F(ToolLs, KeysThatVanishMeanwhileAreNoTrouble) {
+TEST_F(ToolLs, LsToleratesKeysVanishingDuringScan) {
   std::jthread churn([&](const std::stop_token& over) {
     Client client(server_.unix_url());
     while (!over.stop_requested()) {
@@ -172,7 +172,7 @@ TEST_F(ToolLs, KeysThatVanishMeanwhileAreNoTrouble) {
   }
 }
 
-TEST_F(ToolLs, WhatIsDeniedIsToldWithTheRuleThatAllowsIt) {
+TEST_F(ToolLs, DeniedLsNamesMissingAclRule) {
   raw_.command({"ACL", "SETUSER", "weak", "on", ">word", "~*", "&*", "+@all", "-scan"});
   const auto denied = run({"ls", "--url", "unix://weak:word@" + server_.socket_path()});
   EXPECT_EQ(denied.exit, 77);
@@ -183,7 +183,7 @@ TEST_F(ToolLs, WhatIsDeniedIsToldWithTheRuleThatAllowsIt) {
   EXPECT_EQ(run({"ls", "--all", "--url", "unix://weak:word@" + server_.socket_path()}).exit, 77);
 }
 
-TEST_F(ToolLs, NothingIsAnEmptyList) {
+TEST_F(ToolLs, LsWithoutLeasesPrintsEmptyList) {
   const auto text = run({"ls"});
   EXPECT_EQ(text.exit, 0);
   EXPECT_EQ(text.out, "");
@@ -194,7 +194,7 @@ TEST_F(ToolLs, NothingIsAnEmptyList) {
   EXPECT_EQ(run({"ls", "--url", "unix:///nowhere/redis.sock"}).exit, 69);
 }
 
-TEST_F(ToolLs, FitsTheTerminal) {
+TEST_F(ToolLs, LsOutputFitsTerminal) {
   hold("a name that is rather long for a terminal of so few columns: " + std::string(80, 'x'));
   hold("日本語の名前" + std::string(60, 'y'));
   for (const unsigned short columns : std::initializer_list<unsigned short>{20, 40, 60, 80, 132}) {
@@ -220,7 +220,7 @@ TEST_F(ToolLs, FitsTheTerminal) {
   }
 }
 
-TEST_F(ToolLs, AnInterruptEndsAPassThatTakesLong) {
+TEST_F(ToolLs, InterruptEndsLongScan) {
   // A server that has always another page.
   ScriptedServer endless([](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) != "SCAN") return "+OK\r\n";

@@ -43,7 +43,7 @@ class ToolProgress : public ::testing::Test {
   Client client_{server_.unix_url()};
 };
 
-TEST_F(ToolProgress, IsDrawnOverAndClearedAlsoWhenTheTerminalHasShrunkAndGrown) {
+TEST_F(ToolProgress, ProgressIsRedrawnAndClearedAfterResize) {
   auto lease = client_.try_acquire("nightly", {.ttl = Millis(600'000), .label = "日本語 and more of it"}).lease();
   const std::string started =
       tmux("new-session -d -x 120 -y 12 \"seq 20; echo before; REDLEASE_URL=" + server_.unix_url() + " " +
@@ -67,13 +67,13 @@ TEST_F(ToolProgress, IsDrawnOverAndClearedAlsoWhenTheTerminalHasShrunkAndGrown) 
   EXPECT_TRUE(becomes([&] { return screen() == expected; })) << ::testing::PrintToString(screen());
 }
 
-TEST_F(ToolProgress, TellsThePlaceInTheQueueAlsoWhereTheTerminalIsNarrow) {
+TEST_F(ToolProgress, ProgressShowsQueuePositionOnNarrowTerminal) {
   const LeaseGuard lease(client_, "nightly report of all", {.ttl = Millis(600'000), .label = "backup"});
   Terminal terminal({"acquire", "nightly report of all", "--wait", "forever"}, server_.unix_url(), 24, 40);
   EXPECT_TRUE(becomes([&] { return terminal.seen().find("place 1 of 1") != std::string::npos; })) << terminal.seen();
 }
 
-TEST_F(ToolProgress, DoesNotCallItFreeAloneIfTheServerGrantsNothing) {
+TEST_F(ToolProgress, ProgressShowsFreeButNotGranted) {
   RawClient(server_.unix_url()).config_set("maxmemory", "1");
   Terminal terminal({"acquire", "nightly", "--wait", "forever"}, server_.unix_url());
   EXPECT_TRUE(becomes([&] { return terminal.seen().find("nightly: free, but not granted yet") != std::string::npos; }))
@@ -82,7 +82,7 @@ TEST_F(ToolProgress, DoesNotCallItFreeAloneIfTheServerGrantsNothing) {
   EXPECT_EQ(terminal.wait(), 128 + SIGTERM);
 }
 
-TEST_F(ToolProgress, NamesTheHolderAsTheOtherCommandsDo) {
+TEST_F(ToolProgress, ProgressNamesHolderLikeOtherCommands) {
   const LeaseGuard lease(client_, "nightly", {.ttl = Millis(600'000), .label = "backup"});
   Tool waiter({"acquire", "nightly", "--wait", "forever", "--label", "patient"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return client_.inspect("nightly").value().waiters == 1; }));

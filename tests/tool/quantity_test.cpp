@@ -13,7 +13,7 @@ TEST(Quantity, OneIsSingularAndAllElseIsPlural) {
   EXPECT_EQ(counted(2, "refused command"), "2 refused commands");
 }
 
-TEST(Quantity, ADurationIsShownInTheUnitThatPeopleWouldSay) {
+TEST(Quantity, DurationIsShownInNaturalUnit) {
   EXPECT_EQ(show(0ms), "0 ms");
   EXPECT_EQ(show(999ms), "999 ms");
   EXPECT_EQ(show(1'250ms), "1.2 s");
@@ -25,14 +25,14 @@ TEST(Quantity, ADurationIsShownInTheUnitThatPeopleWouldSay) {
   EXPECT_EQ(show(93'600'000ms), "1 d 2 h");
 }
 
-TEST(Quantity, WhatIsKnownInSecondsIsNotShownInMilliseconds) {
+TEST(Quantity, SecondPrecisionIsNotShownInMilliseconds) {
   EXPECT_EQ(show(0s), "less than 1 s");
   EXPECT_EQ(show(1s), "1 s");
   EXPECT_EQ(show(9s), "9 s");
   EXPECT_EQ(show(90s), "1 min 30 s");
 }
 
-TEST(Quantity, WhatWasMeasuredHasThreeDigits) {
+TEST(Quantity, MeasurementHasThreeDigits) {
   EXPECT_EQ(show(Micros(4.21)), "4.2 µs");
   EXPECT_EQ(show(Micros(87)), "87 µs");
   EXPECT_EQ(show(Micros(1'254)), "1.25 ms");

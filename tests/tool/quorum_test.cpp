@@ -38,7 +38,7 @@ class ToolQuorum : public ::testing::Test {
   Client client_{servers_.url(), without_quarantine()};
 };
 
-TEST_F(ToolQuorum, RunOutlastsTwoOfFiveServers) {
+TEST_F(ToolQuorum, RunSurvivesLossOfTwoOfFiveServers) {
   Tool tool({"run", "nightly", "--ttl", "2s", "--", "sh", "-c", "echo $REDLEASE_FENCE; sleep 4"}, setup());
   ASSERT_TRUE(becomes([&] { return tool.out().ends_with('\n'); })) << tool.err();
   ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", "") == 0; }));
@@ -78,13 +78,13 @@ TEST_F(ToolQuorum, ScriptsHoldALeaseFromOneCommandToAnother) {
   EXPECT_EQ(json_of({"show", "nightly", "--json"}).at("held"), false);
 }
 
-TEST_F(ToolQuorum, ALeaseLongerThanTheQuarantineIsRefusedByTheNameOfTheOption) {
+TEST_F(ToolQuorum, TtlAboveQuarantineIsRejectedNamingOption) {
   const auto result = run({"acquire", "nightly", "--ttl", "10s", "--quarantine", "5s"});
   EXPECT_EQ(result.exit, 65);
   EXPECT_TRUE(contains(result.err, "--quarantine (5000 ms)")) << result.err;
 }
 
-TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
+TEST(ToolQuorumWithAShortQuarantine, ReleaseNotifiesWaiters) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});  // these have no quarantine after a start
   const ToolSetup setup{.url = servers.url(), .env = {{"REDLEASE_QUARANTINE", "20s"}}};
   std::string token = run_tool({"acquire", "nightly", "--ttl", "20s"}, setup).out;
@@ -104,7 +104,7 @@ TEST(ToolQuorumWithAShortQuarantine, ReleaseTellsTheWaiters) {
   EXPECT_TRUE(one_replies({"INFO", "commandstats"}, "cmdstat_publish:"));
 }
 
-TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
+TEST_F(ToolQuorum, ShowReportsEachServersState) {
   const Lease lease = acquire_everywhere("nightly");
   RawClient(servers_[1].unix_url()).command({"DEL", "nightly"});
   servers_[2].pause();
@@ -141,7 +141,7 @@ TEST_F(ToolQuorum, ShowTellsWhatEachServerSays) {
   EXPECT_FALSE(servers[4].contains("held"));
 }
 
-TEST_F(ToolQuorum, WithoutAMajorityShowTellsWhatTheOthersSayAndFails) {
+TEST_F(ToolQuorum, ShowWithoutMajorityReportsReachableServersAndFails) {
   const Lease lease = acquire_everywhere("nightly");
   for (const std::size_t down : {0U, 1U, 2U}) servers_[down].kill();
   const auto text = run({"show", "nightly"});
@@ -151,7 +151,7 @@ TEST_F(ToolQuorum, WithoutAMajorityShowTellsWhatTheOthersSayAndFails) {
   EXPECT_EQ(Json::parse(run({"show", "nightly", "--json"}).out).at("error").at("code"), "no_quorum");
 }
 
-TEST_F(ToolQuorum, ListsLeasesWithoutTheServersThatDoNotAnswer) {
+TEST_F(ToolQuorum, LsSkipsUnresponsiveServers) {
   const Lease lease = acquire_everywhere("billing:one"), other = acquire_everywhere("other");
   servers_[0].pause();
   servers_[1].kill();
@@ -209,7 +209,7 @@ TEST_F(ToolQuorum, OnePasswordIsForAllServersThatHaveNoneInTheirUrl) {
   }
 }
 
-TEST_F(ToolQuorum, WhatIsWrongWithItsUrlIsToldWithTheNameOfItsSource) {
+TEST_F(ToolQuorum, InvalidQuorumUrlErrorNamesItsSource) {
   const std::string two = "quorum:redis://a,redis://b", twice = "quorum:redis://a,redis://b,redis://a";
   const auto in_variable = run_tool({"show", "nightly"}, {.url = two});
   EXPECT_EQ(in_variable.exit, 64);

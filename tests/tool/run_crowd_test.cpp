@@ -15,7 +15,7 @@ using namespace testing_support;
 constexpr auto alone =
     "mkdir $D/inside || echo overlap >> $D/overlaps; echo $REDLEASE_FENCE >> $D/ran; sleep 0.02; rmdir $D/inside";
 
-TEST_F(ToolRun, TwoNeverOverlapAndOneThatDoesNotWaitIsBusy) {
+TEST_F(ToolRun, TwoRunsNeverOverlapAndNonWaitingRunIsBusy) {
   REDLEASE_RUNNING(tool, {},
                    "mkdir $D/inside; echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; rmdir $D/inside");
   EXPECT_EQ(script(alone).exit, 75);
@@ -28,7 +28,7 @@ TEST_F(ToolRun, TwoNeverOverlapAndOneThatDoesNotWaitIsBusy) {
   EXPECT_FALSE(has("overlaps"));
 }
 
-TEST_F(ToolRun, TwentyThatWaitEachRunOnceAndOneAtATime) {
+TEST_F(ToolRun, TwentyWaitingRunsExecuteOnceEachInTurn) {
   std::vector<std::unique_ptr<Tool>> tools;
   for (int i = 0; i < 20; ++i) {
     tools.push_back(std::make_unique<Tool>(line({"--wait", "forever", "--ttl", "20s"}, {"sh", "-c", alone}), with({})));

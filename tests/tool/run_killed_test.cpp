@@ -42,7 +42,7 @@ constexpr auto deaf =
     "trap '' TERM; (while :; do sleep 0.05; done) & echo $! > $D/helper; echo $$ > $D/pid;"
     "while :; do sleep 0.05; done";
 
-TEST_F(ToolRun, WhatIgnoresSigtermDiesBeforeTheServerCanGrantToAnotherAlsoIfTheToolWasKilled) {
+TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
   std::mt19937 random(20);
   for (int i = 0; i < 6; ++i) {
     // Renewals move the deadline every 500 ms.
@@ -70,7 +70,7 @@ TEST_F(ToolRun, WhatIgnoresSigtermDiesBeforeTheServerCanGrantToAnotherAlsoIfTheT
   }
 }
 
-TEST_F(ToolRun, AKilledToolLeavesNothingThatLastsLongerThanItsLeaseAtWhateverMomentItDies) {
+TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
   // So that no other process can be meant.
   const std::string mark = "86399." + std::to_string(server_.port());
   const auto left = [&] {
@@ -94,7 +94,7 @@ TEST_F(ToolRun, AKilledToolLeavesNothingThatLastsLongerThanItsLeaseAtWhateverMom
   for (const pid_t process : left()) ::kill(process, SIGKILL);
 }
 
-TEST_F(ToolRun, TheWholeGroupHearsAtOnceThatTheToolWasKilledAndSoDoesWhoeverReadsItsWarnings) {
+TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
                    "trap 'echo >> $D/told; exit' TERM; sleep 300 & echo $! > $D/helper; echo $$ > $D/pid; wait");
   const pid_t helper = pid_in("helper"), watchdog = watchdog_of(tool.pid());
@@ -129,7 +129,7 @@ TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {
   EXPECT_TRUE(gone(watchdog));
 }
 
-TEST_F(ToolRun, WithoutItsWatchdogTheToolGoesOn) {
+TEST_F(ToolRun, ToolContinuesWithoutWatchdog) {
   REDLEASE_RUNNING(tool, {}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 6");
   const pid_t watchdog = watchdog_of(tool.pid());
   ASSERT_GT(watchdog, 0);
@@ -139,7 +139,7 @@ TEST_F(ToolRun, WithoutItsWatchdogTheToolGoesOn) {
   EXPECT_EQ(tool.wait().exit, 6);
 }
 
-TEST_F(ToolRun, ACommandWhoseToolAloneIsStoppedDiesBeforeTheServerCanGrantToAnother) {
+TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
   unless_stalled(Millis(10), [&]() -> std::string {
     for (const char* name : {"pid", "helper"}) ::unlink(file(name).c_str());
     raw_.del("nightly");

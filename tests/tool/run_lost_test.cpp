@@ -45,7 +45,7 @@ class ToolRunLost : public ToolRun {
   pid_t child_{0};
 };
 
-TEST_F(ToolRunLost, IsToldToStopAheadAndKilledBeforeTheServerCanGrantToAnother) {
+TEST_F(ToolRunLost, CommandIsSignalledEarlyAndKilledBeforeNextGrant) {
   constexpr Millis grace(1'000), margin(32);
   unless_stalled(10ms, [&]() -> std::string {
     proxy_.refuse(false);
@@ -79,7 +79,7 @@ TEST_F(ToolRunLost, TheLargerOfGraceAndStopBeforeCounts) {
   EXPECT_EQ(tool->wait().exit, 79);
 }
 
-TEST_F(ToolRunLost, ACommandThatEndsWellWhenToldIsLostAllTheSame) {
+TEST_F(ToolRunLost, LossIsReportedEvenIfCommandExitsCleanly) {
   auto tool = through_proxy({"--ttl", "3s"}, std::string("trap 'echo $$ > $D/told; exit 0' TERM; ") + for_ever);
   ASSERT_GT(child_, 0);
   cut_off();
@@ -91,7 +91,7 @@ TEST_F(ToolRunLost, ACommandThatEndsWellWhenToldIsLostAllTheSame) {
   EXPECT_NE(result.err.find("exit code 0"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolRunLost, AServerThatIsAwayForLessIsNotEvenMentioned) {
+TEST_F(ToolRunLost, ShortOutageIsNotReported) {
   auto tool = through_proxy({"--ttl", "6s", "--grace", "1s"},
                             "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
   ASSERT_GT(child_, 0);
@@ -105,7 +105,7 @@ TEST_F(ToolRunLost, AServerThatIsAwayForLessIsNotEvenMentioned) {
   EXPECT_EQ(result.err, "");
 }
 
-TEST_F(ToolRunLost, AServerThatStandsStillIsAsGoodAsGone) {
+TEST_F(ToolRunLost, PausedServerCausesLoss) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), std::string("trap '' TERM; ") + for_ever);
   server_.pause();
   EXPECT_TRUE(becomes([&] { return gone(child); }));
@@ -114,7 +114,7 @@ TEST_F(ToolRunLost, AServerThatStandsStillIsAsGoodAsGone) {
   EXPECT_EQ(result.exit, 79) << result.err;
 }
 
-TEST_F(ToolRunLost, ACommandThatWasStoppedIsContinuedToHearOfItsEnd) {
+TEST_F(ToolRunLost, StoppedCommandIsContinuedToReceiveSigterm) {
   auto tool = through_proxy({"--ttl", "3s", "--grace", "1s"},
                             std::string("trap 'echo $$ > $D/told; exit 0' TERM; ") + for_ever);
   ASSERT_GT(child_, 0);
@@ -135,7 +135,7 @@ TEST_F(ToolRunLost, TheWholeGroupIsKilled) {
   EXPECT_TRUE(gone(helper));
 }
 
-TEST_F(ToolRunLost, WhatIsFoundGoneAfterTheWordToStopIsKilledAtOnce) {
+TEST_F(ToolRunLost, LeaseFoundGoneDuringGraceKillsCommandImmediately) {
   auto tool =
       through_proxy({"--ttl", "60s", "--grace", "25s"}, std::string("trap 'echo $$ > $D/told' TERM; ") + for_ever);
   ASSERT_GT(child_, 0);
@@ -172,7 +172,7 @@ TEST_F(ToolRunLost, ACommandThatJoinedTheGroupOfTheToolIsKilledToo) {
   EXPECT_TRUE(gone(child));
 }
 
-TEST_F(ToolRunLost, WhatIsTakenByAnotherIsKilledAtTheNextRenewal) {
+TEST_F(ToolRunLost, TakenLeaseKillsCommandAtNextRenewal) {
   for (const bool taken : {true, false}) {
     ::unlink(file("pid").c_str());
     raw_.del("nightly");
@@ -199,7 +199,7 @@ TEST_F(ToolRunLost, ALossThatIsSeenOnlyAtTheEndIsALoss) {
   EXPECT_NE(result.err.find("was lost while the command ran"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolRunLost, ALeaseThatCannotBeGivenBackDoesNotSpoilTheCommand) {
+TEST_F(ToolRunLost, FailedReleaseDoesNotFailCommand) {
   auto tool = through_proxy({"--ttl", "30s"}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
   ASSERT_GT(child_, 0);
   cut_off();
@@ -224,7 +224,7 @@ TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRunLost, NobodyReadingItsWarningsCannotKeepTheToolFromKilling) {
+TEST_F(ToolRunLost, BlockedStderrDoesNotPreventKill) {
   int ends[2];
   ASSERT_EQ(::pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
   const std::string block(1 << 16, 'x');

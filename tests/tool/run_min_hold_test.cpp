@@ -45,7 +45,7 @@ TEST_F(ToolRunMinHold, AShortJobRunsOnceThoughTheOtherClockIsLate) {
   }
 }
 
-TEST_F(ToolRunMinHold, IsShownAndToldToWhoeverFindsItBusy) {
+TEST_F(ToolRunMinHold, MinHoldAppearsInShowAndBusyMessage) {
   EXPECT_EQ(cron("exit 0", {"--min-hold", "1m", "--label", "invoices"}).exit, 0);
   for (const Json& lease : {run_json({"show", "nightly"}), run_json({"ls"}).at(0)}) {
     EXPECT_EQ(lease.at("held"), true);
@@ -62,7 +62,7 @@ TEST_F(ToolRunMinHold, IsShownAndToldToWhoeverFindsItBusy) {
   EXPECT_NE(late.err.find("its min-hold"), std::string::npos) << late.err;
 }
 
-TEST_F(ToolRunMinHold, WhoWaitsIsServedWhenItIsOver) {
+TEST_F(ToolRunMinHold, WaiterIsServedAfterMinHold) {
   EXPECT_EQ(cron("exit 0", {"--min-hold", "1500ms"}).exit, 0);
   const Stopwatch watch;
   EXPECT_EQ(cron("exit 0", {"--wait", "30s"}).exit, 0);
@@ -70,14 +70,14 @@ TEST_F(ToolRunMinHold, WhoWaitsIsServedWhenItIsOver) {
   EXPECT_EQ(runs(), 2U);
 }
 
-TEST_F(ToolRunMinHold, ACommandThatCannotBeRunLeavesTheWorkToOthersAtOnce) {
+TEST_F(ToolRunMinHold, UnrunnableCommandSkipsMinHold) {
   const auto absent = run({"/no/such/command"}, {"--min-hold", "1m"});
   EXPECT_EQ(absent.exit, 127);
   EXPECT_NE(absent.err.find("; the lease was given back"), std::string::npos) << absent.err;
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRunMinHold, AToolThatLacksDescriptorsLeavesTheWorkToOthersAtOnce) {
+TEST_F(ToolRunMinHold, DescriptorShortageSkipsMinHold) {
   unsigned failed = 0;
   for (rlim_t maximum = 4; maximum <= 40; ++maximum) {
     const auto few = [maximum] {
@@ -92,7 +92,7 @@ TEST_F(ToolRunMinHold, AToolThatLacksDescriptorsLeavesTheWorkToOthersAtOnce) {
   EXPECT_GT(failed, 0U);
 }
 
-TEST_F(ToolRunMinHold, ACommandThatCannotBeRunDoesNotSayThatItsLeaseWasGivenBackIfThatFailed) {
+TEST_F(ToolRunMinHold, UnrunnableCommandDoesNotReportFailedReleaseAsDone) {
   raw_.command({"ACL", "SETUSER", "default", "-del"});
   const auto absent = run({"/no/such/command"}, {"--min-hold", "1m"});
   EXPECT_EQ(absent.exit, 127);

@@ -9,7 +9,7 @@ using namespace testing_support;
 // Writes the process id of what it runs to $D/import.
 constexpr auto import = "timeout 300 sh -c 'echo $$ > $D/import; exec sleep 300'";
 
-TEST_F(ToolRun, ASignalToTheToolEndsWhatTimeoutRuns) {
+TEST_F(ToolRun, SignalToToolEndsChildOfTimeoutCommand) {
   // This shell runs its trap only when `timeout` has ended.
   Tool tool(line({"--ttl", "10m"}, {"sh", "-c", std::string("trap 'exit 9' TERM; ") + import}), with({}));
   const pid_t imported = pid_in("import");
@@ -20,7 +20,7 @@ TEST_F(ToolRun, ASignalToTheToolEndsWhatTimeoutRuns) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRun, WhatTimeoutRunsIsKilledWhenTheLeaseIsLost) {
+TEST_F(ToolRun, ChildOfTimeoutCommandIsKilledOnLoss) {
   Tool tool(line({"--ttl", "3s"}, {"sh", "-c", import}), with({}));
   const pid_t imported = pid_in("import");
   ASSERT_GT(imported, 0);
@@ -30,7 +30,7 @@ TEST_F(ToolRun, WhatTimeoutRunsIsKilledWhenTheLeaseIsLost) {
   EXPECT_TRUE(gone(imported));
 }
 
-TEST_F(ToolRun, WhatTimeoutRunsKeepsTheLeaseWhenTheCommandHasEnded) {
+TEST_F(ToolRun, ChildOfTimeoutCommandKeepsLeaseAfterCommandExits) {
   Tool tool(line({}, {"sh", "-c", std::string(import) + " & while ! test -s $D/import; do sleep 0.01; done; exit 6"}),
             with({}));
   const pid_t imported = pid_in("import");
@@ -64,7 +64,7 @@ TEST_F(ToolRun, ChildrenThatTheToolHadBeforeTheCommandAreLeftAlone) {
   ::kill(another, SIGKILL);
 }
 
-TEST_F(ToolRun, WhatSuchAChildStartsLaterIsLeftAloneToo) {
+TEST_F(ToolRun, DescendantsOfPreexistingChildrenAreLeftAlone) {
   // The child starts the other process while the command runs, and ends. The tool then has that process as its child.
   const std::string dir = server_.dir();
   const auto start_another = [&dir] {

@@ -26,7 +26,7 @@ TEST_F(ToolRun, SignalsToTheToolReachTheCommand) {
   EXPECT_EQ(tool.wait().exit, 0);
 }
 
-TEST_F(ToolRun, WhatEndsAJobGoesToTheGroupAndTheRestToTheCommandAlone) {
+TEST_F(ToolRun, TerminationSignalsGoToGroupAndOthersToCommand) {
   REDLEASE_RUNNING(tool, {},
                    "trap 'echo > $D/usr1' USR1; sleep 60 & echo $! > $D/helper; trap 'wait; exit 9' TERM;"
                    "echo $$ > $D/pid; while :; do sleep 0.02; done");
@@ -40,7 +40,7 @@ TEST_F(ToolRun, WhatEndsAJobGoesToTheGroupAndTheRestToTheCommandAlone) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRun, AToolThatIsToldToEndGivesTheLeaseBackWhenTheCommandHasEnded) {
+TEST_F(ToolRun, TerminatedToolReleasesAfterCommandExits) {
   for (const int signal : {SIGTERM, SIGINT, SIGHUP}) {
     ::unlink(file("pid").c_str());
     REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}), "echo $$ > $D/pid; exec sleep 60");
@@ -51,7 +51,7 @@ TEST_F(ToolRun, AToolThatIsToldToEndGivesTheLeaseBackWhenTheCommandHasEnded) {
   }
 }
 
-TEST_F(ToolRun, ACommandMayIgnoreWhatTheToolPassesOn) {
+TEST_F(ToolRun, CommandMayIgnoreForwardedSignals) {
   REDLEASE_RUNNING(tool, {},
                    std::string("trap 'echo > $D/term' TERM; trap 'echo > $D/int' INT; ") + until_end + "; exit 4");
   tool.signal(SIGTERM);
@@ -77,7 +77,7 @@ TEST_F(ToolRun, SignalsToTheCommandOrItsGroupEndTheTool) {
   }
 }
 
-TEST_F(ToolRun, WhoDaemonisesEscapesAndTheLeaseIsGivenBack) {
+TEST_F(ToolRun, DaemonEscapesAndLeaseIsReleased) {
   const auto result = script(
       "setsid sh -c 'echo $$ > $D/daemon; exec sleep 60' > /dev/null 2>&1 &"
       "while ! test -s $D/daemon; do sleep 0.01; done; exit 6");
@@ -90,7 +90,7 @@ TEST_F(ToolRun, WhoDaemonisesEscapesAndTheLeaseIsGivenBack) {
   ::kill(daemon, SIGKILL);
 }
 
-TEST_F(ToolRun, WhoDaemonisesAMomentAfterTheCommandHasEndedIsNotWorthAWordEither) {
+TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
   const Stopwatch watch;
   const auto result =
       script("(sleep 0.1; exec setsid sh -c 'echo $$ > $D/daemon; exec sleep 60') > /dev/null 2>&1 & exit 6",
@@ -104,7 +104,7 @@ TEST_F(ToolRun, WhoDaemonisesAMomentAfterTheCommandHasEndedIsNotWorthAWordEither
   ::kill(daemon, SIGKILL);
 }
 
-TEST_F(ToolRun, WhatIsLeftOfTheGroupKeepsTheLeaseUntilItEnds) {
+TEST_F(ToolRun, RemainingProcessesKeepLeaseUntilTheyExit) {
   Tool tool(line({"--ttl", "2s"}, {"sh", "-c", "(while ! test -e $D/end; do sleep 0.02; done) & exit 6"}), with({}));
   ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; })) << tool.err();
   const Stopwatch watch;
@@ -117,7 +117,7 @@ TEST_F(ToolRun, WhatIsLeftOfTheGroupKeepsTheLeaseUntilItEnds) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRun, ASignalEndsWhatIsLeftOfTheGroupByForceIfNeedBe) {
+TEST_F(ToolRun, SignalEndsRemainingProcessesByForceIfNeeded) {
   for (const std::string trap : {"", "trap '' TERM;"}) {
     ::unlink(file("rest").c_str());
     Tool tool(line({"--ttl", "10s", "--grace", "300ms"},
@@ -134,7 +134,7 @@ TEST_F(ToolRun, ASignalEndsWhatIsLeftOfTheGroupByForceIfNeedBe) {
   }
 }
 
-TEST_F(ToolRun, WhatWasIgnoredWhenTheToolBeganStaysIgnored) {
+TEST_F(ToolRun, SignalsIgnoredAtStartupStayIgnored) {
   // As under nohup; what is left of the group is ended by a SIGHUP that is not.
   Tool tool(
       {"run", "outer", "--", "sh", "-c",
@@ -172,7 +172,7 @@ TEST_F(ToolRun, SignalsThatWereBlockedWhenTheToolBeganEndItAndItsCommand) {
   server_.resume();
 }
 
-TEST_F(ToolRun, AToolThatStoodStillForLongerThanTheTtlKillsAtOnceAndSaysLost) {
+TEST_F(ToolRun, ToolPausedBeyondTtlKillsCommandAndReportsLoss) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}),
                    "trap 'echo > $D/told' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
   tool.signal(SIGSTOP);
@@ -183,7 +183,7 @@ TEST_F(ToolRun, AToolThatStoodStillForLongerThanTheTtlKillsAtOnceAndSaysLost) {
   EXPECT_FALSE(has("told"));
 }
 
-TEST_F(ToolRun, ACommandThatEndedWhileTheToolStoodStillCannotBeSaidToHaveEndedInTime) {
+TEST_F(ToolRun, CommandExitDuringToolPauseDoesNotCountAsInTime) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), until_end);
   tool.signal(SIGSTOP);
   std::ofstream(file("end")) << "";
@@ -194,7 +194,7 @@ TEST_F(ToolRun, ACommandThatEndedWhileTheToolStoodStillCannotBeSaidToHaveEndedIn
   EXPECT_NE(result.err.find("exit code 0"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolRun, AToolThatStoodStillForLessGoesOn) {
+TEST_F(ToolRun, ToolSurvivesPauseShorterThanTtl) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "6s"}), std::string(until_end) + "; exit 2");
   tool.signal(SIGSTOP);
   ::usleep(1'000'000);
@@ -204,7 +204,7 @@ TEST_F(ToolRun, AToolThatStoodStillForLessGoesOn) {
 }
 
 // The second process knows the deadline of the last renewal, not that of the acquire.
-TEST_F(ToolRun, AToolThatStandsStillAfterARenewalMayDoSoUntilTheNewDeadline) {
+TEST_F(ToolRun, ToolMayPauseUntilRenewedDeadline) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "3s", "--grace", "300ms"}), std::string(until_end) + "; exit 2");
   ::usleep(2'400'000);
   tool.signal(SIGSTOP);
@@ -214,7 +214,7 @@ TEST_F(ToolRun, AToolThatStandsStillAfterARenewalMayDoSoUntilTheNewDeadline) {
   EXPECT_EQ(tool.wait().exit, 2);
 }
 
-TEST_F(ToolRun, AToolThatIsContinuedBeforeItsLeaseEndsRenewsItAndTheCommandIsNotToldToStop) {
+TEST_F(ToolRun, ToolResumedBeforeDeadlineRenewsWithoutStoppingCommand) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "12s", "--grace", "6s", "--op-timeout", "4s"}),
                    std::string("trap 'echo > $D/told' TERM; ") + until_end + "; exit 2");
   tool.signal(SIGSTOP);
@@ -228,7 +228,7 @@ TEST_F(ToolRun, AToolThatIsContinuedBeforeItsLeaseEndsRenewsItAndTheCommandIsNot
   EXPECT_FALSE(has("told"));
 }
 
-TEST_F(ToolRun, ASigtermThatIsReadTogetherWithTheCommandsEndAlsoEndsWhatItLeft) {
+TEST_F(ToolRun, SigtermRacingWithCommandExitEndsRemainingProcesses) {
   REDLEASE_RUNNING(tool, (Words{"--grace", "300ms"}),
                    std::string("(trap '' TERM; echo > $D/deaf; exec sleep 300) & ") + until_end + "; exit 2");
   ASSERT_TRUE(becomes([&] { return has("deaf"); }));

@@ -38,7 +38,7 @@ class ToolRunTerminal : public ToolRun {
   }
 };
 
-TEST_F(ToolRunTerminal, TheCommandHasTheTerminalWhileItRunsAndTheToolsGroupHasItBack) {
+TEST_F(ToolRunTerminal, CommandOwnsTerminalUntilItExits) {
   JobShell shell(job("echo $$ > $D/pid; read line; echo \"got $line\"; exit 5"), JobShell::Start::foreground);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
@@ -86,7 +86,7 @@ TEST_F(ToolRunTerminal, ACommandThatExitsWith130EndsNoScript) {
   EXPECT_EQ(content("next"), "130\n");
 }
 
-TEST_F(ToolRunTerminal, AHangUpEndsTheCommandWithAllItsGroupAndGivesTheLeaseBack) {
+TEST_F(ToolRunTerminal, HangUpEndsProcessGroupAndReleasesLease) {
   JobShell shell(job("sleep 300 & echo $! > $D/behind; echo $$ > $D/pid; wait"), JobShell::Start::leader);
   const pid_t child = pid_in("pid"), behind = pid_in("behind");
   ASSERT_GT(child, 0);
@@ -97,7 +97,7 @@ TEST_F(ToolRunTerminal, AHangUpEndsTheCommandWithAllItsGroupAndGivesTheLeaseBack
   EXPECT_EQ(state(behind), '-');
 }
 
-TEST_F(ToolRunTerminal, AHangUpOfOneThatWaitsLeavesTheQueue) {
+TEST_F(ToolRunTerminal, HangUpRemovesWaiterFromQueue) {
   raw_.set("nightly", "another's");
   JobShell::Job waiting;
   waiting.argv = {REDLEASE_TOOL, "run", "nightly", "--wait", "forever", "--", "true"};
@@ -128,7 +128,7 @@ TEST_F(ToolRunTerminal, CtrlZStopsToolAndCommandAndFgContinuesBoth) {
 }
 
 // As mutt does.
-TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandAnswersWithASigstopToItself) {
+TEST_F(ToolRunTerminal, CtrlZStopsToolIfCommandSendsItselfSigstop) {
   JobShell shell(job("trap 'kill -STOP $$' TSTP; echo $$ > $D/pid; while :; do read x && exit 3; done"),
                  JobShell::Start::foreground);
   const pid_t child = pid_in("pid");
@@ -158,7 +158,7 @@ TEST_F(ToolRunTerminal, CtrlZAlsoStopsTheToolIfTheCommandIsAWatch) {
   EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
-TEST_F(ToolRunTerminal, CtrlZAlsoStopsWhatTimeoutRuns) {
+TEST_F(ToolRunTerminal, CtrlZStopsChildOfTimeoutCommand) {
   ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
   JobShell shell(job("timeout 300 sh -c 'echo $$ > $D/pid; read x < $D/go; exit 4'"), JobShell::Start::foreground);
   const pid_t imported = pid_in("pid");
@@ -187,7 +187,7 @@ TEST_F(ToolRunTerminal, AJobThatWasStoppedForLongerThanItsTtlIsKilledBeforeItRun
   EXPECT_EQ(shell.in_front(), shell.job());
 }
 
-TEST_F(ToolRunTerminal, InTheBackgroundItWorksUntilItReadsAndThenWaitsForFg) {
+TEST_F(ToolRunTerminal, BackgroundJobRunsUntilItReadsThenWaitsForFg) {
   ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
   for (const auto start : {JobShell::Start::foreground, JobShell::Start::background}) {
     ::unlink(file("pid").c_str());
@@ -232,7 +232,7 @@ TEST_F(ToolRunTerminal, InAPipelineTheTerminalStaysWithTheJobUntilTheCommandNeed
   EXPECT_TRUE(has_reported(shell, "stopped 20 killed 2 ")) << shell.reports();
 }
 
-TEST_F(ToolRunTerminal, WhereNoShellCouldContinueItCtrlZIsOfNoEffect) {
+TEST_F(ToolRunTerminal, CtrlZIsIgnoredWithoutJobControl) {
   JobShell shell(job("echo $$ > $D/pid; read x; echo \"got $x\"; touch $D/end"), JobShell::Start::leader);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
@@ -275,7 +275,7 @@ TEST_F(ToolRunTerminal, ASigstopToACommandInTheBackgroundDoesNotStopTheTool) {
   EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();
 }
 
-TEST_F(ToolRunTerminal, TheCommandHearsOfANewSize) {
+TEST_F(ToolRunTerminal, CommandIsNotifiedOfTerminalResize) {
   JobShell shell(job("trap 'stty size; exit 0' WINCH; echo $$ > $D/pid; while :; do sleep 0.02; done"),
                  JobShell::Start::foreground);
   ASSERT_GT(pid_in("pid"), 0);
@@ -284,7 +284,7 @@ TEST_F(ToolRunTerminal, TheCommandHearsOfANewSize) {
   EXPECT_TRUE(has_reported(shell, "exited 0 ")) << shell.reports();
 }
 
-TEST_F(ToolRunTerminal, AWaitOnATerminalTellsForWhomAndCtrlCEndsIt) {
+TEST_F(ToolRunTerminal, WaitOnTerminalShowsHolderAndCtrlCEndsIt) {
   raw_.set("nightly", "someone");
   JobShell shell(job("touch $D/ran", {"--wait", "forever"}), JobShell::Start::foreground);
   EXPECT_TRUE(shows(shell, "waiting for nightly: held by another")) << shell.shown();

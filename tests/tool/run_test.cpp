@@ -13,7 +13,7 @@ namespace {
 using namespace testing_support;
 using Json = nlohmann::json;
 
-TEST_F(ToolRun, EndsAsTheCommandEnds) {
+TEST_F(ToolRun, RunExitsWithCommandsStatus) {
   for (const int code : {0, 1, 3, 64, 75, 79, 126, 255}) {
     EXPECT_EQ(script("exit " + std::to_string(code)).exit, code);
     EXPECT_FALSE(raw_.exists("nightly"));
@@ -41,7 +41,7 @@ TEST_F(ToolRun, TheLeaseIsHeldAndRenewedWhileTheCommandRuns) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRun, TheCommandIsToldKeyTokenFenceAndServer) {
+TEST_F(ToolRun, CommandReceivesKeyTokenFenceAndServer) {
   const auto result = script(
       "echo $REDLEASE_KEY $REDLEASE_TOKEN $REDLEASE_FENCE $REDLEASE_URL; redis-cli -s $D/redis.sock get nightly");
   const auto first = result.out.substr(0, result.out.find('\n'));
@@ -74,7 +74,7 @@ TEST_F(ToolRun, TheToolInsideTheCommandInheritsNoOptionThatWasOverridden) {
   EXPECT_EQ(result.exit, 0) << result.err;
 }
 
-TEST_F(ToolRun, APasswordIsHandedOnByWhereItIsButNotWhatItIs) {
+TEST_F(ToolRun, CommandReceivesPasswordSourceNotValue) {
   raw_.command({"ACL", "SETUSER", "strong", "on", ">xyzzy-9", "~*", "&*", "+@all"});
   std::ofstream(file("password")) << "xyzzy-9\n";
   const std::string show = std::string(REDLEASE_TOOL) + " show nightly --json; env";
@@ -91,7 +91,7 @@ TEST_F(ToolRun, APasswordIsHandedOnByWhereItIsButNotWhatItIs) {
   EXPECT_EQ(in_url.out.find("xyzzy-9"), std::string::npos) << in_url.out;
 }
 
-TEST_F(ToolRun, APasswordThatWasGivenSeparatelyReplacesThatOfTheUrlInTheEnvironment) {
+TEST_F(ToolRun, SeparatePasswordOverridesUrlPasswordInEnvironment) {
   raw_.command({"ACL", "SETUSER", "strong", "on", ">new", "~*", "&*", "+@all"});
   std::ofstream(file("password")) << "new\n";
   const std::string path = server_.socket_path();
@@ -146,7 +146,7 @@ TEST_F(ToolRun, TheCommandHasNoDescriptorButWhatItInherits) {
   EXPECT_EQ(ours.out.find("\n4\n"), std::string::npos) << ours.out;  // 3 is the shell's, reading the directory
 }
 
-TEST_F(ToolRun, ClosedDescriptorsStayClosedForTheCommandAndAreNoSocketForTheTool) {
+TEST_F(ToolRun, ClosedDescriptorsStayClosedAndAreNotReusedForSockets) {
   const auto all = [] {
     for (int fd = 0; fd < 3; ++fd) ::close(fd);
   };
@@ -184,7 +184,7 @@ TEST_F(ToolRun, ACommandDiesOfAClosedPipeAsItWouldAlone) {
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
-TEST_F(ToolRun, WhatCannotBeRunIs126Or127AndTheLeaseIsGivenBackAtOnce) {
+TEST_F(ToolRun, UnrunnableCommandExits126Or127AndReleases) {
   for (const auto& [command, exit] : std::vector<std::pair<std::string, int>>{{"/nowhere/at/all", 127},
                                                                               {"no-such-command", 127},
                                                                               {"", 127},
@@ -211,7 +211,7 @@ TEST_F(ToolRun, CommandsAreFoundAsAShellFindsThem) {
             "plain y\n");
 }
 
-TEST_F(ToolRun, AScriptWithoutItsInterpreterIsSaidToBeThere) {
+TEST_F(ToolRun, MissingInterpreterIsReported) {
   std::ofstream(file("job")) << "#!/nowhere/sh\n";
   ::chmod(file("job").c_str(), 0755);
   const ToolSetup in_path{.env = {{"PATH", "/nowhere:" + server_.dir()}}};
@@ -221,7 +221,7 @@ TEST_F(ToolRun, AScriptWithoutItsInterpreterIsSaidToBeThere) {
   EXPECT_NE(run({"jobs"}, {}, in_path).err.find("it is not in PATH"), std::string::npos);
 }
 
-TEST_F(ToolRun, WhatIsHeldIsBusyAndTheCommandDoesNotRun) {
+TEST_F(ToolRun, HeldKeyIsBusyAndCommandDoesNotRun) {
   raw_.set("nightly", "someone");
   const auto busy = script("touch $D/ran");
   EXPECT_EQ(busy.exit, 75);
@@ -235,7 +235,7 @@ TEST_F(ToolRun, WhatIsHeldIsBusyAndTheCommandDoesNotRun) {
   EXPECT_FALSE(has("ran"));
 }
 
-TEST_F(ToolRun, TroubleBeforeTheCommandHasTheExitCodesOfAcquire) {
+TEST_F(ToolRun, ErrorsBeforeCommandUseAcquireExitCodes) {
   raw_.command({"LPUSH", "list", "1"});
   raw_.command({"ACL", "SETUSER", "weak", "on", ">word", "~other:*", "+@all"});
   const auto to = [](const std::string& key, const std::string& url) {
@@ -258,7 +258,7 @@ TEST_F(ToolRun, AnInterruptedWaitRunsNothing) {
   EXPECT_FALSE(has("ran"));
 }
 
-TEST_F(ToolRun, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
+TEST_F(ToolRun, InvalidArgumentsAreUsageErrorBeforeAnyRequest) {
   const std::vector<Words> invalid{
       {"run"},
       {"run", "nightly"},
@@ -280,7 +280,7 @@ TEST_F(ToolRun, FlawedArgumentsAreAUsageErrorBeforeAnythingIsSent) {
   EXPECT_EQ(run({"true"}, {"--ttl", "10s", "--grace", "5s", "--stop-before", "5s"}).exit, 0);
 }
 
-TEST_F(ToolRun, MemoryIsEnoughWhereOneProcessIs) {
+TEST_F(ToolRun, RunAcceptsMemoryUrl) {
   const auto result =
       run_tool({"run", "nightly", "--url", "memory:", "--", "sh", "-c", "echo $REDLEASE_FENCE; exit 5"});
   EXPECT_EQ(result.exit, 5);

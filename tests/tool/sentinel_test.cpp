@@ -141,7 +141,7 @@ TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
   EXPECT_EQ(run_tool({"acquire", "other"}, {.url = url}).exit, 69);
 }
 
-TEST(DoctorSentinel, AGoodGroupIsCalledGoodButForItsOneHost) {
+TEST(DoctorSentinel, HealthyGroupPassesExceptForSingleHost) {
   const Examined examined = examine(group().url());
   for (const Json& check : examined.json.at("checks")) {
     if (!check.at("id").get<std::string>().starts_with("sentinel.")) continue;
@@ -156,7 +156,7 @@ TEST(DoctorSentinel, AGoodGroupIsCalledGoodButForItsOneHost) {
   EXPECT_TRUE(contains(text.out, "`redis-cli -h 127.0.0.1 -p " + port + "`")) << text.out;
 }
 
-TEST(DoctorSentinel, WarnsIfTheUrlLeadsToFewerSentinelsThanExist) {
+TEST(DoctorSentinel, DoctorWarnsIfUrlReachesOnlySomeSentinels) {
   const FaultProxy balancer(group().sentinel(0).url());
   const std::string hosts =
       "127.0.0.1:" + std::to_string(balancer.port()) + ",127.0.0.1:" + std::to_string(group().sentinel(0).port());
@@ -187,7 +187,7 @@ TEST(DoctorSentinel, ALoneSentinelWithoutReplicasIsWarnedOf) {
   expect_found(examine(both), "sentinel.primary", "fail", "127.0.0.1:" + std::to_string(other.port()));
 }
 
-TEST(DoctorSentinel, APlainUrlThatLeadsToASentinelIsAnsweredWithTheRightOne) {
+TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
   const auto& sentinel = group().sentinel(0);
   for (const std::string& url : {sentinel.url(), sentinel.unix_url()}) {
     const std::string mend = examine(url).finding("topology.mode").at("mend");
@@ -199,7 +199,7 @@ TEST(DoctorSentinel, APlainUrlThatLeadsToASentinelIsAnsweredWithTheRightOne) {
 }
 
 // This test comes last, because the former primary becomes a replica only ten seconds later.
-TEST(ToolSentinelFailover, TheCommandOfRunOutlastsItAndFindsTheNewPrimary) {
+TEST(ToolSentinelFailover, CommandSurvivesFailoverAndFindsNewPrimary) {
   const TempDir dir;
   ASSERT_EQ(std::system(("mkfifo " + dir.path() + "/go").c_str()), 0);
   Tool tool({"run", "nightly", "--ttl", "6s", "--url", group().url(), "--", "sh", "-c",

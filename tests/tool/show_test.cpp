@@ -30,7 +30,7 @@ class ToolShow : public ::testing::Test {
   const LeaseOptions long_{.ttl = Millis(600'000), .label = "the night's run"};
 };
 
-TEST_F(ToolShow, TellsWhoHoldsIt) {
+TEST_F(ToolShow, ShowPrintsHolder) {
   const LeaseGuard lease(client_, "nightly", long_);
   const auto text = run({"show", "nightly"});
   EXPECT_EQ(text.exit, 0);
@@ -46,7 +46,7 @@ TEST_F(ToolShow, TellsWhoHoldsIt) {
   EXPECT_EQ(json.at("waiters"), 0);
 }
 
-TEST_F(ToolShow, TellsWhoWaitsAndForHowLong) {
+TEST_F(ToolShow, ShowPrintsWaitersAndWaitTimes) {
   const LeaseGuard lease(client_, "nightly", long_);
   Tool waiter({"acquire", "nightly", "--wait", "forever", "--label", "patient"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return json_of({"show", "nightly", "--json"}).at("waiters") == 1; }));
@@ -66,7 +66,7 @@ TEST_F(ToolShow, AFreeKeyIsFreeAndAForeignOneIsHeld) {
   EXPECT_NE(text.out.find("never"), std::string::npos) << text.out;
 }
 
-TEST_F(ToolShow, WhatOthersWroteCannotPlayWithTheTerminal) {
+TEST_F(ToolShow, ShowEscapesUntrustedText) {
   auto lease = client_.try_acquire("bell\x1b[31m\xff", {.label = "a\x07z"}).lease();
   const auto text = run({"show", "bell\x1b[31m\xff"});
   EXPECT_NE(text.out.find("bell\\x1b[31m\\xff"), std::string::npos) << text.out;
@@ -74,7 +74,7 @@ TEST_F(ToolShow, WhatOthersWroteCannotPlayWithTheTerminal) {
   EXPECT_EQ(json_of({"show", "bell\x1b[31m\xff", "--json"}).at("held"), true);
 }
 
-TEST_F(ToolShow, BreakWantsAYesAndThenTakesTheLeaseAway) {
+TEST_F(ToolShow, BreakRequiresConfirmationThenRemovesLease) {
   LeaseGuard lease(client_, "nightly", long_);
   const auto asked = run({"break", "nightly"});
   EXPECT_EQ(asked.exit, 64);
@@ -92,7 +92,7 @@ TEST_F(ToolShow, WaitEndsWhenTheKeyIsFreeAndTakesNothing) {
   EXPECT_EQ(raw_.keys(), std::vector<std::string>{});
 }
 
-TEST_F(ToolShow, WaitInVainIsBusyAndTellsForWhom) {
+TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
   raw_.set("nightly", "someone");
   const auto result = run({"wait", "nightly", "--wait", "200ms"});
   EXPECT_EQ(result.exit, 75);
@@ -103,7 +103,7 @@ TEST_F(ToolShow, WaitInVainIsBusyAndTellsForWhom) {
   EXPECT_EQ(tool.wait(Millis(2'000)).exit, 130);
 }
 
-TEST_F(ToolShow, WaitGoesOnThroughARestartAndEndsAtOnceWhereItIsDenied) {
+TEST_F(ToolShow, WaitSurvivesRestartButFailsFastIfDenied) {
   raw_.set("nightly", "someone");
   Tool tool({"wait", "nightly", "--wait", "20s"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
@@ -133,7 +133,7 @@ bool is_at_rest(pid_t tool) {
   return has(process + "/status", "ShdPnd:\t0000000000000000");
 }
 
-TEST_F(ToolShow, AWaitThatIsInterruptedWhileItLooksEndsAsInterruptedThoughTheLeaseIsFree) {
+TEST_F(ToolShow, WaitInterruptedDuringPollReportsInterruptEvenIfFree) {
   FaultProxy proxy(server_.unix_url());
   proxy.stall();
   Tool tool({"wait", "nightly"}, {.url = proxy.url()});

@@ -20,7 +20,7 @@ namespace {
 using Json = nlohmann::json;
 using Words = std::vector<std::string>;
 
-class ToolShown : public ::testing::Test {
+class ToolEscaping : public ::testing::Test {
  protected:
   static constexpr auto hidden = "x\u202ey\u2066z\u200b-\u2028-\u0085-\ufeff-\U000e0041";
   static constexpr auto shown = R"(x\u202ey\u2066z\u200b-\u2028-\u0085-\ufeff-\U000e0041)";
@@ -42,7 +42,7 @@ class ToolShown : public ::testing::Test {
   Client client_{server_.unix_url()};
 };
 
-TEST_F(ToolShown, LabelsAndKeysByEveryCommand) {
+TEST_F(ToolEscaping, EveryCommandEscapesLabelsAndKeys) {
   const std::string key = std::string("key") + hidden;
   const LeaseGuard lease(client_, key, {.ttl = Millis(600'000), .label = hidden});
   Tool waiter({"acquire", key, "--wait", "forever", "--label", hidden}, {.url = server_.unix_url()});
@@ -69,14 +69,14 @@ TEST_F(ToolShown, LabelsAndKeysByEveryCommand) {
   EXPECT_EQ(json.out, cli::printable_json(json.out));
 }
 
-TEST_F(ToolShown, TheProgressOfAWait) {
+TEST_F(ToolEscaping, WaitProgressEscapesLabel) {
   const LeaseGuard lease(client_, "nightly", {.ttl = Millis(600'000), .label = hidden});
   Terminal terminal({"wait", "nightly"}, server_.unix_url(), 24, 250);
   ASSERT_TRUE(becomes([&] { return terminal.seen().find("waiting for nightly") != std::string::npos; }));
   expect_shown(terminal.seen());
 }
 
-TEST_F(ToolShown, WhatAnErrorSaysAboutTheServer) {
+TEST_F(ToolEscaping, ErrorsEscapeServerAddress) {
   const std::string path = server_.dir() + "/" + hidden;
   ASSERT_EQ(::symlink(server_.socket_path().c_str(), path.c_str()), 0);
   Tool watch({"watch", "--interval", "20ms"}, {.url = "unix://" + path});

@@ -55,7 +55,7 @@ class Suggestion : public ::testing::Test {
   RawClient here_{server_.unix_url()}, elsewhere_{other_.unix_url()};
 };
 
-TEST(ShellWord, ReachesACommandAsItIs) {
+TEST(ShellWord, QuotedWordReachesCommandUnchanged) {
   std::string all;
   for (int c = 1; c < 256; ++c) all += static_cast<char>(c);
   for (const std::string& word :
@@ -68,7 +68,7 @@ TEST(ShellWord, ReachesACommandAsItIs) {
   }
 }
 
-TEST_F(Suggestion, ToBreakALeaseReachesTheServerThatWasExamined) {
+TEST_F(Suggestion, SuggestedBreakReachesExaminedServer) {
   for (const std::string key : {"old", "it's \x1b[1m old", "-x"}) {
     set_everywhere("billing:" + key);
     const auto reported = run_tool({"doctor", "--server-only", "--prefix", "billing:"}, {.url = server_.unix_url()});
@@ -81,7 +81,7 @@ TEST_F(Suggestion, ToBreakALeaseReachesTheServerThatWasExamined) {
   }
 }
 
-TEST_F(Suggestion, HoldsNoPasswordAndFindsItWhereItWas) {
+TEST_F(Suggestion, SuggestionOmitsPasswordAndReusesItsSource) {
   here_.config_set("requirepass", secret);
   here_.auth(secret);
   const std::string plain = server_.unix_url();
@@ -103,7 +103,7 @@ TEST_F(Suggestion, HoldsNoPasswordAndFindsItWhereItWas) {
   }
 }
 
-TEST_F(Suggestion, WhereAPasswordWasTypedAsksForItWithoutShowingIt) {
+TEST_F(Suggestion, SuggestionPromptsForTypedPasswordWithoutEcho) {
   here_.config_set("requirepass", secret);
   const auto refused =
       run_tool({"break", "nightly", "--url", "unix://:" + secret_in_url + "@" + server_.socket_path()});
@@ -118,7 +118,7 @@ TEST_F(Suggestion, WhereAPasswordWasTypedAsksForItWithoutShowingIt) {
   EXPECT_EQ(shell.shown().find("s3cret"), std::string::npos) << shell.shown();
 }
 
-TEST_F(Suggestion, RepeatsTheOptionsThatHideVariables) {
+TEST_F(Suggestion, SuggestionRepeatsOptionsThatOverrideVariables) {
   const std::map<std::string, std::string> variables{{"REDLEASE_ACKS", "1"},
                                                      {"REDLEASE_ON_DISK", "1"},
                                                      {"REDLEASE_PASSWORD_FILE", "/absent"},
@@ -135,7 +135,7 @@ TEST_F(Suggestion, RepeatsTheOptionsThatHideVariables) {
   EXPECT_EQ(ran.out, "done\n") << refused.err;
 }
 
-TEST_F(Suggestion, ToMoveTheCommandOfRunBehindItsMarkRunsIt) {
+TEST_F(Suggestion, SuggestedRunWithDoubleDashRunsCommand) {
   const auto refused = run_tool(
       {"run", "night ly", "--ttl", "1m", "--prefix", "billing:", "sh", "-c", "echo \"$REDLEASE_KEY\" $0 $1", "a b"},
       {.url = server_.unix_url()});
@@ -146,7 +146,7 @@ TEST_F(Suggestion, ToMoveTheCommandOfRunBehindItsMarkRunsIt) {
   EXPECT_TRUE(here_.exists("billing:night ly:{billing:night ly}lease:meta"));
 }
 
-TEST(SuggestedServerShell, AlsoReachesAServerThatWantsACertificate) {
+TEST(SuggestedServerShell, SuggestedShellReachesServerRequiringCertificate) {
   const TempDir dir;
   const Identity identity(dir.path() + "/its own", {.name = "cache", .san = "DNS:cache.example"});
   const std::string port = std::to_string(free_port());
@@ -163,7 +163,7 @@ TEST(SuggestedServerShell, AlsoReachesAServerThatWantsACertificate) {
   EXPECT_TRUE(line.ends_with(" --sni cache.example")) << line;
 }
 
-TEST_F(Suggestion, ToAcceptWhatIsUnknownKeepsTheOtherOptionsOfDoctor) {
+TEST_F(Suggestion, SuggestedAcceptKeepsOtherDoctorOptions) {
   make_user(here_, "~*", lease_rules());
   const std::string url = url_as_limited(server_);
   // The warnings that a young server and a busy machine give, and a part of what this user may not ask.

@@ -10,13 +10,13 @@
 namespace redlease::cli {
 namespace {
 
-TEST(Text, ThatCanBeSeenStaysAsItIs) {
+TEST(Text, PrintableTextIsUnchanged) {
   for (const char* text : {"", "nightly", R"(a \ "b")", "über", "u\u0308ber", "日本語", "🚀", "עברית"}) {
     EXPECT_EQ(printable(text), text);
   }
 }
 
-TEST(Text, ThatCannotBeSeenOrControlsTheTerminalIsEscaped) {
+TEST(Text, InvisibleAndControlCharactersAreEscaped) {
   const std::vector<std::pair<std::string, std::string>> escaped{{"\x1b[31m", "\\x1b[31m"},
                                                                  {"a\nb\t", "a\\x0ab\\x09"},
                                                                  {"\x7f", "\\x7f"},
@@ -44,14 +44,14 @@ TEST(Text, ThatCannotBeSeenOrControlsTheTerminalIsEscaped) {
   for (const auto& [text, shown] : escaped) EXPECT_EQ(printable(text), shown);
 }
 
-TEST(Text, InJsonIsEscapedAndMeansTheSame) {
+TEST(Text, JsonEscapingPreservesText) {
   const nlohmann::json document{{"label", "ü \u202e\u2028\u009b\x7f\U000e0041\U0001f680 \n"}};
   const std::string shown = printable_json(document.dump(2));
   EXPECT_EQ(shown, "{\n  \"label\": \"ü \\u202e\\u2028\\u009b\\u007f\\udb40\\udc41\U0001f680 \\n\"\n}");
   EXPECT_EQ(nlohmann::json::parse(shown), document);
 }
 
-TEST(Text, IsMeasuredInColumnsAndNotInBytes) {
+TEST(Text, TextWidthCountsColumnsNotBytes) {
   EXPECT_EQ(columns_of("nightly"), 7U);
   EXPECT_EQ(columns_of("über"), 4U);
   EXPECT_EQ(columns_of("u\u0308ber"), 4U);
@@ -60,7 +60,7 @@ TEST(Text, IsMeasuredInColumnsAndNotInBytes) {
   EXPECT_EQ(columns_of("\xff\xe3"), 2U);
 }
 
-TEST(Text, IsCutBetweenCharacters) {
+TEST(Text, TextIsTruncatedAtCharacterBoundary) {
   EXPECT_EQ(fitted("nightly", 7), "nightly");
   EXPECT_EQ(fitted("nightly", 4), "nig…");
   EXPECT_EQ(fitted("日本語", 5), "日本…");
@@ -69,7 +69,7 @@ TEST(Text, IsCutBetweenCharacters) {
   EXPECT_EQ(fitted("nightly", 0), "");
 }
 
-TEST(Text, NamesAParticipantInOneForm) {
+TEST(Text, ParticipantNameHasOneFormat) {
   EXPECT_EQ(participant("vm:1", "backup"), "vm:1 (backup)");
   EXPECT_EQ(participant("vm:1", ""), "vm:1");
   EXPECT_EQ(participant("vm:1 backup of all"), "vm:1 (backup of all)");

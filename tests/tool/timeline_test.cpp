@@ -45,14 +45,14 @@ std::string summarize(const KeyTimeline& key) {
   return out.empty() ? out : out.substr(0, out.size() - 1);
 }
 
-class TimelineOf : public ::testing::Test {
+class TimelineSpans : public ::testing::Test {
  protected:
   void see(int at, const std::optional<LeaseInfo>& info) { builder_.see("k", Millis(at), info); }
   std::string ends(int length) const { return summarize(builder_.finish(Millis(length)).keys.at(0)); }
   TimelineBuilder builder_;
 };
 
-TEST_F(TimelineOf, AGrantBeginsWhenTheServerSaysAndEndsWhereItWasLastSeen) {
+TEST_F(TimelineSpans, AGrantBeginsWhenTheServerSaysAndEndsWhereItWasLastSeen) {
   see(0, LeaseInfo{});
   see(100, held("a:1", 7, 60));
   see(200, held("a:1", 7, 160));
@@ -60,13 +60,13 @@ TEST_F(TimelineOf, AGrantBeginsWhenTheServerSaysAndEndsWhereItWasLastSeen) {
   EXPECT_EQ(ends(1'000), "a:1[held 40-200 f7]");
 }
 
-TEST_F(TimelineOf, WhatWasThereBeforeAndWhatGoesOnIsMarkedSo) {
+TEST_F(TimelineSpans, SpansBeyondTraceStartOrEndAreMarked) {
   see(0, held("a:1", 7, 5'000));
   see(100, held("a:1", 7, 5'100));
   EXPECT_EQ(ends(130), "a:1[held 0+-130~ f7]");
 }
 
-TEST_F(TimelineOf, AHandOverHasNoGapAndEndsTheWait) {
+TEST_F(TimelineSpans, AHandOverHasNoGapAndEndsTheWait) {
   see(0, queued(held("a:1", 7, 0), {}));
   see(100, queued(held("a:1", 7, 100), {{"b:2 late", 30}}));
   see(200, queued(held("a:1", 7, 200), {{"b:2 late", 131}}));
@@ -76,20 +76,20 @@ TEST_F(TimelineOf, AHandOverHasNoGapAndEndsTheWait) {
   EXPECT_EQ(ends(400), "a:1[held 0-250 f7] b:2 late[waited 70-250, held 250-400~ f8]");
 }
 
-TEST_F(TimelineOf, WhatWasNotGivenBackInTimeExpired) {
+TEST_F(TimelineSpans, UnreleasedLeaseIsMarkedExpired) {
   see(0, held("a:1", 7, 0, 150));
   see(100, held("a:1", 7, 100, 50));
   see(200, free_after(7));
   EXPECT_EQ(ends(400), "a:1[held 0-150 f7 x]");
 }
 
-TEST_F(TimelineOf, AnExpiryIsSeenToBehindTheNextGrant) {
+TEST_F(TimelineSpans, ExpiryIsInferredAfterNextGrant) {
   see(0, held("a:1", 7, 0, 150));
   see(300, held("b:2", 8, 100));
   EXPECT_EQ(ends(400), "a:1[held 0-150 f7 x] b:2[held 200-400~ f8]");
 }
 
-TEST_F(TimelineOf, AGrantBetweenTwoLooksLeavesAMarkByItsFence) {
+TEST_F(TimelineSpans, GrantBetweenPollsIsDetectedByFence) {
   see(0, free_after(7));
   see(100, free_after(9));
   EXPECT_EQ(ends(200), "unseen 100");
@@ -98,7 +98,7 @@ TEST_F(TimelineOf, AGrantBetweenTwoLooksLeavesAMarkByItsFence) {
   EXPECT_EQ(ends(400), "a:1[held 150-200 f10] unseen 100 unseen 300");
 }
 
-TEST_F(TimelineOf, WhatStaysBusyForItsMinimumIsNotHeld) {
+TEST_F(TimelineSpans, MinHoldIsNotShownAsHeld) {
   const auto given_back = [](LeaseInfo info) {
     info.given_back = true;
     return info;
@@ -112,13 +112,13 @@ TEST_F(TimelineOf, WhatStaysBusyForItsMinimumIsNotHeld) {
   EXPECT_EQ(ends(600), "a:1[held 0-100 f7] b:2[held 350-450 f8] unseen 500");
 }
 
-TEST_F(TimelineOf, OneWhoDoesSeveralThingsAtOnceHasSeveralLanes) {
+TEST_F(TimelineSpans, OverlappingSpansOfParticipantGetSeparateRows) {
   see(0, queued(held("a:1", 7, 0), {{"a:1", 0}, {"a:1", 0}}));
   see(300, queued(held("a:1", 8, 100), {{"a:1", 300}}));
   EXPECT_EQ(ends(400), "a:1[waited 0-200, held 200-400~ f8] a:1[held 0-200 f7] a:1[waited 0-400~]");
 }
 
-TEST_F(TimelineOf, OneWhoGaveUpWaitedUntilLastSeen) {
+TEST_F(TimelineSpans, AbandonedWaitEndsWhenLastSeen) {
   see(0, queued(held("a:1", 7, 0), {{"b:2", 40}}));
   see(100, queued(held("a:1", 7, 100), {{"b:2", 140}}));
   see(200, held("a:1", 7, 200));
@@ -126,7 +126,7 @@ TEST_F(TimelineOf, OneWhoGaveUpWaitedUntilLastSeen) {
   EXPECT_EQ(ends(400), "b:2[waited 0+-100, waited 280-400~] a:1[held 0-400~ f7]");
 }
 
-TEST_F(TimelineOf, AServerThatIsSilentLeavesAGapAndTheSameFenceBridgesIt) {
+TEST_F(TimelineSpans, AServerThatIsSilentLeavesAGapAndTheSameFenceBridgesIt) {
   see(0, held("a:1", 7, 0));
   see(100, std::nullopt);
   see(200, std::nullopt);
@@ -135,7 +135,7 @@ TEST_F(TimelineOf, AServerThatIsSilentLeavesAGapAndTheSameFenceBridgesIt) {
   EXPECT_EQ(ends(500), "a:1[held 0-300~ f7] silent 0-300 silent 300-500");
 }
 
-TEST_F(TimelineOf, AForeignHolderHasNoFence) {
+TEST_F(TimelineSpans, AForeignHolderHasNoFence) {
   const LeaseInfo foreign = held_by_another(Millis(500));
   see(0, LeaseInfo{});
   see(100, foreign);
@@ -157,7 +157,7 @@ class TimelineSvg : public ::testing::Test {
   Caption caption_{"k at redis://host", "2026-03-01T12:00:00.000Z", Millis(100)};
 };
 
-TEST_F(TimelineSvg, ShowsHoldersWaitersFencesAndWhatIsNotKnown) {
+TEST_F(TimelineSvg, SvgShowsHoldersWaitersFencesAndGaps) {
   builder_.see("k", Millis(0), queued(held("a:1", 1234567890123456, 0, 900), {{"b:2", 0}}));
   builder_.see("k", Millis(900), held("b:2", 1234567890999999, 0));
   const std::string svg = drawn();
@@ -170,7 +170,7 @@ TEST_F(TimelineSvg, ShowsHoldersWaitersFencesAndWhatIsNotKnown) {
   EXPECT_EQ(svg, drawn());
 }
 
-TEST_F(TimelineSvg, TextOfOthersStaysText) {
+TEST_F(TimelineSvg, SvgEscapesUntrustedText) {
   auto info = held("a:1", 7, 0);
   info.label = "</text><script>&\"\x1b[31m\xff\xef\xbf\xbe";
   builder_.see("<k>&", Millis(0), info);
@@ -184,7 +184,7 @@ TEST_F(TimelineSvg, TextOfOthersStaysText) {
   EXPECT_EQ(count(svg, "<rect ") + count(svg, "<line "), count(svg, "/>") + count(svg, "</rect>"));
 }
 
-TEST_F(TimelineSvg, NothingAndNoTimeAtAllAreDrawnToo) {
+TEST_F(TimelineSvg, EmptyAndZeroLengthTimelinesAreDrawn) {
   EXPECT_NE(drawn().find("Nothing was held"), std::string::npos);
   builder_.see("k", Millis(0), LeaseInfo{});
   EXPECT_NE(drawn().find("free all the time"), std::string::npos);

@@ -41,7 +41,7 @@ class ToolTrace : public ::testing::Test {
   Client client_{server_.unix_url()};
 };
 
-TEST_F(ToolTrace, DrawsWhoHeldAndWhoWaited) {
+TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
   Lease mine = client_.try_acquire("nightly", {.ttl = Millis(600'000), .label = "first"}).lease().value();
   const std::string svg = file("out.svg");
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "10ms", "--output", svg, "--json"},
@@ -77,7 +77,7 @@ TEST_F(ToolTrace, DrawsWhoHeldAndWhoWaited) {
   EXPECT_EQ(files(), 1);
 }
 
-TEST_F(ToolTrace, FindsKeysByAPattern) {
+TEST_F(ToolTrace, TraceFindsKeysByPattern) {
   const Lease mine = client_.try_acquire("stock:7", {.ttl = Millis(600'000)}).lease().value();
   Tool trace({"trace", "--pattern", "stock:*", "--for", "4s", "--interval", "10ms"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
@@ -145,13 +145,13 @@ TEST_F(ToolTrace, AFullDiskIsAnErrorAndLeavesNoHalfFile) {
   EXPECT_EQ(files(), 1);
 }
 
-TEST_F(ToolTrace, APlaceThatCannotBeWrittenToIsToldBeforeTheWork) {
+TEST_F(ToolTrace, UnwritableOutputIsReportedBeforeTracing) {
   const auto result = run({"trace", "nightly", "--for", "1h", "--output", file("no/such/dir.svg")});
   EXPECT_EQ(result.exit, 1);
   EXPECT_NE(result.err.find("No such file"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolTrace, WritesThroughALinkAndKeepsTheMode) {
+TEST_F(ToolTrace, TraceWritesThroughLinkAndKeepsMode) {
   std::ofstream(file("real.svg")) << "old";
   ::chmod(file("real.svg").c_str(), 0640);
   std::filesystem::create_symlink("real.svg", file("link.svg"));
@@ -168,7 +168,7 @@ TEST_F(ToolTrace, WritesThroughALinkAndKeepsTheMode) {
   EXPECT_TRUE(std::filesystem::exists(file("to_come.svg")));
 }
 
-TEST_F(ToolTrace, TheSignalThatEndsItDoesNotCutTheDrawing) {
+TEST_F(ToolTrace, SignalDoesNotTruncateTraceOutput) {
   ASSERT_EQ(::mkfifo(file("out").c_str(), 0600), 0);
   const int reader = ::open(file("out").c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
   ASSERT_EQ(::fcntl(reader, F_SETPIPE_SZ, 4096), 4096);
@@ -188,7 +188,7 @@ TEST_F(ToolTrace, TheSignalThatEndsItDoesNotCutTheDrawing) {
   EXPECT_TRUE(drawing.ends_with("</svg>\n")) << drawing;
 }
 
-TEST_F(ToolTrace, KilledItLeavesWhatWasThereBefore) {
+TEST_F(ToolTrace, KilledTraceLeavesExistingFileIntact) {
   std::ofstream(file("out.svg")) << "what was there before";
   {
     const Tool tool({"trace", "nightly", "--output", file("out.svg")}, {.url = server_.unix_url()});
@@ -197,7 +197,7 @@ TEST_F(ToolTrace, KilledItLeavesWhatWasThereBefore) {
   EXPECT_EQ(content(file("out.svg")), "what was there before");
 }
 
-TEST_F(ToolTrace, WhatCannotWorkIsToldAtOnce) {
+TEST_F(ToolTrace, TraceFailsFastOnUnusableSetup) {
   EXPECT_EQ(run({"trace"}).exit, 64);
   EXPECT_EQ(run({"trace", "nightly", "--for", "25h"}).exit, 64);
   EXPECT_EQ(run({"trace", "nightly", "--interval", "1ms"}).exit, 64);

@@ -9,7 +9,7 @@
 namespace redlease {
 namespace {
 
-TEST(ToolUsage, WhatIsWrongWithTheCommandLineIsSaidInItsOwnWords) {
+TEST(ToolUsage, UsageErrorsNameTheSpecificMistake) {
   const std::string url = "redis://127.0.0.1:1";
   const std::vector<std::pair<std::vector<std::string>, std::string>> mistakes{
       {{"run", "nightly", "echo", "hi"},
@@ -81,7 +81,7 @@ TEST(ToolUsage, AnEmptyValueIsNotReplacedByTheNextWord) {
   }
 }
 
-TEST(ToolErrors, AreOneLineOfJsonWhateverIsWrong) {
+TEST(ToolErrors, EveryJsonErrorIsOneLine) {
   const std::map<std::string, std::string> invalid{{"REDLEASE_QUARANTINE", "60"}};
   const std::vector<std::pair<std::vector<std::string>, ToolSetup>> mistakes{
       {{"show", "nightly", "--json", "--quarantine", "60"}, {}},
@@ -100,7 +100,7 @@ TEST(ToolErrors, AreOneLineOfJsonWhateverIsWrong) {
   }
 }
 
-TEST(ToolErrors, WhatTheSystemRefusesIsToldInJsonToo) {
+TEST(ToolErrors, SystemErrorsAreReportedAsJson) {
   rlimit now{};
   ASSERT_EQ(::getrlimit(RLIMIT_STACK, &now), 0);
   if (now.rlim_max != RLIM_INFINITY) GTEST_SKIP() << "this user may not choose so large a stack";

@@ -36,7 +36,7 @@ class ToolWatch : public ::testing::Test {
   Client client_{server_.unix_url()};
 };
 
-TEST_F(ToolWatch, TellsALineForEachChange) {
+TEST_F(ToolWatch, WatchPrintsOneLinePerChange) {
   Lease first = acquired("nightly");
   const auto tool = watch();
   ASSERT_TRUE(says(*tool, "nightly held by ")) << tool->out() << tool->err();
@@ -84,7 +84,7 @@ TEST_F(ToolWatch, WithJsonEachLineIsADocument) {
   EXPECT_TRUE(all[2].at("holder").get<std::string>().ends_with(":" + std::to_string(::getpid())));
 }
 
-TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneAlsoWithNothingToSay) {
+TEST_F(ToolWatch, IdleWatchExitsQuietlyOnClosedPipe) {
   const auto result =
       run_tool({"watch", "--interval", "20ms"}, {.url = server_.unix_url(), .closed_output = true}, Millis(10'000));
   EXPECT_EQ(result.exit, 0);
@@ -96,7 +96,7 @@ TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneAlsoWithNothingToSay) {
   EXPECT_EQ(reported.err, "");
 }
 
-TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneWhileTheServerDoesNotAnswer) {
+TEST_F(ToolWatch, WatchExitsQuietlyOnClosedPipeWhileServerHangs) {
   const Lease mine = acquired("nightly");
   const std::string path = server_.dir() + "/reader";
   ASSERT_EQ(::mkfifo(path.c_str(), 0600), 0);
@@ -113,7 +113,7 @@ TEST_F(ToolWatch, EndsQuietlyWhenTheReaderHasGoneWhileTheServerDoesNotAnswer) {
   EXPECT_EQ(result.err, "");
 }
 
-TEST_F(ToolWatch, AServerThatGoesAwayIsToldOnceAndAskedAgain) {
+TEST_F(ToolWatch, WatchReportsOutageOnceAndRetries) {
   const Lease mine = acquired("nightly");
   const auto tool = watch();
   ASSERT_TRUE(says(*tool, "nightly held"));
@@ -127,7 +127,7 @@ TEST_F(ToolWatch, AServerThatGoesAwayIsToldOnceAndAskedAgain) {
   EXPECT_EQ(out.find("trying again"), out.rfind("trying again")) << out;
 }
 
-TEST_F(ToolWatch, WhatCannotWorkIsToldAtOnce) {
+TEST_F(ToolWatch, WatchFailsFastOnUnusableSetup) {
   EXPECT_EQ(run_tool({"watch"}, {.url = "unix:///nowhere/redis.sock"}).exit, 69);
   EXPECT_EQ(run_tool({"watch"}, {.url = "memory:"}).exit, 64);
   EXPECT_EQ(run_tool({"watch", "--interval", "1ms"}, {.url = server_.unix_url()}).exit, 64);
@@ -154,7 +154,7 @@ class ToolWatchTerminal : public ToolWatch {
   }
 };
 
-TEST_F(ToolWatchTerminal, RedrawsATableInPlaceAndPutsTheTerminalRight) {
+TEST_F(ToolWatchTerminal, WatchRedrawsInPlaceAndRestoresTerminal) {
   for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
     Lease mine = acquired("nightly");
     Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
@@ -170,7 +170,7 @@ TEST_F(ToolWatchTerminal, RedrawsATableInPlaceAndPutsTheTerminalRight) {
   }
 }
 
-TEST_F(ToolWatchTerminal, FollowsTheSizeOfTheTerminal) {
+TEST_F(ToolWatchTerminal, WatchFollowsTerminalSize) {
   std::vector<Lease> held;
   for (int i = 0; i < 30; ++i) held.push_back(acquired("a name of a lease that is rather long " + std::to_string(i)));
   Terminal terminal({"watch", "--interval", "60s"}, server_.unix_url(), 40, 120);
@@ -186,7 +186,7 @@ TEST_F(ToolWatchTerminal, FollowsTheSizeOfTheTerminal) {
   }
 }
 
-TEST_F(ToolWatchTerminal, TellsThatTheServerHasGoneAndGoesOnWhenItIsBack) {
+TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {
   const Lease mine = acquired("nightly");
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url(), 24, 200);
   ASSERT_TRUE(shows(terminal, "1 held"));
@@ -197,7 +197,7 @@ TEST_F(ToolWatchTerminal, TellsThatTheServerHasGoneAndGoesOnWhenItIsBack) {
 }
 
 // As in `ssh -t host redlease watch`. ToolRunTerminal has the test with a shell.
-TEST_F(ToolWatchTerminal, GoesOnAfterCtrlZIfNoShellCouldContinueIt) {
+TEST_F(ToolWatchTerminal, WatchIgnoresCtrlZWithoutJobControl) {
   const Lease mine = acquired("nightly");
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
   ASSERT_TRUE(shows(terminal, "1 held"));

@@ -37,7 +37,7 @@ void expect_talks(const std::string& url, const Listener& listener) {
   EXPECT_EQ(::recv(peer.get(), bytes, sizeof bytes, 0), 7);
 }
 
-TEST(Connect, ReachesIPv4) {
+TEST(Connect, ConnectReachesIPv4) {
   const Listener listener;
   expect_talks(listener.url(), listener);
 }
@@ -50,24 +50,24 @@ bool has_ipv6() {
          ::bind(socket.get(), reinterpret_cast<const sockaddr*>(&loopback.storage), loopback.size) == 0;
 }
 
-TEST(Connect, ReachesIPv6) {
+TEST(Connect, ConnectReachesIPv6) {
   if (!has_ipv6()) GTEST_SKIP() << "this machine has no ::1";
   const Listener listener(ip_address("::1", 0));
   expect_talks("redis://[::1]:" + std::to_string(listener.port()), listener);
 }
 
-TEST(Connect, ReachesANameWithOneAddressThatTakesIt) {
+TEST(Connect, ConnectReachesHostIfOneAddressAccepts) {
   const Listener listener;
   expect_talks("redis://localhost:" + std::to_string(listener.port()), listener);
 }
 
-TEST(Connect, ReachesUnixSockets) {
+TEST(Connect, ConnectReachesUnixSocket) {
   const TempDir dir;
   const Listener listener(unix_address(dir.path() + "/s.sock"));
   expect_talks("unix://" + dir.path() + "/s.sock", listener);
 }
 
-TEST(Connect, TellsAClosedPortAndThatNothingWasSent) {
+TEST(Connect, ClosedPortIsReportedWithNothingSent) {
   const ClosedPort closed;
   const Error error = connect_error(closed.url());
   EXPECT_EQ(error.code, Errc::connect_failed);
@@ -75,7 +75,7 @@ TEST(Connect, TellsAClosedPortAndThatNothingWasSent) {
                               "/0: Connection refused; nothing was sent. Is the server running there?");
 }
 
-TEST(Connect, TellsAMissingUnixSocket) {
+TEST(Connect, MissingUnixSocketIsReported) {
   const TempDir dir;
   const Error error = connect_error("unix://u:secret@" + dir.path() + "/none.sock");
   EXPECT_EQ(error.code, Errc::connect_failed);
@@ -92,7 +92,7 @@ TEST(Connect, ABlackHoleTimesOutAtTheDeadline) {
   });
 }
 
-TEST(Connect, AFullUnixBacklogTimesOutAtTheDeadlineAndIsPassedWhenItClears) {
+TEST(Connect, FullUnixBacklogTimesOutOrConnectsOnceCleared) {
   const TempDir dir;
   const BlackHole hole(unix_address(dir.path() + "/s.sock"));
   const std::string url = "unix://" + dir.path() + "/s.sock";
@@ -106,7 +106,7 @@ TEST(Connect, AFullUnixBacklogTimesOutAtTheDeadlineAndIsPassedWhenItClears) {
   EXPECT_TRUE(late.has_value());
 }
 
-TEST(Connect, AStopEndsItSoonAndBeforeItBegan) {
+TEST(Connect, StopCancelsConnectBeforeOrDuringAttempt) {
   const BlackHole hole;
   std::stop_source already;
   already.request_stop();
@@ -131,14 +131,14 @@ TEST(Connect, AStopEndsItSoonAndBeforeItBegan) {
   EXPECT_IN_TIME(minimum, 500ms);
 }
 
-TEST(Connect, ASignalEveryTwoMillisecondsNeitherShortensNorStretchesIt) {
+TEST(Connect, FrequentSignalsDoNotAlterConnectTimeout) {
   const BlackHole hole;
   const SignalStorm storm;
   expect_takes(100ms, 150ms,
                [&] { EXPECT_EQ(connect_error(hole.listener().url(), within(100ms)).code, Errc::timed_out); });
 }
 
-TEST(Dial, GivesANonBlockingSocketThatNoChildInheritsAndNagleDoesNotDelay) {
+TEST(Dial, SocketIsNonBlockingCloseOnExecAndNoDelay) {
   const Listener listener;
   std::error_code error;
   const auto stream = System::real().connect(listener.address(), error);

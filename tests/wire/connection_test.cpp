@@ -8,7 +8,7 @@ namespace {
 
 using ConnectionTest = SimulatedLink;
 
-TEST_F(ConnectionTest, EveryByteThatDidNotLeaveProvesNonExecution) {
+TEST_F(ConnectionTest, AnyUnsentByteProvesNonExecution) {
   for (std::size_t taken = 0; taken <= 9; ++taken) {
     FakePeer& peer = open_peer();
     peer.room = taken;
@@ -53,7 +53,7 @@ TEST_F(ConnectionTest, ShortWritesKeepBytesAndOffsetsExact) {
   EXPECT_EQ(calls[25]->failure(), not_executed(Errc::connection_closed));
 }
 
-TEST_F(ConnectionTest, SendsNothingBehindHalfACommand) {
+TEST_F(ConnectionTest, NothingIsSentAfterPartialCommand) {
   FakePeer& peer = open_peer();
   peer.room = 2;
   const Call& half = submit("aaaa", {.timeout = 1ms});
@@ -75,7 +75,7 @@ TEST_F(ConnectionTest, HalfWrittenRequestIsCompletedIfOthersFollow) {
   EXPECT_EQ(next.reply.text, "B");
 }
 
-TEST_F(ConnectionTest, ALateReplyNeverAnswersALaterQuestion) {
+TEST_F(ConnectionTest, LateReplyIsNeverMatchedToLaterRequest) {
   FakePeer& peer = open_peer();
   std::stop_source stop;
   const Call &late = submit("a", {.timeout = 1ms}), &stopped = submit("b", {.stop = stop.get_token()});
@@ -91,7 +91,7 @@ TEST_F(ConnectionTest, ALateReplyNeverAnswersALaterQuestion) {
   EXPECT_EQ(stopped.failure(), in_doubt(Errc::cancelled));
 }
 
-TEST_F(ConnectionTest, SettlesWhenTheOwedRepliesHaveCome) {
+TEST_F(ConnectionTest, ConnectionSettlesWhenPendingRepliesArrive) {
   FakePeer& peer = open_peer();
   submit("a", {.timeout = 1ms});
   advance(1s);
@@ -143,7 +143,7 @@ TEST_F(ConnectionTest, GarbageIsABadReplyAndTheEndOfTheConnection) {
   EXPECT_TRUE(peer.closed);
 }
 
-TEST_F(ConnectionTest, AReplyThatNobodyAskedForAnswersNothing) {
+TEST_F(ConnectionTest, UnsolicitedReplyMatchesNoRequest) {
   for (const std::string surplus : {"+surplus\r\n", "+sur"}) {
     FakePeer& peer = open_peer();
     const Call& call = submit("a");
@@ -153,7 +153,7 @@ TEST_F(ConnectionTest, AReplyThatNobodyAskedForAnswersNothing) {
   }
 }
 
-TEST_F(ConnectionTest, BytesThatAlwaysComeJustInTimeDoNotCarryACallPastItsLimit) {
+TEST_F(ConnectionTest, TricklingBytesDoNotExtendTimeout) {
   FakePeer& peer = open_peer();
   const Call& call = submit("a", {.timeout = 100us});
   peer.replies.assign(1'000, "+");
@@ -175,7 +175,7 @@ TEST_F(ConnectionTest, OutdatedAddressClosesTheConnection) {
   EXPECT_EQ(unsent.failure(), not_executed(Errc::connection_closed));
 }
 
-TEST(ServerClock, ItsGuessOfTheServersTimeIsNeverTooEarly) {
+TEST(ServerClock, ServerTimeEstimateIsNeverTooEarly) {
   ServerClock clock;
   const Deadline sent{1s};
   clock.on_sample(sent, sent + 30ms, 5'000'000);

@@ -8,7 +8,7 @@ using detail::CredentialSchedule;
 
 Deadline second(int count) { return Deadline(std::chrono::seconds(count)); }
 
-TEST(CredentialSchedule, RefreshesAfterTwoThirdsCountedFromTheStartOfTheCall) {
+TEST(CredentialSchedule, CredentialsRefreshAtTwoThirdsFromCallStart) {
   CredentialSchedule schedule;
   schedule.on_call(second(0));
   schedule.on_credentials(second(0), second(5), Millis(900'000), false);
@@ -23,7 +23,7 @@ TEST(CredentialSchedule, RefreshesAfterTwoThirdsCountedFromTheStartOfTheCall) {
   EXPECT_EQ(schedule.next_call(true), second(601));
 }
 
-TEST(CredentialSchedule, ReplacesAHungCallButNotWithoutBound) {
+TEST(CredentialSchedule, HungProviderCallsAreReplacedUpToALimit) {
   CredentialSchedule schedule;
   for (const int start : {0, 10, 20}) {
     schedule.on_call(second(start));

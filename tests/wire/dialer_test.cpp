@@ -43,7 +43,7 @@ class DialerTest : public SimulatedLoop {
   const FakePeer silent_{.room = 0}, refusing_{.connect_error = make_error_code(std::errc::connection_refused)};
 };
 
-TEST_F(DialerTest, IntroducesItselfInOneRoundTrip) {
+TEST_F(DialerTest, HandshakeTakesOneRoundTrip) {
   const Opened opened = open("redis://app:s3cret@h/7", "+OK\r\n+OK\r\n" + name_and_time_);
   ASSERT_TRUE(opened.has_value());
   std::string expected;
@@ -73,7 +73,7 @@ TEST_F(DialerTest, ARefusedSelectHasItsOwnError) {
   expect_error(open("redis://h/99", "-ERR out of range\r\n" + name_and_time_), Errc::unsupported, "SELECT 99");
 }
 
-TEST_F(DialerTest, AMissingPasswordIsToldAtTheIntroduction) {
+TEST_F(DialerTest, MissingPasswordIsReportedDuringHandshake) {
   expect_error(open("redis://h", "-NOAUTH log in\r\n-NOAUTH log in\r\n"), Errc::denied, "NOAUTH");
 }
 
@@ -88,13 +88,13 @@ TEST_F(DialerTest, AFullServerIsNotADeniedPassword) {
   }
 }
 
-TEST_F(DialerTest, GoesOnToTheNextAddressAndSharesTheTimeFairly) {
+TEST_F(DialerTest, DialerTriesNextAddressAndSplitsTimeoutFairly) {
   const Deadline begun = system_.time;
   EXPECT_TRUE(connect_to_any({silent_, refusing_, FakePeer{}}).has_value());
   EXPECT_EQ(std::chrono::floor<Millis>(system_.time - begun), 100ms);
 }
 
-TEST_F(DialerTest, SumsUpWhyEachAddressFailed) {
+TEST_F(DialerTest, DialErrorListsEachAddressFailure) {
   expect_error(connect_to_any({refusing_, refusing_}), Errc::connect_failed,
                "cannot connect to redis://example.org:6379/0: ::1: Connection refused; 127.0.0.1: Connection refused; "
                "nothing was sent. Is the server running there?");

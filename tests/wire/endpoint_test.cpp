@@ -26,7 +26,7 @@ std::string refusal(const std::string& url, auto parse) {
 
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
-TEST(Endpoint, ReadsWhatAUrlLeavesOutAsItsDefault) {
+TEST(Endpoint, OmittedUrlPartsGetDefaults) {
   const Endpoint e = parse_endpoint("redis://localhost");
   EXPECT_EQ(e.kind, Endpoint::Kind::tcp);
   EXPECT_EQ(e.host, "localhost");
@@ -37,7 +37,7 @@ TEST(Endpoint, ReadsWhatAUrlLeavesOutAsItsDefault) {
   EXPECT_EQ(e.display, "redis://localhost:6379/0");
 }
 
-TEST(Endpoint, ReadsEveryPart) {
+TEST(Endpoint, EveryUrlPartIsParsed) {
   const Endpoint e = parse_endpoint("rediss://al%69ce:p%40ss%3a%2F@[fe80::1%25eth0]:7000/12");
   EXPECT_EQ(e.kind, Endpoint::Kind::tls);
   EXPECT_EQ(e.host, "fe80::1%eth0");
@@ -48,7 +48,7 @@ TEST(Endpoint, ReadsEveryPart) {
   EXPECT_EQ(e.display, "rediss://[fe80::1%25eth0]:7000/12");
 }
 
-TEST(Endpoint, ReadsUserAndPasswordInAllTheirShapes) {
+TEST(Endpoint, UserAndPasswordAreParsedInAllForms) {
   struct Case {
     std::string url, user;
     std::optional<std::string> password;
@@ -68,14 +68,14 @@ TEST(Endpoint, ReadsUserAndPasswordInAllTheirShapes) {
   }
 }
 
-TEST(Endpoint, ReadsHostsAndPorts) {
+TEST(Endpoint, HostsAndPortsAreParsed) {
   EXPECT_EQ(parse_endpoint("redis://[::1]").display, "redis://[::1]:6379/0");
   EXPECT_EQ(parse_endpoint("redis://[::1]:1/3").display, "redis://[::1]:1/3");
   EXPECT_EQ(parse_endpoint("redis://10.0.0.1:65535/").display, "redis://10.0.0.1:65535/0");
   EXPECT_EQ(parse_endpoint("redis://my_host.example-1.org:6380").display, "redis://my_host.example-1.org:6380/0");
 }
 
-TEST(Endpoint, ReadsUnixSockets) {
+TEST(Endpoint, UnixSocketUrlsAreParsed) {
   const Endpoint e = parse_endpoint("unix://bob:secret@/tmp/a%20b@c.sock?db=7");
   EXPECT_EQ(e.kind, Endpoint::Kind::unix_socket);
   EXPECT_EQ(e.path, "/tmp/a b@c.sock");
@@ -88,7 +88,7 @@ TEST(Endpoint, ReadsUnixSockets) {
   EXPECT_EQ(parse_endpoint("unix://" + longest).path, longest);
 }
 
-TEST(Endpoint, ReadsSentinels) {
+TEST(Endpoint, SentinelUrlsAreParsed) {
   const Endpoint e = parse_endpoint(
       "rediss+sentinel://bob:secret@a,[::1]:7000/my%20name/"
       "3?sentinel_user=eve&sentinel_password=s%26cret&sentinel_tls=no");
@@ -108,7 +108,7 @@ TEST(Endpoint, ReadsSentinels) {
   EXPECT_EQ(parse_endpoint("redis+sentinel://h/mymaster").sentinels[0].password, std::nullopt);
 }
 
-TEST(Endpoint, ReadsNodesOfACluster) {
+TEST(Endpoint, ClusterUrlsAreParsed) {
   const Endpoint e = parse_endpoint("rediss+cluster://bob:s%2Cecret@a,[::1]:7000/0");
   EXPECT_EQ(e.kind, Endpoint::Kind::tls);
   EXPECT_EQ(e.user, "bob");
@@ -126,7 +126,7 @@ TEST(Endpoint, ReadsNodesOfACluster) {
   EXPECT_TRUE(e.sentinels.empty());
 }
 
-TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
+TEST(Endpoint, InvalidUrlsAreRejectedWithReason) {
   struct Case {
     std::string url, says;
   };
@@ -215,7 +215,7 @@ TEST(Endpoint, RefusesEverythingElseAndSaysWhatIsWrong) {
   }
 }
 
-TEST(Quorum, RefusesWhatIsNoServerOfItsOwnAndSaysWhichOne) {
+TEST(Quorum, QuorumRejectsAndNamesNonIndependentServer) {
   struct Case {
     std::string url, says;
   };
@@ -233,7 +233,7 @@ TEST(Quorum, RefusesWhatIsNoServerOfItsOwnAndSaysWhichOne) {
   }
 }
 
-TEST(Endpoint, FilledInByHandIsNamedByItsStore) {
+TEST(Endpoint, HandBuiltEndpointIsNamedByItsStore) {
   const auto at = [](const std::string& host) {
     Endpoint e;
     e.host = host;
@@ -253,7 +253,7 @@ TEST(Endpoint, FilledInByHandIsNamedByItsStore) {
   EXPECT_THROW(QuorumStore({at("a"), at("b"), several}), std::invalid_argument);
 }
 
-TEST(Endpoint, NeverShowsUserOrPasswordWhateverIsWrongAroundThem) {
+TEST(Endpoint, UrlErrorsNeverShowCredentials) {
   const std::string user = "Us3rN";
   for (const std::string password :
        {"S3cret", "S3c/ret", "S3c?ret", "S3c?S3cret=1", "S3c:ret", "S3c@ret", "S3c%ret", "S3c#ret", "S3c&ret",

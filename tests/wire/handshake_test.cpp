@@ -48,7 +48,7 @@ std::string all(std::initializer_list<std::string_view> parts) {
 
 const Error closed{Errc::connection_closed, "closed"};
 
-TEST(Handshake, SendsAllInOneWriteAndEndsBehindTheLastAnswer) {
+TEST(Handshake, HandshakeIsOneWriteAndEndsAfterLastReply) {
   const Endpoint to = server();
   Handshake handshake(to);
   EXPECT_EQ(next(handshake, 4), all({auth, select_3, name, ask_time}));
@@ -58,7 +58,7 @@ TEST(Handshake, SendsAllInOneWriteAndEndsBehindTheLastAnswer) {
   EXPECT_FALSE(handshake.refusal());
 }
 
-TEST(Handshake, OneByOneEachWaitsForTheAnswerBefore) {
+TEST(Handshake, SequentialHandshakeWaitsForEachReply) {
   const Endpoint to = server();
   Handshake handshake(to, false, Handshake::Pace::one_by_one);
   for (const std::string_view each : {ping, auth, select_3, name, ask_time}) {
@@ -68,13 +68,13 @@ TEST(Handshake, OneByOneEachWaitsForTheAnswerBefore) {
   EXPECT_EQ(next(handshake, 0), "");
 }
 
-TEST(Handshake, PlainLeavesOutWhatIsOptional) {
+TEST(Handshake, PlainHandshakeOmitsOptionalCommands) {
   const Endpoint to = server();
   Handshake handshake(to, true);
   EXPECT_EQ(next(handshake, 3), all({ping, auth, select_3}));
 }
 
-TEST(Handshake, ARefusedLoginOrDatabaseEndsItAndARefusedNameOrTimeDoesNot) {
+TEST(Handshake, RefusedAuthOrSelectIsFatalButNameOrTimeIsNot) {
   const Endpoint to = server();
   for (std::size_t refused = 0; refused < 4; ++refused) {
     Handshake handshake(to);
@@ -85,7 +85,7 @@ TEST(Handshake, ARefusedLoginOrDatabaseEndsItAndARefusedNameOrTimeDoesNot) {
   }
 }
 
-TEST(Handshake, WhereNobodyAnswersAnythingButErrAPingTellsWhetherAnybodyIsLetIn) {
+TEST(Handshake, HandshakeSendsOnePingIfAllRepliesAreErrors) {
   const Endpoint to = server("redis://h");
   Handshake handshake(to);
   (void)next(handshake, 2);
@@ -96,7 +96,7 @@ TEST(Handshake, WhereNobodyAnswersAnythingButErrAPingTellsWhetherAnybodyIsLetIn)
   EXPECT_EQ(next(handshake, 0), "") << "one is enough";
 }
 
-TEST(Handshake, ACloseIsBlamedOnACommandOnlyWhereOneWentAtATime) {
+TEST(Handshake, CloseIsBlamedOnCommandOnlyInSequentialHandshake) {
   const Endpoint to = server();
   const std::vector<std::string_view> steps{ping, auth, select_3, name, ask_time};
   for (std::size_t end = 0; end < steps.size(); ++end) {

@@ -17,7 +17,7 @@ extern "C" redisReader* redisReaderCreateWithFunctions(redisReplyObjectFunctions
 namespace redlease::inline v0 {
 namespace {
 
-TEST(OtherHiredis, IsNoticedWhenAClientIsMade) {
+TEST(OtherHiredis, HiredisMismatchIsDetectedAtClientConstruction) {
   for (const char* url : {"redis://127.0.0.1:1", "quorum:redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3",
                           "redis+sentinel://127.0.0.1:1/name", "redis+cluster://127.0.0.1:1"}) {
     try {

@@ -45,20 +45,20 @@ std::string nested(int depth) {
 
 }  // namespace
 
-TEST(AppendCommand, WritesAnArrayOfBulkStrings) {
+TEST(AppendCommand, CommandIsEncodedAsArrayOfBulkStrings) {
   std::string frame;
   append_command(frame, {"SET", "k", std::string_view("a\0b", 3), ""});
   EXPECT_EQ(frame, std::string("*4\r\n$3\r\nSET\r\n$1\r\nk\r\n$3\r\na\0b\r\n$0\r\n\r\n", 35));
 }
 
-TEST(AppendCommand, AppendsSoThatCommandsCanBePipelined) {
+TEST(AppendCommand, CommandsAreAppendedForPipelining) {
   std::string frame;
   append_command(frame, {"A"});
   append_command(frame, {"B"});
   EXPECT_EQ(frame, "*1\r\n$1\r\nA\r\n*1\r\n$1\r\nB\r\n");
 }
 
-TEST(ReplyReader, ReadsEveryKindInWhateverPiecesItComes) {
+TEST(ReplyReader, ReaderParsesEveryTypeFromAnyFragments) {
   const std::string bytes =
       "+OK\r\n-ERR "
       "no\r\n:-7\r\n$-1\r\n*-1\r\n$0\r\n\r\n$5\r\na\r\nbc\r\n*3\r\n:1\r\n$2\r\nxy\r\n*2\r\n$-1\r\n:2\r\n*0\r\n";
@@ -73,14 +73,14 @@ TEST(ReplyReader, AReplyLeavesNothingOfTheOneBefore) {
             "[1 2 3 ]\n[nil 9 ]\n4\n'x'\nneeds more");
 }
 
-TEST(ReplyReader, RefusesAHugeHeaderAtOnce) {
+TEST(ReplyReader, ReaderRejectsHugeHeaderImmediately) {
   ReplyReader reader;
   reader.feed("*2000000000\r\n");
   EXPECT_EQ(reader.next(), State::broken);
   EXPECT_FALSE(reader.last_error().empty());
 }
 
-TEST(ReplyReader, CountsTheElementsOfNestedArraysTogether) {
+TEST(ReplyReader, NestedArraysShareElementLimit) {
   std::string bytes = "*2\r\n*4000\r\n";
   for (int i = 0; i < 4000; ++i) bytes += ":1\r\n";
   EXPECT_EQ(read_all(bytes + "*94\r\n", 4096), "needs more");  // 2 + 4000 + 94 = 4096
@@ -97,7 +97,7 @@ TEST(ReplyReader, TheBoundOfElementsIsPerReply) {
   EXPECT_EQ(std::count(seen.begin(), seen.end(), '\n'), 3);
 }
 
-TEST(ReplyReader, RefusesMoreThanAMebibyte) {
+TEST(ReplyReader, ReaderRejectsReplyOverOneMebibyte) {
   ReplyReader reader;
   reader.feed("$2000000\r\n");
   EXPECT_EQ(reader.next(), State::needs_more);
@@ -118,13 +118,13 @@ TEST(ReplyReader, ManySmallRepliesAreNotOneLargeOne) {
   }
 }
 
-TEST(ReplyReader, RefusesDeepNesting) {
+TEST(ReplyReader, ReaderRejectsDeepNesting) {
   EXPECT_NE(read_all(nested(7), 4), "broken");
   EXPECT_EQ(read_all(nested(9), 4), "broken");
   EXPECT_EQ(read_all(nested(5000), 4096), "broken");
 }
 
-TEST(ReplyReader, RefusesGarbageAndStaysBroken) {
+TEST(ReplyReader, ReaderRejectsGarbageAndStaysBroken) {
   for (const char* bytes : {"HTTP/1.1 400 Bad Request\r\n", "?\r\n", "\r\n", ":12x\r\n", "$-2\r\n\r\n", "*x\r\n",
                             "_\r\n", ",1.5\r\n", "#t\r\n", ">1\r\n:1\r\n", "%1\r\n:1\r\n:2\r\n"}) {
     ReplyReader reader;
@@ -135,7 +135,7 @@ TEST(ReplyReader, RefusesGarbageAndStaysBroken) {
   }
 }
 
-TEST(Reply, TheFirstWordOfAnErrorDecides) {
+TEST(Reply, ErrorIsIdentifiedByFirstWord) {
   ReplyReader reader;
   reader.feed("-NOSCRIPT whatever it says\r\n-BUSY\r\n");
   ASSERT_EQ(reader.next(), State::ready);

@@ -8,14 +8,14 @@ namespace {
 
 using namespace std::chrono_literals;
 
-TEST(RoundTrip, IsUnknownUntilOneWasSeen) {
+TEST(RoundTrip, RoundTripIsUnknownUntilFirstSample) {
   RoundTrip trip;
   EXPECT_EQ(trip.known(), 0ns);
   trip.record(60ms);
   EXPECT_EQ(trip.known(), 60ms);
 }
 
-TEST(RoundTrip, IsTheShortestOfLateWhateverTheMachineAddsNowAndThen) {
+TEST(RoundTrip, RoundTripIsRecentMinimumDespiteJitter) {
   RoundTrip trip;
   for (const auto took : {900ms, 61ms, 60ms}) trip.record(took);
   EXPECT_EQ(trip.known(), 60ms);
@@ -25,7 +25,7 @@ TEST(RoundTrip, IsTheShortestOfLateWhateverTheMachineAddsNowAndThen) {
   EXPECT_EQ(trip.known(), 62ms);
 }
 
-TEST(RoundTrip, FollowsALinkThatHasBecomeSlower) {
+TEST(RoundTrip, RoundTripAdaptsToSlowerLink) {
   RoundTrip trip;
   trip.record(1ms);
   for (int i = 0; i < 16; ++i) trip.record(60ms);

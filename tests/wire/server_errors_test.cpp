@@ -7,7 +7,7 @@
 using namespace redlease;
 using namespace redlease::detail;
 
-TEST(ServerErrors, TheFirstWordDecidesWhateverTheTextSays) {
+TEST(ServerErrors, ErrorIsClassifiedByFirstWordOnly) {
   struct Case {
     const char* word;
     Errc code;
@@ -58,7 +58,7 @@ TEST(ServerErrors, AdviceNamesTheRulesThatADeniedUserLacks) {
   EXPECT_EQ(advice(Errc::server_error, "ERR x"), "");
 }
 
-TEST(ServerErrors, EveryStateThatMayPassHasAdvice) {
+TEST(ServerErrors, EveryTransientErrorHasAdvice) {
   for (const std::string word : {"LOADING", "READONLY", "OOM", "NOREPLICAS", "MASTERDOWN", "CLUSTERDOWN", "MISCONF",
                                  "BUSY", "TRYAGAIN", "NOAUTH", "WRONGPASS", "DENIED"}) {
     EXPECT_NE(advice(classify(word).code, word + " foo"), "") << word;
@@ -69,7 +69,7 @@ TEST(ServerErrors, EveryStateThatMayPassHasAdvice) {
   EXPECT_NE(busy.find("Wait"), busy.npos) << busy;
 }
 
-TEST(ServerErrors, ACommandThatIsRenamedIsNotAMissingRight) {
+TEST(ServerErrors, RenamedCommandIsNotAPermissionError) {
   const std::string outside = "ERR unknown command 'TIME'";
   EXPECT_EQ(classify(outside).code, Errc::unsupported);
   EXPECT_EQ(classify(outside).proof, Proof::not_executed);

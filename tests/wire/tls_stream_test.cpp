@@ -98,7 +98,7 @@ TEST_F(TlsStreamTest, ShortWritesAndReadsCarryManyRecords) {
   EXPECT_TRUE(all == much);
 }
 
-TEST_F(TlsStreamTest, IsQuietThroughSessionTicketsAndKeyUpdates) {
+TEST_F(TlsStreamTest, StreamStaysQuietThroughTicketsAndKeyUpdates) {
   ASSERT_TRUE(eventually([&] { return server_.handshakes() == 1; })) << "the tickets have left then";
   EXPECT_EQ(stream_->receive(buffer_).status, Transfer::Status::would_block);
   ASSERT_EQ(stream_->send("UPDATE").bytes, 6U);

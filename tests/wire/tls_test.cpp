@@ -49,7 +49,7 @@ class Tls : public testing::Test {
 
 bool has(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
-TEST_F(Tls, TalksInBothVersionsAndTakesTheUrlsAddressForTheName) {
+TEST_F(Tls, BothTlsVersionsWorkAndVerifyUrlAddress) {
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ""});
     const auto connection = connected(endpoint(server.url()));
@@ -59,7 +59,7 @@ TEST_F(Tls, TalksInBothVersionsAndTakesTheUrlsAddressForTheName) {
   }
 }
 
-TEST_F(Tls, AsksForTheHostByNameOrForTheOneGiven) {
+TEST_F(Tls, SniUsesHostOrConfiguredName) {
   const TlsServer server(good_);
   EXPECT_NE(connected(endpoint(server.url("localhost"))), nullptr);
   EXPECT_TRUE(eventually([&] { return server.name_asked_for() == "localhost"; }));
@@ -72,7 +72,7 @@ TEST_F(Tls, AsksForTheHostByNameOrForTheOneGiven) {
   EXPECT_TRUE(eventually([&] { return elsewhere.name_asked_for() == "redis.example.org"; }));
 }
 
-TEST_F(Tls, RefusesAnAuthorityItDoesNotKnow) {
+TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
   const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = "", .authority = true});
   const TlsServer server(good_);
   Endpoint e = endpoint(server.url());
@@ -89,7 +89,7 @@ TEST_F(Tls, RefusesAnAuthorityItDoesNotKnow) {
   EXPECT_NE(connected(e), nullptr);
 }
 
-TEST_F(Tls, RefusesACertificateForAnotherName) {
+TEST_F(Tls, CertificateForAnotherNameIsRejected) {
   const Identity other(dir_.path() + "/other", {.name = "127.0.0.1", .san = "DNS:redis.example.org"}, &ca_);
   const TlsServer server(other);
   std::string says = refusal(endpoint(server.url()));
@@ -98,7 +98,7 @@ TEST_F(Tls, RefusesACertificateForAnotherName) {
   EXPECT_TRUE(has(says, "ostname mismatch") && has(says, "does not name 'localhost'")) << says;
 }
 
-TEST_F(Tls, RefusesAnExpiredCertificate) {
+TEST_F(Tls, ExpiredCertificateIsRejected) {
   const Identity old(dir_.path() + "/old", {.name = "old", .san = "IP:127.0.0.1", .valid_days = -1}, &ca_);
   const TlsServer server(old);
   const std::string says = refusal(endpoint(server.url()));
@@ -106,7 +106,7 @@ TEST_F(Tls, RefusesAnExpiredCertificate) {
   EXPECT_FALSE(has(says, "ca_file")) << "another authority would not help: " << says;
 }
 
-TEST_F(Tls, ShowsAClientCertificateWhereOneIsRequired) {
+TEST_F(Tls, ClientCertificateIsSentIfRequired) {
   const Identity client(dir_.path() + "/client", {.name = "client", .san = ""}, &ca_);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ca_.cert_file});
@@ -119,7 +119,7 @@ TEST_F(Tls, ShowsAClientCertificateWhereOneIsRequired) {
   }
 }
 
-TEST_F(Tls, TellsThatAClientCertificateIsMissing) {
+TEST_F(Tls, MissingClientCertificateIsReported) {
   const TlsServer old(good_, {.version = TLS1_2_VERSION, .client_ca = ca_.cert_file});
   const std::string says = refusal(endpoint(old.url()));
   EXPECT_TRUE(has(says, "handshake failed") && has(says, "alert")) << says;
@@ -134,7 +134,7 @@ TEST_F(Tls, TellsThatAClientCertificateIsMissing) {
   EXPECT_EQ(::ERR_peek_error(), 0UL);
 }
 
-TEST_F(Tls, NamesTheFileThatItCannotUse) {
+TEST_F(Tls, UnusableTlsFileIsNamed) {
   const TlsServer server(good_);
   const std::string none = dir_.path() + "/none.pem";
   Endpoint e = endpoint(server.url());
@@ -159,7 +159,7 @@ TEST_F(Tls, NamesTheFileThatItCannotUse) {
   EXPECT_TRUE(has(says, "'" + e.tls.key_file + "'") && has(says, "unencrypted")) << says;
 }
 
-TEST_F(Tls, TellsAServerThatSpeaksNoTls) {
+TEST_F(Tls, ServerWithoutTlsIsReported) {
   const Listener listener;
   const std::string url = "rediss://127.0.0.1:" + std::to_string(listener.port());
   for (const std::string_view reply : {"-ERR unknown command\r\n", ""}) {
@@ -175,7 +175,7 @@ TEST_F(Tls, TellsAServerThatSpeaksNoTls) {
   }
 }
 
-TEST_F(Tls, AHandshakeThatNobodyAnswersEndsAtTheDeadlineOrAtAStop) {
+TEST_F(Tls, StalledHandshakeEndsAtDeadlineOrStop) {
   const Listener listener;
   const Endpoint silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
   expect_takes(100ms, 150ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
@@ -191,7 +191,7 @@ TEST_F(Tls, AHandshakeThatNobodyAnswersEndsAtTheDeadlineOrAtAStop) {
   EXPECT_EQ(result.error().code, Errc::cancelled);
 }
 
-TEST_F(Tls, FailsButDoesNotCrashInAStaticThatOutlivesOpenSsl) {
+TEST_F(Tls, TlsFailsWithoutCrashAfterOpenSslCleanup) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto use_it_too_late = [this] {
     auto server = std::make_unique<TlsServer>(good_);

@@ -74,13 +74,13 @@ class Dns : public ::testing::Test {
   Client client{fmt::format("redis://{}:{}", name, server.port())};
 };
 
-TEST_F(Dns, LateAnswerServesALaterAttempt) {
+TEST_F(Dns, LateDnsReplyServesLaterAttempt) {
   name_server.set({.delay = 2s});
   const AcquireResult result = client.acquire("job", {.wait = 15s, .op_timeout = 500ms});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_F(Dns, LateAnswerServesSentinelDiscovery) {
+TEST_F(Dns, LateDnsReplyServesSentinelDiscovery) {
   const LoneSentinel sentinel(server);
   name_server.set({.delay = 2'500ms});
   EXPECT_EQ(Client(sentinels(sentinel)).acquire("job", {.wait = 15s}).outcome(), AcquireOutcome::acquired);
@@ -101,7 +101,7 @@ TEST_F(Dns, LastAddressServesWhileTheNameServerHangs) {
   EXPECT_TRUE(acquires_at(client, server, 4s));
 }
 
-TEST_F(Dns, NewConnectionFollowsAChangedAnswer) {
+TEST_F(Dns, NewConnectionFollowsChangedDnsRecord) {
   const RedisServer moved({at("127.0.0.2", server)});
   ASSERT_TRUE(acquires_at(client, server));
   name_server.set({.addresses = {"127.0.0.2"}, .delay = 100ms});
