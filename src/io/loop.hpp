@@ -95,6 +95,7 @@ class Loop {
   // The latest reading of the clock, from this turn of the loop.
   Deadline cached_now() const noexcept { return now_; }
   bool expired(const Limits& limits) noexcept { return limits.stop.stop_requested() || now() >= limits.deadline; }
+  std::uint64_t random() noexcept { return random_(); }
   LeaseClock::duration random_below(LeaseClock::duration max) noexcept;
   Task<void> sleep_until(Deadline);
   Task<void> sleep_until(Deadline, const Limits&);

@@ -61,6 +61,8 @@ AcquireResult Wait::run() try {
 
 Task<Acquisition> Wait::wait() {
   Waiter waiter(backend_.loop(), spec_.request(), token_, doubt_);
+  const auto withdraw_later = [this] { LeaseMaker::clean_up(spec_, token_, doubt_.refused_after); };
+  waiter.withdraw_later = withdraw_later;
   const bool subscribed = backend_.attach(waiter);
   if (backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
   WaitPlan plan({.start = begun_,
@@ -70,7 +72,7 @@ Task<Acquisition> Wait::wait() {
                  .drift = spec_.core->drift,
                  .queue = backend_.has_queue(),
                  .subscribed = subscribed,
-                 .seed = std::hash<std::string_view>{}(token_.str())});
+                 .seed = backend_.loop().random()});
 
   bool done = false;
   while (!done && !stop_.stop_requested()) {

@@ -49,8 +49,13 @@ Task<Released> Backend::withdraw(std::string_view key, std::string_view token, D
 
 Task<WaitReply> Backend::request(Waiter& waiter, QueueMode, Millis, const Limits& limits) {
   if (waiter.in_doubt) {
-    Released withdrawn = co_await withdraw(waiter.request.key, waiter.request.token, waiter.doubt, limits);
+    const ReleaseRequest withdrawal{waiter.request.key, waiter.request.token, ReleaseKind::withdraw, {}, {},
+                                    &waiter.doubt};
+    const Deadline sent = loop_.now();
+    Released withdrawn = co_await release(withdrawal, limits);
     if (!nothing_left(withdrawn.outcome)) co_return WaitReply{Doubtful{waiter.doubt, std::move(withdrawn.error)}};
+    const bool may_still_run = withdrawn.outcome == ReleaseOutcome::not_held && sent < waiter.doubt.refused_after;
+    if (may_still_run) co_await loop_.on_caller(waiter.withdraw_later);
     waiter.doubt = {};
   }
   // A withdrawal of the former token may still be on its way, and would end the next grant.

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 
+#include "../base/function_ref.hpp"
 #include "../io/signal.hpp"
 #include "../plan/queue_position.hpp"
 #include "../wire/round_trip.hpp"
@@ -41,7 +42,8 @@ struct Waiter {
   AcquireRequest request;
   OwnerToken& token;  // without a queue, each request has a new one
   Doubt& doubt;
-  Signal wakeup;  // the mailbox may have something
+  FunctionRef<void()> withdraw_later;  // leaves `token` and `doubt` to the Renewer. Call it without the lock
+  Signal wakeup;                       // the mailbox may have something
 
   RoundTrip round_trip;
   std::int64_t arrival{0};    // in the queue, by the server's clock

@@ -129,9 +129,8 @@ Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream
     Endpoint target = endpoint;
     target.credential_cache.reset();  // the thread may outlive the Client, and the provider must not
     start_thread("redlease-tls", [loaded, target] { loaded->fulfil([&] { return load_session(target); }); }).detach();
-  } catch (const std::system_error& error) {
-    co_return failure(Errc::connect_failed, endpoint,
-                      fmt::format("no thread to load certificates on ({})", error.what()));
+  } catch (const std::system_error&) {
+    loaded->fulfil([&] { return load_session(endpoint); });  // a delay is better than no connection
   }
   auto session = co_await loaded->get(loop, limits);
   if (!session) {

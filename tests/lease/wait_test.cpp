@@ -273,5 +273,27 @@ TEST_P(BlockingAcquire, AWaitThatAllWaitersShareGivesEachItsTurn) {
   EXPECT_EQ(turns, 6);
 }
 
+// Its first request gets no reply and may be executed at any later time.
+class StoreWithOneLostRequest final : public SpyStore {
+ public:
+  using SpyStore::SpyStore;
+  Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
+    if (!lost_token.empty()) return SpyStore::acquire(request, limits);
+    lost_token = request.token;
+    return Doubtful{{Deadline::max()}, {Errc::unknown_outcome, "no reply"}};
+  }
+  std::string lost_token;
+};
+
+TEST(CustomStoreWait, WaiterGoesOnWithANewTokenWhileTheOldOneIsInDoubt) {
+  const auto store = std::make_shared<StoreWithOneLostRequest>(std::make_shared<MemoryStore>());
+  Client client(store);
+  EXPECT_EQ(client.acquire("job", {.wait = 10s}).outcome(), AcquireOutcome::acquired);
+
+  const AcquireRequest late{.key = "job", .token = store->lost_token, .ttl = 60s};
+  ASSERT_TRUE(std::holds_alternative<Granted>(store->acquire(late, {})));
+  EXPECT_TRUE(eventually([&] { return !client.inspect("job").value().held; }));
+}
+
 }  // namespace
 }  // namespace redlease

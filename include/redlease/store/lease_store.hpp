@@ -39,8 +39,7 @@ struct Granted {
 /// The requests for one token that got no reply. The Client withdraws them with LeaseStore::release.
 struct Doubt {
   /// From this time on the store refuses them, if it has not executed them yet. Until then a withdrawal may overtake
-  /// them, so it is repeated afterwards. The default means that none can still be executed. Avoid Deadline::max()
-  /// (unknown): a wait sends no new request until this time has passed or a withdrawal has found the lease.
+  /// them, so it is repeated afterwards. The default means that none can still be executed. Deadline::max(): unknown.
   Deadline refused_after{Deadline::min()};
 
   /// The connection of the latest ones; 0: none. This member and the following are for the built-in stores.
