@@ -4,7 +4,6 @@
 set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
-  "(^|/)Long[A-Z][A-Za-z]*\\."
   "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
   "^ManyLeases\\." "WhileAllCoresAreBusy$" "^Lifetime\\.Thousands" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")

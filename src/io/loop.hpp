@@ -28,11 +28,11 @@ struct FlushTag;
 // A descriptor that a Loop polls.
 class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
  public:
+  virtual ~Pollable() { unwatch(); }
   Loop& loop() const noexcept { return loop_; }
 
  protected:
   explicit Pollable(Loop& loop) noexcept : loop_(loop) {}
-  ~Pollable() { unwatch(); }
 
   void watch(int descriptor, short events) noexcept;
   void unwatch() noexcept;

@@ -65,17 +65,15 @@ class Connection final : public Pollable {
  public:
   class Handler {
    public:
+    virtual ~Handler() = default;
     // Replies have arrived, output was written, or the connection has closed. May destroy it.
     virtual void on_progress() noexcept = 0;
     virtual void on_message(const Connection&, std::string_view channel, std::string_view message) = 0;
-
-   protected:
-    ~Handler() = default;
   };
 
   // `server`: for messages.
   Connection(Loop&, std::unique_ptr<Stream>, std::string server);
-  ~Connection();
+  ~Connection() override;
 
   const std::string& server() const noexcept { return server_; }
   ConnectionState& state() noexcept { return state_; }

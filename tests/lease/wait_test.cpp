@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "promise_support.hpp"
+#include "redlease/store/memory_store.hpp"
 #include "service/listener.hpp"
 #include "support/in_time.hpp"
 #include "support/monitor.hpp"
