@@ -118,7 +118,6 @@ target_sources(redlease PRIVATE
   src/store/backend.cpp
   src/store/blocking.cpp
   src/store/cluster/cluster_router.cpp
-  src/store/cluster/cluster_store.cpp
   src/store/cluster/cluster_topology.cpp
   src/store/cluster/membership.cpp
   src/store/cluster/slot_refresher.cpp
@@ -132,7 +131,6 @@ target_sources(redlease PRIVATE
   src/store/quorum/fan_out.cpp
   src/store/quorum/fenced_round.cpp
   src/store/quorum/local_queues.cpp
-  src/store/quorum/merged_info.cpp
   src/store/quorum/quorum_acquire.cpp
   src/store/quorum/quorum_backend.cpp
   src/store/quorum/quorum_commands.cpp
@@ -148,11 +146,11 @@ target_sources(redlease PRIVATE
   src/store/redis/execute.cpp
   src/store/redis/redis_backend.cpp
   src/store/redis/redis_queue.cpp
-  src/store/redis/redis_store.cpp
   src/store/redis/replica_acks.cpp
   src/store/redis/replies.cpp
   src/store/redis/script_reply.cpp
   src/store/redis/subscriber.cpp
+  src/store/redis_store.cpp
   src/store/server_store.cpp
   src/wire/connect.cpp
   src/wire/connection.cpp

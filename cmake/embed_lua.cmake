@@ -20,8 +20,6 @@ set(header "#pragma once
 
 namespace redlease::inline v0::detail::lua {
 ")
-list(LENGTH scripts count)
-string(APPEND header "\ninline constexpr unsigned script_count = ${count};\n")
 foreach(script ${scripts})
   get_filename_component(name ${script} NAME_WE)
   file(READ ${script} text)

@@ -93,11 +93,11 @@ orphans 'withdrawing: "not held" is not final before refused_after' \
   's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter simulations
 orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
   's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal simulations
-orphans 'withdrawing: the pauses between withdrawals grow' \
-  's/min_backoff \* (1 << .*, max_backoff/min_backoff, max_backoff/' BackoffAfterFailureGrowsFrom50MsTo5S
-orphans 'withdrawing: the pauses between withdrawals are no longer than 5 s' \
-  's/return std::min<LeaseClock::duration>(\(min_backoff .*\), max_backoff);/return \1;/' \
-  BackoffAfterFailureGrowsFrom50MsTo5S
+mutant 'withdrawing: the pauses between withdrawals grow' src/plan/orphans.hpp \
+  's/entry.backoff.next();/{}/' Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
+mutant 'withdrawing: the pauses between withdrawals are no longer than 5 s' src/plan/orphans.hpp \
+  's/{min_backoff, max_backoff}/{min_backoff, 2 * max_backoff}/' \
+  Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
 orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 already' \
   's/if (all_.size() >= max_entries)/if (false)/' TheOldestOrphanIsRemovedIfThereAreTooMany
 

@@ -12,6 +12,7 @@ class Backoff {
   constexpr Backoff(LeaseClock::duration min, LeaseClock::duration max) noexcept : min_(min), max_(max), next_(min) {}
 
   LeaseClock::duration next() noexcept { return std::exchange(next_, std::min(2 * next_, max_)); }
+  LeaseClock::duration peek() const noexcept { return next_; }
   void reset() noexcept { next_ = min_; }
 
  private:

@@ -31,9 +31,6 @@ class Fifo {
   void pop_front() noexcept {
     if (++first_ == items_.size()) clear();
   }
-  void pop_back(std::size_t count) noexcept {
-    items_.erase(items_.end() - static_cast<std::ptrdiff_t>(count), items_.end());
-  }
   void clear() noexcept {
     items_.clear();
     first_ = 0;

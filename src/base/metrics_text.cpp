@@ -7,9 +7,12 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
 #include "redlease/metrics.hpp"
+#include "url.hpp"
 
 namespace redlease::inline v0 {
+using namespace detail;
 
 namespace {
 
@@ -25,83 +28,52 @@ class Exposition {
   template <class Value>
   void single(std::string_view name, std::string_view type, std::string_view help, Value value) {
     family(name, type, help);
-    sample({name, alone_}, value);
+    sample(value, "{}{}", name, alone_);
   }
 
   using Labelled = std::pair<std::string_view, std::uint64_t>;
   void counters(std::string_view name, std::string_view help, std::string_view label,
                 std::initializer_list<Labelled> all) {
     family(name, "counter", help);
-    for (const auto& [value, n] : all) sample({name, "{", first_, label, "=\"", value, "\"}"}, n);
+    for (const auto& [value, n] : all) sample(n, R"({}{{{}{}="{}"}})", name, first_, label, value);
   }
 
   void connects(std::string_view name, std::string_view help, const std::vector<ServerConnects>& servers) {
     family(name, "counter", help);
     for (const ServerConnects& each : servers) {
-      const std::string server = plain(each.server);
-      sample({name, "{", first_, "server=\"", server, R"(",outcome="ok"})"}, each.connected);
-      sample({name, "{", first_, "server=\"", server, R"(",outcome="failed"})"}, each.failed);
+      // One byte that Prometheus refuses would cost the whole text. URLs write such bytes as %XX.
+      const std::string server = percent_encoded(each.server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~");
+      sample(each.connected, R"({}{{{}server="{}",outcome="ok"}})", name, first_, server);
+      sample(each.failed, R"({}{{{}server="{}",outcome="failed"}})", name, first_, server);
     }
   }
 
   void histogram(std::string_view name, std::string_view help, const DurationHistogram& all) {
     family(name, "histogram", help);
-    for (const auto& bucket : all.buckets) {
-      add({"redlease_", name, "_bucket{", first_, "le=\""});
-      add(bucket.le);
-      add({"\"} "});
-      add(bucket.count);
-      add({"\n"});
-    }
-    sample({name, "_bucket{", first_, "le=\"+Inf\"}"}, all.count);
-    sample({name, "_sum", alone_}, all.sum);
-    sample({name, "_count", alone_}, all.count);
+    for (const auto& bucket : all.buckets)
+      sample(bucket.count, R"({}_bucket{{{}le="{}"}})", name, first_, number(bucket.le));
+    sample(all.count, R"({}_bucket{{{}le="+Inf"}})", name, first_);
+    sample(all.sum, "{}_sum{}", name, alone_);
+    sample(all.count, "{}_count{}", name, alone_);
   }
 
   std::string text() && { return std::move(text_); }
 
  private:
-  using Parts = std::initializer_list<std::string_view>;
-
-  // One byte that Prometheus refuses would cost the whole text. URLs write such bytes as %XX.
-  static std::string plain(std::string_view server) {
-    std::string text;
-    for (const char c : server) {
-      if (c > ' ' && c < '\x7f' && c != '"' && c != '\\') {
-        text += c;
-        continue;
-      }
-      constexpr std::string_view digits = "0123456789ABCDEF";
-      const auto byte = static_cast<unsigned char>(c);
-      text.append({'%', digits[byte / 16], digits[byte % 16]});
-    }
-    return text;
-  }
-
   void family(std::string_view name, std::string_view type, std::string_view help) {
-    add({"# HELP redlease_", name, " ", help, "\n# TYPE redlease_", name, " ", type, "\n"});
+    text_ += fmt::format("# HELP redlease_{0} {1}\n# TYPE redlease_{0} {2}\n", name, help, type);
   }
-  template <class Value>
-  void sample(Parts what, Value value) {
-    add({"redlease_"});
-    add(what);
-    add({" "});
-    add(value);
-    add({"\n"});
+  template <class Value, class... Args>
+  void sample(Value value, fmt::format_string<Args...> series, Args&&... args) {
+    text_ += fmt::format("redlease_{} {}\n", fmt::format(series, std::forward<Args>(args)...), number(value));
   }
 
-  void add(Parts parts) {
-    for (const auto part : parts) text_ += part;
-  }
-  // Uses std::to_chars, since streams and std::to_string depend on the locale.
-  void add(std::uint64_t n) {
-    std::array<char, 24> digits{};
-    text_.append(digits.begin(), std::to_chars(digits.begin(), digits.end(), n).ptr);
-  }
-  void add(std::chrono::nanoseconds d) {
+  static std::uint64_t number(std::uint64_t n) { return n; }
+  // Seconds in the shortest fixed notation, which fmt does not offer.
+  static std::string number(std::chrono::nanoseconds d) {
     std::array<char, 40> digits{};
     const double seconds = std::chrono::duration<double>(d).count();
-    text_.append(digits.begin(), std::to_chars(digits.begin(), digits.end(), seconds, std::chars_format::fixed).ptr);
+    return {digits.begin(), std::to_chars(digits.begin(), digits.end(), seconds, std::chars_format::fixed).ptr};
   }
 
   std::string first_, alone_;  // the labels, before others and without any

@@ -12,13 +12,14 @@ template <class T>
 T& process_wide() {
   struct Instance {
     std::uint64_t generation;
+    const Instance* inherited;  // stays reachable, so that leak checkers do not report it
     T value{};
   };
   static constinit std::atomic<Instance*> current{nullptr};
   const std::uint64_t now = fork_generation();
   Instance* known = current.load();
   if (known != nullptr && known->generation == now) return known->value;
-  auto* made = new Instance{now};
+  auto* made = new Instance{now, known};
   if (current.compare_exchange_strong(known, made)) return made->value;
   delete made;
   return known->value;

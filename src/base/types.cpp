@@ -1,8 +1,6 @@
 #include "redlease/types.hpp"
 
 #include <array>
-#include <atomic>
-#include <memory>
 #include <span>
 #include <stdexcept>
 #include <system_error>
@@ -10,8 +8,8 @@
 
 #include <fmt/format.h>
 #include "../os/entropy.hpp"
-#include "../os/fork.hpp"
 #include "helper_names.hpp"
+#include "process_wide.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -23,26 +21,10 @@ void randomize(std::span<unsigned char> bytes) {
     throw std::system_error(error, "no owner token could be made: getentropy");
 }
 
-using ClientId = std::array<unsigned char, 8>;
-
-struct Identity {
-  std::uint64_t generation;
-  ClientId id;
-  const Identity* parents;  // never freed, since another thread may be reading it
+struct ClientId {
+  ClientId() { randomize(bytes); }
+  std::array<unsigned char, 8> bytes{};
 };
-
-constinit std::atomic<const Identity*> identity{nullptr};
-
-// No mutex and no function-local static: a fork could leave either locked in the child for ever.
-const ClientId& client_id() {
-  const std::uint64_t generation = fork_generation();
-  const Identity* seen = identity.load(std::memory_order_acquire);
-  if (seen != nullptr && seen->generation == generation) return seen->id;
-  auto fresh = std::make_unique<Identity>(Identity{generation, {}, seen});
-  randomize(fresh->id);
-  if (identity.compare_exchange_strong(seen, fresh.get(), std::memory_order_acq_rel)) return fresh.release()->id;
-  return seen->id;
-}
 
 char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
   constexpr std::string_view digits = "0123456789abcdef";
@@ -80,8 +62,8 @@ OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
 OwnerToken OwnerToken::generate() {
   std::array<unsigned char, 16> nonce;
   randomize(nonce);
-  std::string value(2 * (sizeof(ClientId) + nonce.size()) + 1, '.');
-  put_hex(put_hex(value.data(), client_id()) + 1, nonce);
+  std::string value(2 * (sizeof(ClientId::bytes) + nonce.size()) + 1, '.');
+  put_hex(put_hex(value.data(), process_wide<ClientId>().bytes) + 1, nonce);
   return OwnerToken(std::move(value));
 }
 

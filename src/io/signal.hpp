@@ -37,7 +37,6 @@ class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
   void set() noexcept;
   // The same from any thread, whatever locks it holds.
   void post() noexcept;
-  void reset() noexcept { set_ = false; }
 
   // co_await returns whether the flag was set, and resets it. Even after the deadline, the loop first reads the replies
   // that have arrived.

@@ -1,4 +1,3 @@
-#include <chrono>
 #include <string>
 #include <utility>
 
@@ -72,12 +71,7 @@ AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& toke
 
 void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, Deadline refused_after,
                           std::string_view queue_entry) noexcept {
-  if (refused_after == Deadline::min()) return;
-  try {
-    (void)spec.core->renewer.get().withdraw(spec.orphan(token, refused_after, queue_entry));
-  } catch (...) {
-    // Out of memory: the lease stays on the server until its ttl ends.
-  }
+  if (refused_after != Deadline::min()) spec.withdraw_later(token, spec.min_hold, refused_after, queue_entry);
 }
 
 // The process was paused between the request and its reply, or the reply took too long.

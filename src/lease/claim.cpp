@@ -83,14 +83,12 @@ void Claim::State::orphan() noexcept {
   if (!doubt) return;
   try {
     Backend& backend = spec.core->backend();
-    {
-      const std::scoped_lock lock(backend.loop());
-      backend.post_withdrawal(spec.request(token.str()), *doubt);
-    }
-    (void)spec.core->renewer.get().withdraw(spec.orphan(token, doubt->refused_after, doubt->queue_entry));
+    const std::scoped_lock lock(backend.loop());
+    backend.post_withdrawal(spec.request(token.str()), *doubt);
   } catch (...) {
-    // Out of memory: the lease stays on the server until its ttl ends.
+    // Out of memory: the Renewer may still succeed.
   }
+  spec.withdraw_later(token, spec.min_hold, doubt->refused_after, doubt->queue_entry);
 }
 
 const OwnerToken& Claim::token() const noexcept { return state_->token; }

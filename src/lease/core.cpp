@@ -55,16 +55,17 @@ LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, co
   if (full != k.str()) prefixed = std::make_shared<const std::string>(std::move(full));
 }
 
-Orphan LeaseContext::orphan(const OwnerToken& token, Millis min_hold, Deadline refused_after,
-                            std::string_view queue_entry) const {
+void LeaseContext::withdraw_later(const OwnerToken& token, Millis min_hold, Deadline refused_after,
+                                  std::string_view queue_entry, std::optional<Millis> release_hold) const noexcept {
   const Deadline now = LeaseClock::now();
   const Deadline from = refused_after == Deadline::max() ? now : std::max(now, refused_after);
-  return {full_key(),
-          token.str(),
-          op_timeout,
-          refused_after,
-          deadline_after(from, std::max<Millis>(ttl, min_hold)),
-          std::string(queue_entry)};
+  const Deadline over = deadline_after(from, std::max<Millis>(ttl, min_hold));
+  try {
+    core->renewer.get().withdraw(
+        {full_key(), token.str(), op_timeout, refused_after, over, std::string(queue_entry), release_hold});
+  } catch (...) {
+    // Out of memory: the lease stays on the server until its ttl ends.
+  }
 }
 
 AcquireRequest AcquireSpec::request(std::string_view token) const {

@@ -100,10 +100,10 @@ struct LeaseContext {
 
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
   bool in_forked_child() const noexcept { return generation != fork_generation(); }
-  // What may be left of this token on the server. It lasts there for the ttl or min_hold, whichever is longer, from now
-  // or from refused_after. `queue_entry`: see Doubt. No caller has held this lease, so it is withdrawn at once.
-  Orphan orphan(const OwnerToken&, Millis min_hold, Deadline refused_after = Deadline::min(),
-                std::string_view queue_entry = {}) const;
+  // Withdraws in the background what may be left of this token on the server. It lasts there for the ttl or min_hold,
+  // whichever is longer, from now or from refused_after. `queue_entry`: see Doubt. `release_hold`: Orphan::min_hold.
+  void withdraw_later(const OwnerToken&, Millis min_hold, Deadline refused_after, std::string_view queue_entry,
+                      std::optional<Millis> release_hold = {}) const noexcept;
 };
 
 // A request for one lease: the part that stays the same in every try.
@@ -119,9 +119,6 @@ struct AcquireSpec : LeaseContext {
         min_hold(options.min_hold.value_or(Millis(0))) {}
 
   AcquireRequest request(std::string_view token = {}) const;
-  Orphan orphan(const OwnerToken& token, Deadline refused_after, std::string_view queue_entry) const {
-    return LeaseContext::orphan(token, min_hold, refused_after, queue_entry);
-  }
 };
 
 // A held lease whose deadline has passed is lost, but its phase stays `held`: see Lease::State::loss.
@@ -179,7 +176,6 @@ struct Lease::State {
   void remember(Error) noexcept;
   void explain(std::string_view why) noexcept;
   const Error* last_error() const noexcept { return error().code ? &error() : nullptr; }
-  void orphan(Deadline refused_after, std::string_view queue_entry, std::optional<Millis> release_hold) noexcept;
 };
 
 struct Claim::State {

@@ -1,6 +1,5 @@
 #include "redlease/lease_guard.hpp"
 
-#include <algorithm>
 #include <functional>
 #include <string>
 #include <utility>

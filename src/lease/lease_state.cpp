@@ -70,18 +70,6 @@ void Lease::State::explain(std::string_view why) noexcept {
   }
 }
 
-// The lease may still be on the server: withdraws it in the background.
-void Lease::State::orphan(Deadline refused_after, std::string_view queue_entry,
-                          std::optional<Millis> release_hold) noexcept {
-  try {
-    Orphan left = context.orphan(token, min_hold, refused_after, queue_entry);
-    left.min_hold = release_hold;
-    (void)core().renewer.get().withdraw(std::move(left));
-  } catch (...) {
-    // Out of memory: the lease stays on the server until its ttl ends.
-  }
-}
-
 const Error& Lease::State::error() const noexcept {
   if (unexplained) return immortal<OutOfMemory>();
   return aside ? aside->error : immortal<Error>();
@@ -230,9 +218,9 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
     // A grant that arrives after the release covers no work, so min_hold does not apply to it.
     if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
     if (late_comers) {
-      orphan(aside->refused_after, aside->queue_entry, release_hold);
+      context.withdraw_later(token, min_hold, aside->refused_after, aside->queue_entry, release_hold);
     } else {
-      orphan(Deadline::min(), {}, release_hold);
+      context.withdraw_later(token, min_hold, Deadline::min(), {}, release_hold);
     }
   }
   remember(std::move(released.error));

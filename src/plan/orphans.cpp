@@ -36,7 +36,7 @@ std::optional<Orphan> Orphans::on_gone(std::uint64_t ticket, std::uint32_t numbe
   const bool spent = entry->first_refused != 0 && number >= entry->first_refused;
   if (spent || (released && refused_after == Deadline::max())) return remove(*entry);
   // Not final: the withdrawal may have overtaken the request, or undone only one of several.
-  const Deadline again = deadline_after(now, backoff(*entry));
+  const Deadline again = deadline_after(now, entry->backoff.peek());
   entry->next = refused_after == Deadline::max() ? again : std::max(again, refused_after);
   plan();
   return std::nullopt;
@@ -45,7 +45,7 @@ std::optional<Orphan> Orphans::on_gone(std::uint64_t ticket, std::uint32_t numbe
 void Orphans::on_failed(std::uint64_t ticket, Deadline now) noexcept {
   Entry* entry = find(ticket);
   if (entry == nullptr) return;
-  entry->next = deadline_after(now, backoff(*entry));
+  entry->next = deadline_after(now, entry->backoff.peek());
   plan();
 }
 
@@ -57,10 +57,6 @@ std::vector<Orphan> Orphans::over(Deadline now) {
   }
   plan();  // also if none was over: next_over_ may have been too early
   return over;
-}
-
-LeaseClock::duration Orphans::backoff(const Entry& entry) noexcept {
-  return std::min<LeaseClock::duration>(min_backoff * (1 << std::min(entry.tries, 8U)) / 2, max_backoff);
 }
 
 Orphans::Entry* Orphans::find(std::uint64_t ticket) noexcept {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "../base/backoff.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/types.hpp"
 
@@ -54,9 +55,9 @@ class Orphans {
     for (Entry& entry : all_) {
       if (entry.next > now) continue;
       send(entry.ticket, entry.orphan, entry.tries + 1);
-      ++entry.tries;
+      if (++entry.tries > 1) entry.backoff.next();
       if (entry.first_refused == 0 && now >= entry.orphan.refused_after) entry.first_refused = entry.tries;
-      entry.next = deadline_after(now, entry.orphan.op_timeout + backoff(entry));
+      entry.next = deadline_after(now, entry.orphan.op_timeout + entry.backoff.peek());
     }
     plan();
   }
@@ -73,13 +74,13 @@ class Orphans {
     std::uint64_t ticket;
     Deadline next;
     std::uint32_t tries{0}, first_refused{0};  // first_refused: the first try after refused_after
+    Backoff backoff{min_backoff, max_backoff};
   };
-  static LeaseClock::duration backoff(const Entry&) noexcept;
   Entry* find(std::uint64_t ticket) noexcept;
   Orphan remove(Entry&);
   void plan() noexcept;
 
-  std::deque<Entry> all_;  // sorted by ticket; one round may add thousands
+  std::deque<Entry> all_;  // sorted by ticket; one step may add thousands
   Deadline next_{Deadline::max()}, next_over_{Deadline::max()};
   std::uint64_t last_ticket_{0};
 };

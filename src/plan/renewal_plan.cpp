@@ -45,8 +45,6 @@ std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
   return ++number_;
 }
 
-void RenewalPlan::gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
-
 void RenewalPlan::lost() noexcept {
   if (ended_) return;
   ended_ = true;

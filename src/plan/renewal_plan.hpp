@@ -65,7 +65,7 @@ class RenewalPlan {
 
   /// A renewal is sent now. Returns its number, which the on_ functions take.
   std::uint32_t sent(Deadline now) noexcept;
-  void gave_up(Deadline now) noexcept;
+  void gave_up(Deadline now) noexcept { (void)on_failed(number_, now); }
   void asked() noexcept { asked_ = true; }
   void lost() noexcept;
   /// The lease was released, or need not be kept any more.

@@ -1,7 +1,6 @@
 #include "wait_plan.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 namespace redlease::inline v0::detail {

@@ -20,7 +20,7 @@ class Notice {
   Notice() noexcept = default;
   explicit Notice(std::function<void(LossCause)> on_lost) : on_lost_(std::move(on_lost)) {}
 
-  // The next four functions need the Renewer's mutex.
+  // The next four functions need the renewal loop's lock.
   bool has_on_lost() const noexcept { return static_cast<bool>(on_lost_); }
   bool has_stop() const noexcept { return stop_.stop_possible(); }
   // Throws std::bad_alloc. `stopped`: the work was asked to stop before there was a token, so the first token is

@@ -13,7 +13,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis linger{1'000};          // without work, before the thread ends
+constexpr Millis linger{1'000};          // without work, before the task ends
 constexpr Millis longest_wait{1'000};    // the kernel's timers stop while the machine is suspended; leases run on
 constexpr Millis fake_clock_step{5};     // a test's clock wakes no thread, so it is polled
 constexpr Millis until_next_thread{20};  // if none could be started for the program's functions
@@ -95,20 +95,19 @@ std::stop_token Renewer::stop_token(RenewalEntry& entry) noexcept {
   return token;
 }
 
-bool Renewer::withdraw(Orphan orphan) noexcept {
+void Renewer::withdraw(Orphan orphan) noexcept {
   Outbox out;
   try {
     const std::scoped_lock lock(loop_);
-    if (closed_) return false;
+    if (closed_) return;
     start();
     max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
     adopt(std::move(orphan), loop_.cached_now(), out);
     wakeup_->post();
   } catch (...) {
-    return false;
+    return;
   }
   call_here(out);
-  return true;
 }
 
 bool Renewer::notice(RenewalEntry& entry) noexcept {
@@ -185,7 +184,7 @@ Task<void> Renewer::run() {
   Deadline until = loop_.now();
   do {
     co_await wakeup.wait(until);
-    // All losses were handed to the Notifier in the last round.
+    // All losses were handed to the Notifier in the last step.
     if (pending_notices_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
       notifier_.stand_by(false);
     if (const auto late = loop_.now() - until; late > stall) notify(outbox_, &Observer::stalled, {}, {.elapsed = late});

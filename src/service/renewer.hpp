@@ -52,8 +52,8 @@ class Renewer {
   // The same for a holder that only looks: it signals nothing.
   void settle() noexcept { const std::scoped_lock lock(loop_); }
 
-  // Withdraws the orphan in the background. False if that is not possible.
-  bool withdraw(Orphan) noexcept;
+  // Withdraws the orphan in the background, unless the Renewer is closed or out of memory.
+  void withdraw(Orphan) noexcept;
   // Whether withdraw() still takes something: the Client is there.
   bool open() noexcept;
 
@@ -70,7 +70,7 @@ class Renewer {
   // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or a reply (no
   // node).
   enum class Where : std::uint8_t { timers, due, in_flight };
-  // What a round reads for each node. Slots lie close together; the leases themselves are far apart.
+  // What a step reads for each node. Slots lie close together; the leases themselves are far apart.
   struct Slot {
     RenewalEntry* entry{nullptr};
     Deadline alarm{Deadline::max()};  // time of the only valid node; if in flight: of the next signal

@@ -157,7 +157,7 @@ void Renewer::schedule(const RenewalEntry& entry) {
   if (at < Deadline::max()) push(timers_, {at, entry.slot, slot.generation});
 }
 
-// If memory is short, the next round schedules all leases again.
+// If memory is short, the next step schedules all leases again.
 void Renewer::push(TimerHeap& heap, const TimerHeap::Node& node) noexcept {
   try {
     heap.push(node);

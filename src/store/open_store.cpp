@@ -37,20 +37,19 @@ std::shared_ptr<LeaseStore> open_store(std::string_view url, const ClientOptions
     return MemoryStore::shared(name, options.fence_retention);
   }
   const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
+  const auto configure = [&](Endpoint& server) {
+    server.client_name = options.name;
+    server.tls = options.tls;
+    server.credential_cache = credentials;
+  };
   if (is_quorum(url)) {
     std::vector<Endpoint> servers = parse_quorum(url);
-    for (Endpoint& server : servers) {
-      server.client_name = options.name;
-      server.tls = options.tls;
-      server.credential_cache = credentials;
-    }
+    for (Endpoint& server : servers) configure(server);
     return std::make_shared<QuorumStore>(std::move(servers), options.quarantine, options.max_connections,
                                          options.observer, clock, options.fence_retention);
   }
   Endpoint endpoint = parse_endpoint(url);
-  endpoint.client_name = options.name;
-  endpoint.tls = options.tls;
-  endpoint.credential_cache = credentials;
+  configure(endpoint);
   for (Endpoint& sentinel : endpoint.sentinels) {
     sentinel.tls = options.tls;
     // Sentinels have users of their own, and most have none: they would refuse the primary's login.

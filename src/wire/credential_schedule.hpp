@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "../base/backoff.hpp"
 #include "redlease/clock.hpp"
 
 namespace redlease::inline v0::detail {
@@ -18,7 +19,9 @@ class CredentialSchedule {
   // When the next call is due. `urgent`: a connection waits for it.
   Deadline next_call(bool urgent) const noexcept {
     if (calls_ == max_calls) return Deadline::max();
-    const Deadline due = urgent ? deadline_after(ended_, std::min(backoff_, max_urgent_backoff)) : refresh_at_;
+    const Deadline due =
+        urgent ? deadline_after(ended_, std::min<LeaseClock::duration>(backoff_.peek(), max_urgent_backoff))
+               : refresh_at_;
     return pending_since_ ? std::max(due, deadline_after(*pending_since_, hung_after)) : due;
   }
   // The start of the latest call, until any call returns.
@@ -40,22 +43,26 @@ class CredentialSchedule {
 
   void on_failure(Deadline now) noexcept {
     on_return(now, true);
-    refresh_at_ = std::max(refresh_at_, deadline_after(now, backoff_));
+    refresh_at_ = std::max(refresh_at_, deadline_after(now, backoff_.peek()));
   }
 
-  void on_login() noexcept { backoff_ = min_backoff; }
+  void on_login() noexcept { backoff_.reset(); }
 
  private:
   void on_return(Deadline now, bool back_off) noexcept {
     --calls_;
     pending_since_.reset();
     ended_ = now;
-    backoff_ = back_off ? std::min(backoff_ * 2, max_backoff) : min_backoff;
+    if (back_off) {
+      backoff_.next();
+    } else {
+      backoff_.reset();
+    }
   }
 
   int calls_{0};
   std::optional<Deadline> pending_since_;
-  Millis backoff_{min_backoff};
+  Backoff backoff_{min_backoff, max_backoff};
   Deadline ended_{};
   Deadline expires_at_{Deadline::min()};
   Deadline refresh_at_{Deadline::max()};

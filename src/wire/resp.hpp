@@ -14,38 +14,56 @@ struct redisReader;
 
 namespace redlease::inline v0::detail {
 
-/// One reply of a server (RESP2).
+// One reply of a server (RESP2).
 struct Reply {
   enum class Kind : std::uint8_t { nil, integer, text, status, error, array };
   Kind kind{Kind::nil};
   long long integer{0};
-  std::string text;          ///< for text, status and error; may hold any bytes
-  std::vector<Reply> items;  ///< for array; may be longer than the array: see elements
-  std::size_t elements{0};   ///< for array: how many of `items` are valid
+  std::string text;          // for text, status and error; may hold any bytes
+  std::vector<Reply> items;  // for array; may be longer than the array: see elements
+  std::size_t elements{0};   // for array: how many of `items` are valid
 
   bool is_error() const noexcept { return kind == Kind::error; }
-  /// The first word of an error: "NOSCRIPT", "ERR". The code decides by this word alone, since the texts differ between
-  /// servers.
+  // The first word of an error: "NOSCRIPT", "ERR". The code decides by this word alone, since the texts differ between
+  // servers.
   std::string_view first_word() const noexcept { return std::string_view(text).substr(0, text.find(' ')); }
+  // For an array of names and values in turn: the value of `name`, or empty.
+  std::string_view field(std::string_view name) const noexcept {
+    for (std::size_t i = 0; kind == Kind::array && i + 1 < elements; i += 2) {
+      if (items[i].text == name) return items[i + 1].text;
+    }
+    return {};
+  }
 };
 
-/// Appends one command, `words` and then `more`, to `frame`. hiredis' formatter allocates a new frame for every
-/// command; this function reuses the caller's buffer, so that a renewal allocates nothing.
+// The value of a line "name:value" of INFO; empty if there is none.
+inline std::string_view info_field(std::string_view info, std::string_view name) noexcept {
+  for (std::size_t at = info.find(name); at != info.npos; at = info.find(name, at + 1)) {
+    const bool whole = (at == 0 || info[at - 1] == '\n') && info.substr(at + name.size()).starts_with(':');
+    if (!whole) continue;
+    const std::string_view value = info.substr(at + name.size() + 1);
+    return value.substr(0, value.find_first_of("\r\n"));
+  }
+  return {};
+}
+
+// Appends one command, `words` and then `more`, to `frame`. hiredis' formatter allocates a new frame for every
+// command; this function reuses the caller's buffer, so that a renewal allocates nothing.
 REDLEASE_EXPORT void append_command(std::string& frame, std::span<const std::string_view> words,
                                     std::span<const std::string_view> more = {});
 inline void append_command(std::string& frame, std::initializer_list<std::string_view> words) {
   append_command(frame, std::span(words.begin(), words.size()));
 }
 
-/// Parses bytes into replies with hiredis' reader. Reuses its memory from reply to reply. Not thread-safe.
-///
-/// Refuses replies that no correct server sends, before it allocates memory for them: more than max_elements in a
-/// reply, more than max_bytes, nesting deeper than max_depth, and RESP3 types, which we never ask for.
+// Parses bytes into replies with hiredis' reader. Reuses its memory from reply to reply. Not thread-safe.
+//
+// Refuses replies that no correct server sends, before it allocates memory for them: more than max_elements in a
+// reply, more than max_bytes, nesting deeper than max_depth, and RESP3 types, which we never ask for.
 class ReplyReader {
  public:
   static constexpr std::size_t max_elements = 4'096, max_bytes = std::size_t{1} << 20, max_depth = 8;
 
-  /// Throws std::runtime_error if the hiredis that is linked does not fit the headers that redlease was compiled with.
+  // Throws std::runtime_error if the hiredis that is linked does not fit the headers that redlease was compiled with.
   ReplyReader();
   ReplyReader(const ReplyReader&) = delete;
   ReplyReader& operator=(const ReplyReader&) = delete;
@@ -53,27 +71,27 @@ class ReplyReader {
 
   enum class State : std::uint8_t { needs_more, ready, broken };
 
-  /// Adds received bytes, in pieces of any size. The reader cannot be used again after feed() or next() has thrown
-  /// std::bad_alloc.
+  // Adds received bytes, in pieces of any size. The reader cannot be used again after feed() or next() has thrown
+  // std::bad_alloc.
   void feed(std::string_view bytes);
 
-  /// Parses the next reply if enough bytes are there. Once broken, always broken.
+  // Parses the next reply if enough bytes are there. Once broken, always broken.
   State next();
 
-  /// The reply that next() parsed; valid until the next call of next(). It may be moved from.
+  // The reply that next() parsed; valid until the next call of next(). It may be moved from.
   Reply& reply() noexcept { return root_; }
-  /// Takes back the memory of an array that was moved from reply(), for a later one.
+  // Takes back the memory of an array that was moved from reply(), for a later one.
   void recycle(Reply&) noexcept;
 
-  /// Raises the size limits to fit the slot map of any cluster.
+  // Raises the size limits to fit the slot map of any cluster.
   void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
-  /// Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
+  // Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
   void restore_limits() noexcept;
 
-  /// All bytes fed have been parsed.
+  // All bytes fed have been parsed.
   bool empty() const noexcept { return bytes_ == 0; }
 
-  /// Why the reader is broken.
+  // Why the reader is broken.
   const std::string& last_error() const noexcept { return last_error_; }
 
  private:

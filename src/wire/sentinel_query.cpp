@@ -13,18 +13,12 @@ namespace {
 
 // Reads the reply to SENTINEL MASTER: names and values in turn, or an error if the user may not ask.
 void read_primary_state(const Reply& reply, SentinelReport& report) {
-  const auto value = [&](std::string_view name) -> std::string_view {
-    for (std::size_t i = 0; reply.kind == Reply::Kind::array && i + 1 < reply.elements; i += 2) {
-      if (reply.items[i].text == name) return reply.items[i + 1].text;
-    }
-    return {};
-  };
-  report.epoch = to_number(value("config-epoch"));
-  report.group_size = std::size_t{1} + number_in<std::uint16_t>(value("num-other-sentinels")).value_or(0);
+  report.epoch = to_number(reply.field("config-epoch"));
+  report.group_size = std::size_t{1} + number_in<std::uint16_t>(reply.field("num-other-sentinels")).value_or(0);
   // Towards the end of a failover its leader names the new primary, but still describes the former one.
-  if (value("ip") != report.host || number_in<std::uint16_t>(value("port")) != report.port) return;
-  const auto flagged = [&](std::string_view flag) { return value("flags").find(flag) != std::string_view::npos; };
-  report.run_id = value("runid");
+  if (reply.field("ip") != report.host || number_in<std::uint16_t>(reply.field("port")) != report.port) return;
+  const auto flagged = [&](std::string_view flag) { return reply.field("flags").find(flag) != std::string_view::npos; };
+  report.run_id = reply.field("runid");
   report.reachable = !flagged("_down") && !flagged("disconnected");
   report.failing_over = flagged("failover_in_progress");
 }
@@ -98,10 +92,8 @@ Task<Result<std::string>> query_primary(Connection& connection, const Limits& li
     co_return Error{Errc::not_ready,
                     fmt::format("{} is a replica, though the sentinels name it as the primary", connection.server())};
   }
-  constexpr std::string_view label = "\nrun_id:";
-  const std::size_t at = info.text.find(label);
-  if (info.kind != Reply::Kind::text || at == std::string::npos) co_return std::string();
-  co_return info.text.substr(at + label.size(), info.text.find('\r', at) - at - label.size());
+  if (info.kind != Reply::Kind::text) co_return std::string();
+  co_return std::string(info_field(info.text, "run_id"));
 }
 
 }  // namespace redlease::inline v0::detail

@@ -32,11 +32,6 @@ REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 // command.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
-// Whether a permission or a command is missing.
-inline bool is_refusal(const std::error_code& code) noexcept {
-  return code == Errc::denied || code == Errc::unsupported;
-}
-
 // Whether an attempt may succeed a moment later, perhaps at another server.
 inline bool is_transient(const std::error_code& code) noexcept {
   return code == Errc::connect_failed || code == Errc::connection_closed || code == Errc::timed_out ||

@@ -23,14 +23,9 @@ TEST(Fifo, FifoBehavesLikeDeque) {
     if (dice < 50) {
       fifo.push_back(i);
       expected.push_back(i);
-    } else if (dice < 97) {
-      if (expected.empty()) continue;
+    } else if (!expected.empty()) {
       fifo.pop_front();
       expected.pop_front();
-    } else if (dice < 99) {
-      const auto count = random() % (expected.size() + 1);
-      fifo.pop_back(count);
-      expected.resize(expected.size() - count);
     }
     ASSERT_EQ(fifo.size(), expected.size());
     ASSERT_EQ(fifo.empty(), expected.empty());

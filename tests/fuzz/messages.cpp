@@ -44,8 +44,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   const std::string figure(std::string_view{Decimal(number)});
   const std::string message = token + " " + figure + " " + figure + " " + key;
   const GrantMessage grant = GrantMessage::read(message, key);
-  check(GrantMessage::is_for(message, token) && GrantMessage::token(message) == token, "a message has its token",
-        message);
+  check(GrantMessage::is_for(message, token), "a message has its token", message);
   check(grant.fence == static_cast<FencingToken>(number) && grant.server_time == number, "a grant can be read",
         message);
   check(GrantMessage::read(message, key + "x").fence == FencingToken{}, "a grant of another key is none", message);

@@ -1,8 +1,6 @@
 #pragma once
 #include <cstddef>
 #include <memory>
-#include <string>
-#include <string_view>
 
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"

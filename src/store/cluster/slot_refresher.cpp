@@ -33,12 +33,9 @@ Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Limits& l
   const auto encode = [](Encoder& out) { out.command({"HELLO", "2"}); };
   const auto replies = co_await connection.call(encode, limits);
   if (!replies.has_value()) co_return replies.error();
-  const Reply& fields = replies.value().front();
-  for (std::size_t i = 0; i + 1 < fields.elements; i += 2) {
-    if (fields.items[i].text != "mode") continue;
-    if (fields.items[i + 1].text == "cluster") co_return SlotMap{};
-    co_return not_in_a_cluster(connection, "HELLO", "a mode other than cluster");
-  }
+  const std::string_view mode = replies.value().front().field("mode");
+  if (mode == "cluster") co_return SlotMap{};
+  if (!mode.empty()) co_return not_in_a_cluster(connection, "HELLO", "a mode other than cluster");
   co_return Error{Errc::denied,
                   fmt::format("{} refuses CLUSTER SLOTS and HELLO; nothing was executed. Allow +cluster|slots",
                               connection.server())};

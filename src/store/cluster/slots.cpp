@@ -1,6 +1,5 @@
 #include "slots.hpp"
 
-#include <algorithm>
 #include <array>
 
 #include <fmt/format.h>
@@ -102,17 +101,12 @@ std::optional<SlotMap> slot_map(const Reply& reply) {
 
 std::optional<Redirection> redirection_in(std::string_view error_text) {
   using Kind = Redirection::Kind;
-  const auto take = [&error_text] {
-    const std::string_view word = error_text.substr(0, error_text.find(' '));
-    error_text.remove_prefix(std::min(error_text.size(), word.size() + 1));
-    return word;
-  };
-  const std::string_view word = take();
+  const std::string_view word = take_word(error_text);
   if (word == "TRYAGAIN") return Redirection{Kind::try_again};
   if (word == "CLUSTERDOWN") return Redirection{Kind::down};
   if (word != "MOVED" && word != "ASK") return std::nullopt;
-  const auto slot = number_up_to(take(), slot_count - 1);
-  auto to = address_in(take());
+  const auto slot = number_up_to(take_word(error_text), slot_count - 1);
+  auto to = address_in(take_word(error_text));
   if (!slot || !to) return std::nullopt;
   if (!to->usable()) return Redirection{Kind::down};
   return Redirection{word == "MOVED" ? Kind::moved : Kind::ask, *slot, *std::move(to)};

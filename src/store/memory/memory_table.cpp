@@ -4,9 +4,8 @@
 #include <chrono>
 #include <map>
 #include <span>
-#include <utility>
 
-#include "../../os/fork.hpp"
+#include "../../base/process_wide.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -159,9 +158,7 @@ struct Registry {
 }  // namespace
 
 std::shared_ptr<MemoryTable> table_called(const std::string& name) {
-  // Never destroyed, since static objects may make and use stores until the process ends.
-  static auto* const registry = new PerProcess<Registry>([] { return new Registry; });
-  Registry& known = registry->get();
+  auto& known = process_wide<Registry>();
   const MutexLock lock(known.mutex);
   if (const auto it = known.tables.find(name); it != known.tables.end()) {
     if (auto table = it->second.lock()) return table;

@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 
 #include "../redis/scripts.hpp"
-#include "merged_info.hpp"
+#include "main_holder.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -15,6 +17,42 @@ Ballot::Vote vote_of_result(const Result<T>& result, Error& why) {
   if (result.has_value()) return Ballot::Vote::yes;
   why = result.error();
   return why.code == Errc::unknown_outcome ? Ballot::Vote::unknown : Ballot::Vote::unavailable;
+}
+
+// What the servers say of a lease. A majority has answered.
+LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
+  const std::size_t majority = majority_of(each.size());
+  std::vector<const LeaseInfo*> known, held;
+  for (const Result<LeaseInfo>& one : each) {
+    if (!one.has_value()) continue;
+    known.push_back(&one.value());
+    if (one.value().held) held.push_back(&one.value());
+  }
+
+  // A majority stores the fence of the last grant, and less than a majority may store a higher one.
+  std::ranges::sort(known, std::greater<>(), [](const LeaseInfo* info) { return info->fence; });
+  FencingToken fence = known[majority - 1]->fence;
+  LeaseInfo info;
+  const std::size_t free = known.size() - held.size();
+  if (free < majority) {
+    const auto same = [](const LeaseInfo& one, const LeaseInfo& other) {
+      return one.holder == other.holder && one.label == other.label;
+    };
+    info = main_holder(held, majority - free, same);
+    // Renewals may have put the lease back at a few servers with a higher fence, since others had asked for it there.
+    std::map<FencingToken, std::size_t> fences;
+    for (const LeaseInfo* one : held) {
+      if (same(*one, info)) ++fences[one->fence];
+    }
+    const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
+    fence = std::ranges::max_element(fences, fewer)->first;  // of several, the lowest
+    // A server that got the lease late, or had it put back, counts from then.
+    for (const LeaseInfo* one : held) {
+      if (same(*one, info) && one->fence == fence) info.held_for = std::max(info.held_for, one->held_for);
+    }
+  }
+  info.fence = fence;
+  return info;
 }
 
 }  // namespace
@@ -51,8 +89,8 @@ Task<void> QuorumBackend::vote(VoteCount& votes, FanOut::Encode encode, VoteCoun
   co_await votes.count(requests, judge, until);
 }
 
-Task<std::vector<Result<LeaseInfo>>> QuorumBackend::inspect_each(std::string_view key, const Limits& limits,
-                                                                 VoteCount::Until until) {
+Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key, const Limits& limits,
+                                                            VoteCount::Until until) {
   std::vector<Result<LeaseInfo>> each;
   for (std::size_t i = 0; i < nodes_.size(); ++i)
     each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not answer in time", nodes_.server(i))});
@@ -62,13 +100,16 @@ Task<std::vector<Result<LeaseInfo>>> QuorumBackend::inspect_each(std::string_vie
   };
   VoteCount votes(servers_);
   co_await vote(votes, encode, judge, until, limits);
-  co_return std::move(each);
+  Inspection inspection{std::move(each), std::nullopt};
+  if (votes.ballot().count(Ballot::Vote::yes) < votes.ballot().majority()) inspection.error = votes.error("answered");
+  co_return std::move(inspection);
 }
 
 Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limits& limits) {
   if (auto error = refusal(limits)) co_return named("inspect", key, *std::move(error));
-  auto each = co_await inspect_each(key, limits, VoteCount::Until::all_but_stragglers);
-  co_return merged(std::move(each), nodes_, key);
+  const Inspection inspection = co_await inspect_each(key, limits, VoteCount::Until::all_but_stragglers);
+  if (inspection.error) co_return named("inspect", key, *inspection.error);
+  co_return merged(inspection.each);
 }
 
 Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, const Limits& limits) {

@@ -31,7 +31,11 @@ class QuorumBackend final : public ServerBackend {
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
   void post_withdrawal(const AcquireRequest&, const Doubt&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
-  Task<std::vector<Result<LeaseInfo>>> inspect_each(std::string_view key, const Limits&, VoteCount::Until);
+  struct Inspection {
+    std::vector<Result<LeaseInfo>> each;  // by node
+    std::optional<Error> error;           // unless a majority has answered
+  };
+  Task<Inspection> inspect_each(std::string_view key, const Limits&, VoteCount::Until);
   Task<Result<bool>> break_lease(std::string_view key, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;

@@ -13,13 +13,7 @@ namespace {
 
 // Whether each change is on the disk before its reply is sent, so that a restart loses nothing.
 bool always_syncs(const Reply& reply) noexcept {
-  const auto has = [&reply](std::string_view option, std::string_view value) {
-    for (std::size_t i = 0; reply.kind == Reply::Kind::array && i + 1 < reply.elements; i += 2) {
-      if (reply.items[i].text == option && reply.items[i + 1].text == value) return true;
-    }
-    return false;
-  };
-  return has("appendfsync", "always") && !has("no-appendfsync-on-rewrite", "yes");
+  return reply.field("appendfsync") == "always" && reply.field("no-appendfsync-on-rewrite") != "yes";
 }
 
 }  // namespace

@@ -11,12 +11,7 @@ void QuorumGrants::put(std::string_view token, Grant grant, Deadline now) {
     std::erase_if(grants_, [now](const auto& each) { return each.second.until <= now; });
     sweep_at_ = std::max<std::size_t>(64, 2 * grants_.size());
   }
-  const auto found = grants_.find(token);
-  if (found != grants_.end()) {
-    found->second = std::move(grant);
-  } else {
-    grants_.emplace(token, std::move(grant));
-  }
+  grants_.insert_or_assign(std::string(token), std::move(grant));
 }
 
 QuorumGrants::Grant QuorumGrants::renewing(std::string_view token, Millis ttl, Deadline now) {

@@ -2,7 +2,6 @@
 // What a QuorumStore remembers of its leases.
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <unordered_map>

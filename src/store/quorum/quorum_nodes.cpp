@@ -5,32 +5,18 @@
 
 #include <fmt/format.h>
 #include "../../wire/decimal.hpp"
+#include "../../wire/resp.hpp"
 
 namespace redlease::inline v0::detail {
 
-namespace {
-
-// The value of a line "name:value" of INFO; empty if there is none.
-std::string_view field(std::string_view info, std::string_view name) noexcept {
-  for (std::size_t at = info.find(name); at != info.npos; at = info.find(name, at + 1)) {
-    const bool whole = (at == 0 || info[at - 1] == '\n') && info.substr(at + name.size()).starts_with(':');
-    if (!whole) continue;
-    const std::string_view value = info.substr(at + name.size() + 1);
-    return value.substr(0, value.find_first_of("\r\n"));
-  }
-  return {};
-}
-
-}  // namespace
-
 NodeIdentity NodeIdentity::read(std::string_view info) {
   NodeIdentity who;
-  who.run_id = field(info, "run_id");
-  who.uptime = std::chrono::seconds(to_number(field(info, "uptime_in_seconds")));
-  who.loading = field(info, "loading") == "1";
-  who.append_only = field(info, "aof_enabled") == "1";
-  if (field(info, "role") == "slave") {
-    who.primary = fmt::format("{}:{}", field(info, "master_host"), field(info, "master_port"));
+  who.run_id = info_field(info, "run_id");
+  who.uptime = std::chrono::seconds(to_number(info_field(info, "uptime_in_seconds")));
+  who.loading = info_field(info, "loading") == "1";
+  who.append_only = info_field(info, "aof_enabled") == "1";
+  if (info_field(info, "role") == "slave") {
+    who.primary = fmt::format("{}:{}", info_field(info, "master_host"), info_field(info, "master_port"));
   }
   return who;
 }

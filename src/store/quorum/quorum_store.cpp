@@ -78,7 +78,7 @@ QuorumStore::QuorumStore(std::vector<Endpoint> servers, Millis quarantine, std::
 
 std::vector<Result<LeaseInfo>> QuorumStore::inspect_each(std::string_view key, const Limits& limits) {
   auto& backend = static_cast<QuorumBackend&>(*engine()->calls);
-  return backend.loop().run([&] { return backend.inspect_each(key, limits, VoteCount::Until::all); });
+  return backend.loop().run([&] { return backend.inspect_each(key, limits, VoteCount::Until::all); }).each;
 }
 
 }  // namespace redlease::inline v0

@@ -8,13 +8,6 @@
 #include <system_error>
 
 namespace redlease::inline v0::detail {
-namespace {
-
-std::string too_few_servers(std::size_t servers, std::size_t of, std::string_view did) {
-  return fmt::format("{} of {} servers {}, and {} are needed", servers, of, did, majority_of(of));
-}
-
-}  // namespace
 
 Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
   // If others have decided it, it does not matter who is slow.
@@ -47,8 +40,8 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
   }
   return {
       final ? *common : make_error_code(Errc::no_quorum),
-      fmt::format("{}{}{}", open > 0 ? "at most " : "",
-                  too_few_servers(ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means), reasons)};
+      fmt::format("{}{} of {} servers {}, and {} are needed{}", open > 0 ? "at most " : "",
+                  ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means, ballot.majority(), reasons)};
 }
 
 Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {

@@ -54,19 +54,14 @@ class HelperNames {
       more_.resize(3 * helper_name_room(key.size()));
       to = more_.data();
     }
-    const std::string_view stem(to, static_cast<std::size_t>(put_helper_stem(to, key) - to));
-    to += stem.size();
-    const auto name = [&](char* from, std::string_view suffix) {
-      to = put(to, suffix);
-      return std::string_view(from, static_cast<std::size_t>(to - from));
+    const auto name = [&](std::string_view suffix) {
+      char* const from = to;
+      to = put(put_helper_stem(to, key), suffix);
+      return std::string_view(from, to);
     };
-    meta_ = name(to - stem.size(), meta_suffix);
-    char* next = to;
-    to = put(to, stem);
-    queue_ = name(next, queue_suffix);
-    next = to;
-    to = put(to, stem);
-    seen_ = name(next, seen_suffix);
+    meta_ = name(meta_suffix);
+    queue_ = name(queue_suffix);
+    seen_ = name(seen_suffix);
   }
   HelperNames(const HelperNames&) = delete;
   HelperNames& operator=(const HelperNames&) = delete;

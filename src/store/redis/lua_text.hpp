@@ -5,8 +5,6 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr unsigned script_count = 15;
-
 inline constexpr std::string_view acquire_script = R"lua(local BUSY,TOO_LATE,REFUSED,NO_FENCE=0,-1,-2,-3
 local call=redis.pcall
 local keys,args=KEYS,ARGV

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -12,13 +11,6 @@
 #include "redlease/store/lease_store.hpp"
 
 namespace redlease::inline v0::detail {
-
-// Removes the text up to the next space, and that space. Returns the text.
-inline std::string_view take_word(std::string_view& text) noexcept {
-  const std::string_view word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(text.size(), word.size() + 1));
-  return word;
-}
 
 // Removes the space at the end of "host:pid label" if the label is empty.
 inline std::string_view shown_holder(std::string_view who) noexcept {
@@ -88,7 +80,6 @@ struct GrantMessage {
   static bool is_for(std::string_view message, std::string_view token) noexcept {
     return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');
   }
-  static std::string_view token(std::string_view message) noexcept { return message.substr(0, message.find(' ')); }
   // A grant of another key counts as a message of only the token.
   static GrantMessage read(std::string_view message, std::string_view key) noexcept {
     take_word(message);
