@@ -1,6 +1,8 @@
 #include "loop.hpp"
 
 #include <algorithm>
+#include <memory>
+#include <span>
 
 #include "../base/out_of_memory.hpp"
 
@@ -107,7 +109,7 @@ bool Loop::prepare_poll() noexcept {
       descriptors_.push_back(pollable.interest_);
       polled_.push_back(&pollable);
     });
-    if (!waker_) waker_.emplace();
+    if (!waker_) waker_ = std::make_unique<Waker>();
     descriptors_.push_back({waker_->descriptor(), POLLIN, 0});
     return true;
   } catch (const std::exception&) {
@@ -127,10 +129,14 @@ void Loop::poll() noexcept {
     if (!in_poll_) timeout = {};
   }
 
+  const std::span<pollfd> descriptors(descriptors_);
+  Waker* const waker = waker_.get();
+  const std::size_t takeovers = takeovers_;
   release_mutex();
-  system_.poll(descriptors_, timeout);
-  if (complete && descriptors_.back().revents != 0) waker_->clear();
+  system_.poll(descriptors, timeout);
+  if (complete && descriptors.back().revents != 0) waker->clear();
   lock();
+  if (takeovers != takeovers_) return;
 
   const Deadline polled_at = now_;
   for (std::size_t i = 0; i < polled_.size(); ++i) {

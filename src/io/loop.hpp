@@ -58,6 +58,9 @@ struct Caller : ListHook<> {
   std::coroutine_handle<> after_job;
   std::exception_ptr exception;
   EventQueue events;
+  // What it may still be polling after Loop::take_over().
+  std::vector<pollfd> descriptors;
+  std::unique_ptr<Waker> waker;
   bool done{false}, sleeping{false};
   bool dismissed{false};  // it was woken with its result, and needs the lock no more
 };
@@ -65,7 +68,8 @@ struct Caller : ListHook<> {
 // An event loop: the only place where the library waits for sockets. Its tasks run under one lock, on any thread.
 //
 // One thread at a time drives it. A caller that finds it idle does so itself, because a thread in between would add a
-// third to a call on loopback. Otherwise the loop's own thread does, which starts on demand and ends when idle.
+// third to a call on loopback. Otherwise the loop's own thread does, which starts on demand and ends when idle. It
+// also takes over from a caller that others wait for, since that one may be in a signal handler or have a low priority.
 class Loop {
  public:
   // `thread_name`: a literal. `observer`: see report().
@@ -153,6 +157,8 @@ class Loop {
   void drive(FunctionRef<bool()> should_stop) noexcept;
   void run_thread() noexcept;
   void find_driver() noexcept;
+  bool wake_thread(bool at_once) noexcept;
+  void take_over() noexcept;
   void wake(Caller&) noexcept;
   void release_mutex() noexcept;
   bool has_work() const noexcept { return suspended_ > 0 || writers_ > 0; }
@@ -188,7 +194,9 @@ class Loop {
 
   TaskGroup calls_;
   IntrusiveList<Caller> sleepers_, to_wake_;
-  const Caller* driving_caller_{nullptr};
+  Caller* driving_caller_{nullptr};
+  Deadline take_over_at_{};
+  std::size_t takeovers_{0};  // a driver that finds it changed drives no more
   bool driven_{false}, stopping_{false};
   Deadline reserved_until_{};  // for the next caller: until then, background tasks alone do not make the thread drive
   std::condition_variable thread_wakeup_;
@@ -198,7 +206,7 @@ class Loop {
   Mutex post_mutex_;  // no other lock is taken under it
   IntrusiveList<Signal, PostedTag> posted_ REDLEASE_GUARDED_BY(post_mutex_);
   bool in_poll_ REDLEASE_GUARDED_BY(post_mutex_){false};  // and not interrupted yet
-  std::optional<Waker> waker_;
+  std::unique_ptr<Waker> waker_;
 };
 
 }  // namespace redlease::inline v0::detail

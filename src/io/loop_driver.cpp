@@ -14,6 +14,8 @@ constexpr Millis thread_linger{1'000};
 // After a call, background tasks wait this long for the next caller to drive them. Otherwise a thread that calls in a
 // loop would always find the loop's thread driving.
 constexpr Millis caller_precedence{5};
+// How long a caller may drive if others wait for it.
+constexpr Millis max_caller_drive{20};
 
 }  // namespace
 
@@ -71,9 +73,10 @@ void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
       caller.after_job.resume();
     } else if (!driven_) {
       driving_caller_ = &caller;
+      take_over_at_ = now_ + max_caller_drive;
       drive(is_needed);
-      driving_caller_ = nullptr;
     } else {
+      if (driving_caller_ != nullptr) wake_thread(false);
       caller.sleeping = true;
       sleepers_.push_back(caller);
       lock.unlock();
@@ -92,6 +95,7 @@ void Loop::deliver_events(Caller& caller) const noexcept {
 }
 
 void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
+  const std::size_t takeovers = takeovers_;
   driven_ = true;
   for (run_and_flush(); !should_stop(); run_and_flush()) {
     if (to_wake_.empty()) {
@@ -100,21 +104,37 @@ void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
       release_mutex();
       lock();
     }
+    if (takeovers != takeovers_) return;
   }
+  driving_caller_ = nullptr;
   driven_ = false;
+}
+
+// It needs no help from the caller, which keeps its waker: the next driver could clear that before the caller saw it.
+void Loop::take_over() noexcept {
+  Caller& caller = *std::exchange(driving_caller_, nullptr);
+  const MutexLock lock(post_mutex_);
+  interrupt_poll();
+  caller.descriptors.swap(descriptors_);
+  caller.waker = std::move(waker_);
+  ++takeovers_;
+  driven_ = false;
+}
+
+// False: there is no thread. Then callers drive, and background tasks go on with the next call.
+bool Loop::wake_thread(bool at_once) noexcept {
+  try {
+    ensure_thread();
+  } catch (const std::exception&) {
+    return false;
+  }
+  if (std::exchange(thread_parked_, false) || at_once) thread_wakeup_.notify_one();
+  return true;
 }
 
 // A lone caller drives for itself, and so does the first of many if there is no thread.
 void Loop::find_driver() noexcept {
-  if (sleepers_.empty() || sleepers_.has_several()) {
-    try {
-      ensure_thread();
-      if (std::exchange(thread_parked_, false) || !sleepers_.empty()) thread_wakeup_.notify_one();
-      return;
-    } catch (const std::exception&) {
-      // Background tasks go on with the next call.
-    }
-  }
+  if ((sleepers_.empty() || sleepers_.has_several()) && wake_thread(!sleepers_.empty())) return;
   if (Caller* const first = sleepers_.front()) wake(*first);
 }
 
@@ -132,6 +152,8 @@ void Loop::run_thread() noexcept {
   };
   lock();
   for (Deadline active_at = now_; !stopping_;) {
+    const bool watching = driving_caller_ != nullptr && !sleepers_.empty();
+    if (watching && now_ >= take_over_at_) take_over();
     if (!driven_ && !is_idle()) {
       drive(is_idle);
       active_at = now_;
@@ -139,9 +161,9 @@ void Loop::run_thread() noexcept {
       lock();
       continue;
     }
-    if (now_ >= std::max(active_at, reserved_until_) + thread_linger) break;
+    if (!watching && now_ >= std::max(active_at, reserved_until_) + thread_linger) break;
     // While calls follow each other, it checks now and then, so that they need not wake it.
-    thread_parked_ = now_ >= reserved_until_;
+    thread_parked_ = !watching && now_ >= reserved_until_;
     std::unique_lock held(mutex_, std::adopt_lock);
     thread_wakeup_.wait_for(held, thread_parked_ ? thread_linger : caller_precedence);
     held.release();

@@ -24,16 +24,23 @@ class StrictSystem final : public System {
   }
   std::unique_ptr<Stream> connect(const SocketAddress&, std::error_code&) override { return nullptr; }
   void poll(std::span<pollfd> polled, LeaseClock::duration timeout) noexcept override {
-    EXPECT_FALSE(polling.exchange(true)) << "two threads drive";
+    EXPECT_NE(latest_.exchange(polled.data()), polled.data()) << "two threads drive";
+    ++polling;
+    if (block_next.exchange(false)) {
+      EXPECT_TRUE(eventually([this] { return unblock.load(); }, 30s));
+    }
     const bool has_timer = timeout < 1s;
     const int ready = poll_for(polled, has_timer ? timeout : 30s);
     EXPECT_TRUE(has_timer || ready != 0) << "a wake-up was lost";
-    polling = false;
+    latest_ = nullptr;
+    --polling;
   }
 
-  std::atomic<bool> polling{false}, used_by_other_thread{false};
+  std::atomic<int> polling{0};
+  std::atomic<bool> block_next{false}, unblock{false}, used_by_other_thread{false};
 
  private:
+  std::atomic<pollfd*> latest_{nullptr};
   const std::thread::id creator_{std::this_thread::get_id()};
 };
 
@@ -54,7 +61,7 @@ class LoopThreads : public testing::Test {
   std::jthread start_caller() {
     const int before = started_;
     std::jthread caller([this](const std::stop_token& stop) { sleep(Deadline::max(), stop); });
-    EXPECT_TRUE(eventually([&] { return started_ > before && system_.polling; }));
+    EXPECT_TRUE(eventually([&] { return started_ > before && system_.polling > 0; }));
     return caller;
   }
 
@@ -69,9 +76,18 @@ TEST_F(LoopThreads, LoneCallerDrivesWithoutAThread) {
   EXPECT_FALSE(system_.used_by_other_thread);
 }
 
-TEST_F(LoopThreads, EarlierTimerInterruptsAnotherCallersPoll) {
+TEST_F(LoopThreads, EarlierTimerInterruptsAnotherThreadsPoll) {
   const std::jthread driver = start_caller();
-  EXPECT_EQ(sleep(deadline_in(1ms)), driver.get_id());
+  for (int i = 0; i < 100; ++i) sleep(deadline_in(1ms));
+}
+
+// As in a signal handler.
+TEST_F(LoopThreads, BlockedDriverDelaysNoOtherCaller) {
+  system_.block_next = true;
+  const std::jthread driver = start_caller();
+  EXPECT_TRUE(eventually([&] { return !system_.block_next; }));
+  EXPECT_NE(sleep(deadline_in(1ms)), driver.get_id());
+  system_.unblock = true;
 }
 
 TEST_F(LoopThreads, LeavingDriverHandsOverToOneOrManyCallers) {
@@ -79,7 +95,7 @@ TEST_F(LoopThreads, LeavingDriverHandsOverToOneOrManyCallers) {
     std::vector<std::jthread> callers(count);
     for (std::jthread& caller : callers) caller = start_caller();
     for (std::jthread& caller : callers) {
-      EXPECT_TRUE(eventually([&] { return system_.polling.load(); }));
+      EXPECT_TRUE(eventually([&] { return system_.polling > 0; }));
       caller = {};
     }
   }
