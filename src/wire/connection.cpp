@@ -76,6 +76,12 @@ Connection::~Connection() {
     }));
 }
 
+bool Connection::is_awaited() const noexcept {
+  return std::ranges::any_of(in_flight_.all(), [this](const InFlight& entry) {
+    return entry.request != nullptr && entry.deadline > loop().cached_now();
+  });
+}
+
 bool Connection::is_full() const noexcept {
   return in_flight_.size() >= max_in_flight || output_.size() - output_sent_ >= max_output;
 }

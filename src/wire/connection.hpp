@@ -96,6 +96,8 @@ class Connection final : public Pollable {
 
   bool is_open() const noexcept { return stream_ != nullptr; }
   bool is_idle() const noexcept { return in_flight_.empty(); }
+  // Some request in flight is neither abandoned nor overdue.
+  bool is_awaited() const noexcept;
   // The window is used up. It bounds how many requests one broken connection leaves in doubt.
   bool is_full() const noexcept;
   // A request is overdue and no reply has come for a while: the connection may be dead without a sign.

@@ -82,6 +82,15 @@ Task<Response> Link::call(Request::Encode encode, const Limits& limits, Function
   co_return std::move(response);
 }
 
+// Another connection would push out one that a caller still waits for, and leave its request in doubt. Renewals and
+// subscriptions are simply sent again.
+bool Link::is_exhausted() const noexcept {
+  if (options_.backs_off || options_.on_message || is_usable()) return false;
+  const auto awaited =
+      std::ranges::count_if(draining_, &Connection::is_awaited) + (current_ && current_->is_awaited() ? 1 : 0);
+  return std::cmp_greater(awaited, std::min(options_.max_connections - 1, max_draining));
+}
+
 Request* Link::next_request() const noexcept {
   Request* const urgent = backlogs_[0].requests.front();
   return urgent != nullptr ? urgent : backlogs_[1].requests.front();
@@ -147,7 +156,7 @@ void Link::reconnect(Deadline deadline) noexcept {
 
 void Link::start_attempt(Deadline deadline) noexcept {
   const std::size_t free = attempts_[0].empty() ? 0 : 1;
-  if (!attempts_[free].empty()) return;
+  if (!attempts_[free].empty() || is_exhausted()) return;
   try {
     attempts_[free].spawn(connect(attempts_[1 - free], deadline));
   } catch (const std::bad_alloc&) {
@@ -196,7 +205,10 @@ void Link::install(std::unique_ptr<Connection> connection) {
   // A connection that still works is about to get its replies, so it may exceed the bound for that long.
   const std::size_t room = std::clamp<std::size_t>(options_.max_connections - 1, is_usable() ? 1 : 0, max_draining);
   if (current_) retire();
-  while (draining_.size() > room) draining_.erase(draining_.begin());
+  while (draining_.size() > room) {
+    const auto unused = std::ranges::find_if_not(draining_, &Connection::is_awaited);
+    draining_.erase(unused != draining_.end() ? unused : draining_.begin());
+  }
   current_ = std::move(connection);
   current_->state().opened_at = loop().cached_now();
   current_->set_handler(*this, options_.on_message != nullptr);

@@ -68,6 +68,7 @@ class Link final : private Connection::Handler {
   void on_message(const Connection&, std::string_view channel, std::string_view message) override;
   bool is_usable() const noexcept { return current_ && !current_->is_retired() && !current_->is_stalled(); }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
+  bool is_exhausted() const noexcept;
   Request* next_request() const noexcept;
   Deadline latest_deadline() const noexcept;
   void send_from_backlog(Request&) noexcept;

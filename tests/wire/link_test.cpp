@@ -81,6 +81,25 @@ TEST_F(LinkTest, DrainingConnectionsAreBounded) {
   }
 }
 
+TEST_F(LinkTest, AwaitedConnectionOutlastsManyReplacements) {
+  const Call& patient = submit("a");
+  for (int i = 0; i < 12; ++i) stall();
+  EXPECT_EQ(system_.peers.size(), 12U);
+  EXPECT_TRUE(patient.pending());
+}
+
+TEST_F(LinkTest, NoConnectionIsReplacedWhileAllAreAwaited) {
+  link_.emplace(dialer_, Link::Options{.max_connections = 2});
+  const Call& first = submit("a", {.timeout = 1s});
+  for (int i = 0; i < 4; ++i) {
+    stall();
+    submit("b");
+  }
+  EXPECT_TRUE(first.pending());
+  advance(1s);
+  EXPECT_EQ(system_.peers.at(2).received, "bbb");
+}
+
 TEST_F(LinkTest, BacklogIsServedInOrderWithReleasesFirst) {
   FakePeer& peer = fill_window();
   submit("a");
