@@ -237,6 +237,15 @@ TEST_P(Multiplexing, NoConnectionOutlivesItsCredentials) {
 
 INSTANTIATE_TEST_SUITE_P(Topology, Multiplexing, all_topologies(), [](const auto& test) { return test.param; });
 
+TEST(SharedConnection, SurvivesAValueThatIsTooLargeForTheServer) {
+  RedisServer server({"client-query-buffer-limit 1mb"});
+  Client client(server.url(), {.call_timeout = timeout});
+  expect_grant_and_release(client.try_acquire("job", long_lease));
+  const auto before = connections({&server});
+  EXPECT_FALSE(fenced_set(client, "report", std::string(4'000'000, '.'), FencingToken{1}).has_value());
+  EXPECT_EQ(connections({&server}), before);
+}
+
 // Calls at the hung node have a far longer timeout, so whatever waited for them would fail.
 TEST(ClusterMultiplexing, HungNodeDelaysNoCallOrRenewalAtOtherNodes) {
   TestCluster cluster(3, false, nullptr, {"cluster-node-timeout 15000"});

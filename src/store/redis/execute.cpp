@@ -52,6 +52,8 @@ class Attempts {
     return command_.node != nullptr ? command_.node : ask_ != nullptr ? ask_ : router_.node_for(command_.key);
   }
 
+  Link& link_to(Node& node) const noexcept { return command_.is_bulk ? node.bulk : node.commands; }
+
   void encode(Encoder& out, Execution& execution) {
     out.asking = execution.asking = ask_ != nullptr;
     out.by_text = by_text_;
@@ -71,7 +73,7 @@ class Attempts {
     execution.delivery = Delivery::not_executed;
     if (next != Next::done) return next;
     // If the server has refused the script, the command itself will say what is missing.
-    if (Connection* const connection = execution.node->commands.find(execution.connection)) {
+    if (Connection* const connection = link_to(*execution.node).find(execution.connection)) {
       connection->state().clock.on_time_reply(execution.sent_at, execution.received_at, execution.reply);
     }
     time_read_ = true, by_text_ = false;
@@ -103,7 +105,7 @@ class Attempts {
       }
     }
     if (!is_from_replica(text)) return Next::done;
-    if (Connection* const connection = node.commands.find(execution.connection)) connection->on_demoted();
+    if (Connection* const connection = link_to(node).find(execution.connection)) connection->on_demoted();
     if (!node.dialer->follows_failover()) return Next::done;
     execution.error = {Errc::connection_closed,
                        fmt::format("{} is a replica now; nothing was executed", execution.server)};
@@ -138,7 +140,7 @@ class Attempts {
   }
 
   void send_text(Execution& execution) {
-    Connection* const connection = execution.node->commands.find(execution.connection);
+    Connection* const connection = link_to(*execution.node).find(execution.connection);
     if (connection == nullptr) return;
     by_text_ = true;
     const auto with_text = [&](Encoder& out) { encode(out, execution); };
@@ -167,23 +169,24 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
       refusal = co_await router.discover(limits);
       continue;
     }
+    Link& link = attempts.link_to(*node);
     if (loop.cached_now() >= limits.deadline || limits.stop.stop_requested()) {
-      if (!execution.error.code) execution.error = not_sent(node->commands.server(), limits.stop.stop_requested());
+      if (!execution.error.code) execution.error = not_sent(link.server(), limits.stop.stop_requested());
       break;
     }
 
     if (execution.node != nullptr) execution = {};
     execution.node = node;
-    execution.server = node->commands.server();
+    execution.server = link.server();
     Request request(loop, encode, limits.deadline, execution);
-    node->commands.submit(request, command.priority, command.behind);
+    link.submit(request, command.priority, command.behind);
     bool done = co_await request.wait(limits);
     if (!done && request.in_flight() && command.late_until > limits.deadline) {
       request.on_overdue();
       router.on_failure(*node);
       done = co_await request.wait(command.late_until);
     }
-    if (!done) node->commands.give_up(request, limits.stop.stop_requested());
+    if (!done) link.give_up(request, limits.stop.stop_requested());
 
     const Attempts::Next next = attempts.on_response(execution);
     if (next == Attempts::Next::done) break;

@@ -22,6 +22,7 @@ struct Command {
   // follows ASK.
   Deadline single_key_from{Deadline::max()};
   Node* node{nullptr};  // instead of the key's
+  bool is_bulk{false};  // see Node::bulk
 };
 
 // The response to a command, and where it came from.

@@ -31,6 +31,7 @@ struct Node {
   Node(std::unique_ptr<Dialer> to, const NodeConfig& config)
       : dialer(std::move(to)),
         commands(*dialer, config.link),
+        bulk(*dialer, config.link),
         subscriber(*dialer),
         acks(*dialer, *config.clock, config.acks, config.link.max_connections) {}
 
@@ -42,6 +43,7 @@ struct Node {
 
   const std::unique_ptr<Dialer> dialer;
   Link commands;
+  Link bulk;  // for large values, which would delay all commands behind them, or make the server close the connection
   Subscriber subscriber;
   AckGroup acks;
 };

@@ -13,6 +13,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
 constexpr int max_late_acquires = 3;
 // How long a release tries to hand the lease over while its slot is moving. Most slots need less.
 constexpr Millis max_hand_over_delay{500};
@@ -193,7 +194,8 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
                         .encode = encode,
                         .priority = Link::Priority::normal,
                         .is_lease = false,
-                        .single_key_from = Deadline::min()};
+                        .single_key_from = Deadline::min(),
+                        .is_bulk = value.size() >= min_bulk_size};
   Execution execution = co_await execute(*router_, command, limits);
   co_return named_result("fenced_set", key, decode_fenced_set(execution));
 }
