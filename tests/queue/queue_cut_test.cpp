@@ -127,7 +127,10 @@ TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
     EXPECT_GT(kill_named("waiter", "normal"), 0);
     source.request_stop();
     first.join();
-    if (size == 0 && proxy.connections() > before) size = proxy.stats(before).up;
+    if (size == 0 && a.outcome == AcquireOutcome::unavailable && proxy.connections() > before) {
+      size = proxy.stats(before).up;
+    }
+    if (size == 0) bytes = 0;  // the machine was too slow for the leave timeout: measure again
     ++seen[static_cast<std::size_t>(a.outcome)];
     const Deadline at = LeaseClock::now();
     lease.release();
