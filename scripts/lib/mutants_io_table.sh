@@ -252,7 +252,7 @@ script 'quorum: a break spends the token' quorum_break 's/^-- insert spend_token
 mutant 'a reply that has arrived wins over a timeout' wire/connection.cpp 's/max_reads_per_turn = 32/max_reads_per_turn = 1/' \
   protocol_test ConnectionTest.PausedProcessReadsAWholeWindowOfRepliesBeforeTimingOut
 mutant 'an earlier timer interrupts the poll' io/loop_driver.cpp 's/ || timers_.next() < poll_until_//' \
-  io_test LoopThreads.EarlierTimerInterruptsAnotherCallersPoll
+  io_test LoopThreads.EarlierTimerInterruptsAnotherThreadsPoll
 mutant 'background tasks get a driver when the last caller leaves' io/loop_driver.cpp '/if (has_work()) find_driver();/d' \
   io_test LoopThreads.BackgroundTaskGoesOnAfterTheLastCallerLeft
 mutant 'a signal ends only one wait' io/signal.cpp 's/return std::exchange(set_, false);/return set_;/' \
@@ -300,9 +300,8 @@ mutant 'a replaced connection stays open until its replies have come' wire/link.
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
 mutant 'the number of draining connections is bounded' wire/link.cpp '/while (draining_.size() > room)/d' \
   protocol_test LinkTest.DrainingConnectionsAreBounded
-mutant 'requests fail when their draining connection is dropped' wire/connection.cpp \
-  '/::~Connection/,/^}/s/if (!is_idle())/if (false)/' \
-  protocol_test LinkTest.DrainingConnectionsAreBounded
+mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (!is_idle())/if (false)/' \
+  protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
 mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(latest_deadline())/d' \
   protocol_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
 mutant 'a reply makes room for the backlog' wire/connection.cpp '/handler_->on_progress();/d' \
@@ -314,7 +313,7 @@ mutant 'the backlog is bounded' wire/link.cpp 's/backlog.size == max_backlog/fal
   protocol_test LinkTest.FullBacklogRefusesAcquiresButNotReleases
 mutant 'a request that expired in the backlog is not sent' wire/link.cpp 's/loop().cached_now() < request.deadline_/true/' \
   protocol_test LinkTest.RequestThatExpiredInTheBacklogIsNotSentWhenRoomComes
-mutant 'background connection attempts back off' wire/link.cpp 's/if (options_.backs_off/if (false/' \
+mutant 'background connection attempts back off' wire/link.cpp 's/options_.backs_off && attempt_began_ < next_attempt_/false/' \
   protocol_test LinkTest.BackgroundRequestsBackOffFromARefusingServer
 mutant 'the backoff between connection attempts grows' wire/link.cpp \
   's/next_attempt_ = now + backoff_.next();/& backoff_.reset();/' \
@@ -356,7 +355,7 @@ mutant 'a request does not follow another onto a closed connection' wire/link.cp
   node_rules_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
 mutant 'a waiter keeps the latest cutoff of its lost requests' store/redis/redis_backend.cpp \
   's/doubt.unordered_until = doubt.refused_after;/{}/' \
-  node_rules_test NodeWaiterRules.WaiterKeepsLatestCutoffOfLostRequests
+  node_rules_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' store/redis/redis_backend.cpp \
   '/command.behind = request.doubt->connection;/d' \
   node_rules_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
@@ -375,8 +374,8 @@ mutant 'a waiter that ends while queued is unsubscribed' store/redis/subscriber.
   queue_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 
 # --- The Renewer ---
-mutant 'a reply for an ended lease is not applied to the next' service/renewer.cpp '/entry.renewals.cancel();/d' \
-  renewer_rules_test RenewerRules.ReplyForEndedLeaseIsNotAppliedToNext
+mutant 'the renewals of an ended lease are cancelled' service/renewer.cpp '/entry.renewals.cancel();/d' \
+  renewer_rules_test RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' service/renewer_requests.cpp \
   '/>= near_the_end/s/clock_.now()/renewal.counted_from/' \
   renewer_rules_test RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
@@ -437,7 +436,7 @@ mutant 'a late refusal withdraws the lease from the minority' store/quorum/quoru
   's/ && grants_.may_be_renewed_after(.*)//' \
   quorum_client_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
 mutant 'a server that does not sync while it saves may lose leases' store/quorum/quorum_dialer.cpp \
-  's/ && !has("no-appendfsync-on-rewrite", "yes")//' \
+  's/ && reply.field("no-appendfsync-on-rewrite") != "yes"//' \
   quorum_client_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
 mutant 'a server may have forgotten leases if its previous run did not write all to disk' store/quorum/quorum_nodes.cpp 's/(who.forgets || own.forgets)/who.forgets/' \
   quorum_client_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
@@ -456,7 +455,7 @@ mutant 'a quorum reads the fence of a lease that another Client acquired' store/
   '/co_return co_await adopt(/d' \
   quorum_client_test QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
 mutant 'the first renewal of a quorum reaches all servers' store/quorum/quorum_renew.cpp \
-  's/requests.send_all(encode);/requests.send_all(encode, grant.servers);/' \
+  's/requests.send_all(encode);/requests.send_all(encode, only(0) | only(1));/' \
   quorum_client_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
 mutant 'a server restarted after the last reply of its previous run' store/quorum/fan_out.cpp '/nodes.on_alive(/d' \
   quorum_client_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
@@ -485,5 +484,6 @@ mutant 'a request that follows ASK is sent with ASKING' store/redis/execute.cpp 
   cluster_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirection(node, .redirection)/\&node/' \
   cluster_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
-mutant 'a withdrawal follows its slot' store/redis/execute.cpp 's/router_.on_redirection(node, .redirection)/\&node/' \
+mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
+  's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
   cluster_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner

@@ -41,6 +41,18 @@ TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
   EXPECT_TRUE(next.held());
 }
 
+TEST_F(RenewerRules, ReleaseCancelsQueuedRenewal) {
+  LeaseGuard first = guarded(client, "first", options), second = guarded(client, "second", options);
+  clock.advance(40s);
+  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  for (LeaseGuard* guard : {&first, &second}) ASSERT_EQ(guard->release(), ReleaseOutcome::released);
+  const LeaseGuard next = guarded(client, "next", options);
+  blocked = false;
+  clock.advance(40s);
+  ASSERT_TRUE(eventually([&] { return events->renewals == 1; }));
+  EXPECT_EQ(renewals, 2);
+}
+
 // The holder may have seen the deadline pass since the Renewer last read the clock.
 TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   blocked = false;

@@ -174,6 +174,16 @@ TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
   EXPECT_GE(waiter.doubt().refused_after, longer.deadline);
 }
 
+TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
+  set_replies({closed, silence, granted + granted});
+  const Limits lost = within(1h);
+  ASSERT_TRUE(gets<Doubtful>(lost));
+  ASSERT_TRUE(store.ping(within(20s)).has_value());
+  ASSERT_TRUE(gets<Doubtful>(within(700ms)));
+  ASSERT_TRUE(gets<Granted>(within(10s)));
+  EXPECT_GE(waiter.doubt().refused_after, lost.deadline);
+}
+
 TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {
   ASSERT_TRUE(gets<Doubtful>(within(300ms)));
   (void)waiter.leave(within(300ms));

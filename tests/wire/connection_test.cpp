@@ -96,8 +96,10 @@ TEST_F(ConnectionTest, ConnectionSettlesWhenPendingRepliesArrive) {
   submit("a", {.timeout = 1ms});
   advance(1s);
   peer.replies = {"+la", "te\r\n"};
-  submit("b");
+  const Call& next = submit("b");
   EXPECT_EQ(peer.received, "ab");
+  respond(peer, "+B\r\n");
+  EXPECT_EQ(next.reply.text, "B");
 }
 
 TEST_F(ConnectionTest, CloseWhileNobodyPollsPutsNoRequestInDoubt) {

@@ -100,6 +100,13 @@ TEST_F(LinkTest, NoConnectionIsReplacedWhileAllAreAwaited) {
   EXPECT_EQ(system_.peers.at(2).received, "bbb");
 }
 
+TEST_F(LinkTest, DroppedConnectionLeavesItsRequestsInDoubt) {
+  open_peer();
+  const Call& pending = submit("a");
+  locked([&] { link_->disconnect(); });
+  EXPECT_EQ(pending.failure(), in_doubt(Errc::connection_closed));
+}
+
 TEST_F(LinkTest, BacklogIsServedInOrderWithReleasesFirst) {
   FakePeer& peer = fill_window();
   submit("a");
