@@ -255,6 +255,8 @@ mutant 'an earlier timer interrupts the poll' io/loop_driver.cpp 's/ || timers_.
   io_test LoopThreads.EarlierTimerInterruptsAnotherThreadsPoll
 mutant 'background tasks get a driver when the last caller leaves' io/loop_driver.cpp '/if (has_work()) find_driver();/d' \
   io_test LoopThreads.BackgroundTaskGoesOnAfterTheLastCallerLeft
+mutant 'a blocked caller does not keep the loop from others' io/loop_driver.cpp '/) take_over();/d' \
+  io_test LoopThreads.BlockedDriverDelaysNoOtherCaller
 mutant 'a signal ends only one wait' io/signal.cpp 's/return std::exchange(set_, false);/return set_;/' \
   io_test SignalTest.PostBeforeWaitEndsExactlyOneWait
 
@@ -298,8 +300,10 @@ mutant 'a connection that gets replies is not stalled' wire/connection.cpp '/pro
   protocol_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
 mutant 'a replaced connection stays open until its replies have come' wire/link.cpp 's/return each->is_idle();/return true;/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'the number of draining connections is bounded' wire/link.cpp '/while (draining_.size() > room)/d' \
+mutant 'the number of draining connections is bounded' wire/link.cpp 's/draining_.size() > room/false/' \
   protocol_test LinkTest.DrainingConnectionsAreBounded
+mutant 'a draining connection that a caller waits for is not dropped' wire/link.cpp 's/unused != draining_.end() ? unused : //' \
+  protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
 mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (!is_idle())/if (false)/' \
   protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
 mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(latest_deadline())/d' \
