@@ -78,7 +78,7 @@ TEST_F(LoopThreads, LoneCallerDrivesWithoutAThread) {
 
 TEST_F(LoopThreads, EarlierTimerInterruptsAnotherThreadsPoll) {
   const std::jthread driver = start_caller();
-  for (int i = 0; i < 100; ++i) sleep(deadline_in(1ms));
+  for (int i = 0; i < 100 && !HasFailure(); ++i) sleep(deadline_in(1ms));
 }
 
 // As in a signal handler.
