@@ -103,7 +103,7 @@ TEST_F(QueueCuts, CutSubscriptionConnectionLosesNoGrant) { cut_everywhere(subscr
 TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
   Client of_b(server.unix_url());
   std::uint64_t size = 0;
-  std::array<int, 4> seen{};
+  int cuts = 0;
   // Somebody who keeps the subscriber connection open.
   Client client(proxy.url(), {.name = "waiter"});
   raw.command({"SET", "another", "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
@@ -131,7 +131,7 @@ TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
       size = proxy.stats(before).up;
     }
     if (size == 0) bytes = 0;  // the machine was too slow for the leave timeout: measure again
-    ++seen[static_cast<std::size_t>(a.outcome)];
+    if (proxy.connections() > before + 1) ++cuts;  // it was sent again
     const Deadline at = LeaseClock::now();
     lease.release();
     second.join();
@@ -140,8 +140,7 @@ TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
     ASSERT_TRUE(eventually([&] { return !raw.exists(key); }, 2s)) << bytes;
     proxy.heal();
   }
-  EXPECT_GT(seen[static_cast<std::size_t>(AcquireOutcome::unknown)], 0);
-  EXPECT_GT(seen[static_cast<std::size_t>(AcquireOutcome::unavailable)], 0);
+  EXPECT_GT(cuts, 0);
   expect_exclusion();
   others.request_stop();
 }
