@@ -58,8 +58,8 @@ void expect_none(Client& client, const std::string& when, const LeaseOptions& op
   EXPECT_EQ(released, ReleaseOutcome::released) << lease->last_error().detail;
 }
 
-// The scripts are known to the server: the first time that it is told one is no healthy renewal but a set-up.
-void teach_scripts(Client& client, const LeaseOptions& options = lasting) {
+// The first cycle loads the scripts and fills the pool of coroutine frames.
+void warm_up(Client& client, const LeaseOptions& options = lasting) {
   auto lease = client.try_acquire("first", options).lease();
   ASSERT_TRUE(lease);
   ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
@@ -67,12 +67,9 @@ void teach_scripts(Client& client, const LeaseOptions& options = lasting) {
 }
 
 void expect_none_ever(const std::string& url, const ClientOptions& options = {}) {
-  {
-    Client teacher(url, options);
-    teach_scripts(teacher);
-  }
   Client client(url, options);
-  expect_none(client, "right after the first acquire");
+  warm_up(client);
+  expect_none(client, "in the second cycle");
   for (int i = 0; i < 1'000; ++i) {
     auto lease = client.try_acquire(key, lasting).lease();
     ASSERT_TRUE(lease);
@@ -108,7 +105,7 @@ TEST(Allocation, RenewAndReleaseDoNotAllocateWithMinHold) {
   LeaseOptions options = lasting;
   options.min_hold = Millis(60'000);
   Client client(server.unix_url());
-  teach_scripts(client, options);
+  warm_up(client, options);
   expect_none(client, "before the minimum is over", options);
 }
 
