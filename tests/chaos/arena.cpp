@@ -176,8 +176,16 @@ class Player {
     if (role_ != Role::guard) {
       stay(lease, mine);
     } else {
-      LeaseGuard guard(client_, std::move(lease), {.ttl = config_.ttl, .op_timeout = config_.op_timeout});
-      stay(guard, mine);
+      const Deadline deadline = lease.deadline();
+      try {
+        LeaseGuard guard(client_, std::move(lease), {.ttl = config_.ttl, .op_timeout = config_.op_timeout});
+        stay(guard, mine);
+      } catch (const LeaseLost&) {  // this process was stopped between the grant and the guard
+        if (LeaseClock::now() < deadline) throw;
+        diary_.note(Diary::lost, deadline);
+        arena_.board.leave(seat_);
+        ++arena_[Arena::lost];
+      }
     }
     late_ = mine;
   }

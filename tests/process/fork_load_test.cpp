@@ -19,7 +19,7 @@ namespace {
 TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   RedisServer server;
   ClientOptions few;
-  few.max_connections = 2;  // so that the pool's lock is fought for
+  few.max_connections = 2;
   Client shared(server.unix_url(), few);
   Client memory("memory:");
   std::atomic<bool> stop{false};
