@@ -1,0 +1,132 @@
+#pragma once
+// The inside of Redis.
+#include <fmt/core.h>
+#include <strings.h>
+
+#include <set>
+
+#include "redis.hpp"
+
+namespace redlease::sim {
+
+using Words = std::span<const std::string_view>;
+
+namespace resp {
+constexpr const char *ok = "+OK\r\n", *nil = "$-1\r\n";
+std::string header(char type, std::int64_t);
+std::string integer(auto number) { return header(':', static_cast<std::int64_t>(number)); }
+inline std::string array(std::size_t size) { return header('*', static_cast<std::int64_t>(size)); }
+std::string bulk(std::string_view);
+std::string bulks(const std::vector<std::string>&);
+std::string error(std::string_view);
+}  // namespace resp
+
+/// A command throws it to reply with an error.
+struct CommandError {
+  std::string text;
+};
+[[noreturn]] void not_simulated(Words);
+std::int64_t to_integer(std::string_view);
+std::string to_text(double);
+bool matches(std::string_view glob, const std::string& text);
+inline bool is_word(std::string_view word, std::string_view name) noexcept {
+  return word.size() == name.size() && ::strncasecmp(word.data(), name.data(), name.size()) == 0;
+}
+
+struct User {
+  bool enabled{false}, no_password{false}, all_channels{false};
+  std::set<std::string, std::less<>> passwords{}, denied{};
+};
+
+struct Session {
+  struct Wait {
+    std::int64_t replicas;
+    std::uint64_t serial;  // so that the timer of an earlier WAIT does not end this one
+  };
+  ClientId id{0};
+  std::string address{}, name{}, input{}, output{};
+  const User* user{nullptr};  // null: not logged in
+  std::set<std::string, std::less<>> channels{};
+  std::string_view last_command{"NULL"};
+  std::uint64_t offset{0};  // of the replication, after its last command
+  std::optional<Wait> wait{};
+  bool asking{false}, closed{false};
+};
+
+struct Command {
+  enum Flags : std::uint8_t {
+    keyed = 1,  // its first argument is a key
+    writes = 2,
+    grows = 4,  // refused beyond maxmemory
+    script = 8,
+    while_loading = 16,
+    while_subscribed = 32,
+    at_sentinel = 64,
+    admin = 128,  // hidden from MONITOR
+    anywhere = while_loading | at_sentinel,
+  };
+  std::string_view name;
+  int arity;  // the number of words; negative: at least so many
+  int flags;
+  std::string (*run)(ServerState&, Session&, Words);
+};
+extern const std::span<const Command> data_commands, script_commands, connection_commands, server_commands;
+
+struct ServerState {
+  /// Reads the clock, which then stands still during the commands.
+  void read_clock();
+  /// Runs the complete commands in the session's input.
+  void process(Session&);
+  std::string execute(Session&, Words, bool in_script = false);
+  /// Ends a command: sends its effects to the replicas.
+  void commit();
+  void write(Session&, std::string_view bytes);
+  void disconnect(Session&);
+  /// Ends an event: sends the output, and closes what was disconnected.
+  void flush();
+  void after(std::chrono::milliseconds, std::function<void()>);
+
+  Entry* find(std::string_view key);
+  std::vector<std::string> live_keys(std::string_view glob = "*");
+  void mark_changed(std::string_view key) { changes.keys.try_emplace(std::string(key)); }
+  std::size_t deliver(std::string_view channel, std::string_view message);
+  void unsubscribe(Session&, const std::string& channel);
+  std::int64_t acknowledged(const Session&) const;
+  void end_wait(Session&, std::string_view reply);
+  /// The error with which a cluster node refuses these keys; empty if it serves them.
+  std::string redirection(const Session&, Words names);
+
+  Redis::Environment& environment;
+  const std::string run_id;
+  std::int64_t now_us{0}, now_ms{0}, started_ms{0};
+  int pauses{0};  // CLIENT PAUSEs that have not ended
+  bool pauses_reads{false}, loading{false}, out_of_memory{false}, link_up{false};
+  std::size_t min_replicas{0};
+  std::map<std::string, std::string> settings{{"appendfsync", "everysec"},       {"appendonly", "no"},
+                                              {"maxclients", "10000"},           {"maxmemory", "0"},
+                                              {"min-replicas-to-write", "0"},    {"no-appendfsync-on-rewrite", "no"},
+                                              {"repl-diskless-sync-delay", "0"}, {"requirepass", ""}};
+  std::map<std::string, User, std::less<>> users{{"default", User{true, true, true}}};
+
+  std::uint64_t serial{0};
+  std::map<ClientId, Session> sessions{};
+  std::vector<ClientId> unflushed{}, monitors{};
+  std::map<std::string, std::set<ClientId>, std::less<>> subscribers{};
+  Redis::Observer observer{};
+  struct Statistics {
+    std::uint64_t calls{0}, failed{0};
+  };
+  std::map<const Command*, Statistics> statistics{};
+
+  Keyspace keys{};
+  std::map<std::string, int, KeyOrder> scripts{};  // by SHA-1: their functions in Lua's registry
+  Changes changes{};                               // of the running command
+  bool has_written{false};                         // the same
+  std::uint64_t offset{0};
+  std::optional<Peer> primary{};
+  std::vector<std::uint64_t> replica_offsets{};
+  std::optional<ClusterView> cluster{};
+  std::optional<SentinelView> sentinel{};
+};
+
+}  // namespace redlease::sim
