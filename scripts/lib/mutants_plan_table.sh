@@ -93,9 +93,9 @@ orphans 'withdrawing: "not held" is not final before refused_after' \
   's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter simulations
 orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
   's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal simulations
-mutant 'withdrawing: the pauses between withdrawals grow' src/plan/orphans.hpp \
+mutant 'withdrawing: the pauses between withdrawals grow' src/plan/orphans.cpp \
   's/entry.backoff.next();/{}/' Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
-mutant 'withdrawing: the pauses between withdrawals are no longer than 5 s' src/plan/orphans.hpp \
+mutant 'withdrawing: the pauses between withdrawals are no longer than 5 s' src/plan/orphans.cpp \
   's/{min_backoff, max_backoff}/{min_backoff, 2 * max_backoff}/' \
   Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
 orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 already' \

@@ -13,7 +13,7 @@ std::optional<Orphan> Orphans::add(Orphan orphan, Deadline first) {
   }
   next_over_ = std::min(next_over_, orphan.over);
   next_ = std::min(next_, first);
-  all_.push_back({std::move(orphan), ++last_ticket_, first});
+  all_.push_back({std::move(orphan), ++last_ticket_, first, {min_backoff, max_backoff}});
   return oldest;
 }
 
@@ -27,6 +27,12 @@ void Orphans::hurry(Deadline now) noexcept {
     entry.orphan.refused_after = Deadline::min();
   }
   plan();
+}
+
+void Orphans::on_sent(Entry& entry, Deadline now) noexcept {
+  if (++entry.tries > 1) entry.backoff.next();
+  if (entry.first_refused == 0 && now >= entry.orphan.refused_after) entry.first_refused = entry.tries;
+  entry.next = deadline_after(now, entry.orphan.op_timeout + entry.backoff.peek());
 }
 
 std::optional<Orphan> Orphans::on_gone(std::uint64_t ticket, std::uint32_t number, bool released, Deadline now) {

@@ -55,9 +55,7 @@ class Orphans {
     for (Entry& entry : all_) {
       if (entry.next > now) continue;
       send(entry.ticket, entry.orphan, entry.tries + 1);
-      if (++entry.tries > 1) entry.backoff.next();
-      if (entry.first_refused == 0 && now >= entry.orphan.refused_after) entry.first_refused = entry.tries;
-      entry.next = deadline_after(now, entry.orphan.op_timeout + entry.backoff.peek());
+      on_sent(entry, now);
     }
     plan();
   }
@@ -73,9 +71,10 @@ class Orphans {
     Orphan orphan;
     std::uint64_t ticket;
     Deadline next;
+    Backoff backoff;
     std::uint32_t tries{0}, first_refused{0};  // first_refused: the first try after refused_after
-    Backoff backoff{min_backoff, max_backoff};
   };
+  static void on_sent(Entry&, Deadline now) noexcept;
   Entry* find(std::uint64_t ticket) noexcept;
   Orphan remove(Entry&);
   void plan() noexcept;

@@ -73,7 +73,7 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   for (int run = 0; run < 3 && best > 360ms; ++run) {
     const Stopwatch watch;
     const AcquireResult result = client.acquire(key, long_wait(300ms));
-    EXPECT_GE(watch.elapsed_ms(), 200ms);  // it ends 20 ms and two round trips early
+    EXPECT_GE(watch.elapsed_ms(), 200ms);                       // it ends 20 ms and two round trips early
     if (result.outcome() == AcquireOutcome::unknown) continue;  // the last try was too slow for this machine
     best = std::min(best, watch.elapsed_ms());
     EXPECT_GT(busy_of(result).remaining.value_or(0ms), 30s);

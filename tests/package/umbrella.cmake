@@ -1,9 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-# The umbrella header costs the compiler little more than the standard headers that it uses.
+# The umbrella header gives the compiler little more to read than the standard headers that it uses.
 set(allowed chrono compare concepts cstddef cstdint functional iosfwd memory mutex optional stop_token string string_view
   system_error type_traits utility variant vector)
-set(limit 125)
-set(rounds 5)
+set(limit 105)
 
 set(todo redlease/redlease.hpp)
 set(seen "")
@@ -36,27 +35,16 @@ endforeach()
 file(WRITE ${WORK}/standard.cpp "${text}")
 file(WRITE ${WORK}/umbrella.cpp "#include <redlease/redlease.hpp>\n")
 
-function(compile what out)
-  string(TIMESTAMP before "%s%f")
-  execute_process(COMMAND ${COMPILER} -std=c++20 -I${SOURCE}/include -fsyntax-only ${WORK}/${what}.cpp
+function(preprocessed_size what out)
+  execute_process(COMMAND ${COMPILER} -std=c++20 -I${SOURCE}/include -E -P ${WORK}/${what}.cpp -o ${WORK}/${what}.ii
     COMMAND_ERROR_IS_FATAL ANY)
-  string(TIMESTAMP after "%s%f")
-  math(EXPR microseconds "${after} - ${before}")
-  set(${out} ${microseconds} PARENT_SCOPE)
+  file(SIZE ${WORK}/${what}.ii ${out})
+  return(PROPAGATE ${out})
 endfunction()
 
-# Neighbours in time are compared, so that a machine busy with other things slows both.
-set(ratios "")
-foreach(round RANGE 1 ${rounds})
-  compile(standard floor)
-  compile(umbrella ours)
-  math(EXPR ratio "100 * ${ours} / ${floor}")
-  list(APPEND ratios ${ratio})
-endforeach()
-list(SORT ratios COMPARE NATURAL)
-math(EXPR middle "${rounds} / 2")
-list(GET ratios ${middle} median)
-message("umbrella / standard headers, percent: ${ratios}; median ${median}")
-if(median GREATER limit)
-  message(FATAL_ERROR "The umbrella costs ${median} % of its standard headers; ${limit} are allowed")
+preprocessed_size(standard floor)
+preprocessed_size(umbrella ours)
+math(EXPR percent "100 * ${ours} / ${floor}")
+if(percent GREATER limit)
+  message(FATAL_ERROR "The umbrella has ${percent} % of the size of its standard headers; ${limit} are allowed")
 endif()

@@ -130,7 +130,7 @@ TEST_F(QueueCuts, CutLeaveRequestLosesNoGrant) {
     if (size == 0 && a.outcome == AcquireOutcome::unavailable && proxy.connections() > before) {
       size = proxy.stats(before).up;
     }
-    if (size == 0) bytes = 0;  // the machine was too slow for the leave timeout: measure again
+    if (size == 0) bytes = 0;                      // the machine was too slow for the leave timeout: measure again
     if (proxy.connections() > before + 1) ++cuts;  // it was sent again
     const Deadline at = LeaseClock::now();
     lease.release();

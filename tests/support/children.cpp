@@ -1,5 +1,6 @@
 #include "support/children.hpp"
 
+#include <dlfcn.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -55,9 +56,9 @@ Children::Children(int count, const std::function<void(int)>& fn) {
   std::fflush(nullptr);
   const pid_t parent = ::getpid();
   for (int i = 0; i < count; ++i) {
-    // AddressSanitizer's allocator has locks that a fork does not release (clang 14). If another thread allocates
-    // during the fork, the child waits for ever.
-    if (sanitized) eventually(others_sleep, Millis(1'000));
+    // AddressSanitizer's allocator has locks that a fork does not release (g++ 12, clang 14). If another thread
+    // allocates during the fork, the child waits for ever. Some programs get it only by linking: see asan.cmake.
+    if (sanitized || ::dlsym(RTLD_DEFAULT, "__asan_init") != nullptr) eventually(others_sleep, Millis(1'000));
     const pid_t pid = ::fork();
     if (pid == 0) run_child(fn, i, parent);
     if (pid < 0) {
