@@ -94,6 +94,8 @@ target_sources(redlease PRIVATE
   src/io/system.cpp
   src/io/task.cpp
   src/lease/acquire.cpp
+  src/lease/async_acquire.cpp
+  src/lease/async_release.cpp
   src/lease/claim.cpp
   src/lease/client.cpp
   src/lease/core.cpp
@@ -110,6 +112,7 @@ target_sources(redlease PRIVATE
   src/plan/quorum_round.cpp
   src/plan/renewal_plan.cpp
   src/plan/wait_plan.cpp
+  src/service/dispatcher.cpp
   src/service/notifier.cpp
   src/service/renewer.cpp
   src/service/renewer_requests.cpp
@@ -168,7 +171,17 @@ target_sources(redlease PRIVATE
   src/wire/tls.cpp
   src/wire/tls_context.cpp
   src/wire/tls_stream.cpp)
+# These compile only with Asio, which the library does not need.
+target_sources(redlease PUBLIC FILE_SET asio TYPE HEADERS BASE_DIRS include FILES
+  include/redlease/asio.hpp
+  include/redlease/async/asio_client.hpp
+  include/redlease/async/asio_handler.hpp
+  include/redlease/async/asio_run.hpp
+  include/redlease/boost_asio.hpp)
 target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
+  include/redlease/async.hpp
+  include/redlease/async/guard.hpp
+  include/redlease/async/receiver.hpp
   include/redlease/client.hpp
   include/redlease/clock.hpp
   include/redlease/endpoint.hpp
@@ -230,6 +243,7 @@ set_target_properties(redlease PROPERTIES
   VISIBILITY_INLINES_HIDDEN ON
   VERSION ${PROJECT_VERSION}
   SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
+  INTERFACE_HEADER_SETS_TO_VERIFY HEADERS
   VERIFY_INTERFACE_HEADER_SETS ${REDLEASE_BUILD_TESTS})
 if(BUILD_SHARED_LIBS AND CMAKE_SYSTEM_NAME MATCHES "Linux|FreeBSD")  # other linkers lack these options
   # Visibility alone lets through what std instantiates and what a static hiredis brings along.

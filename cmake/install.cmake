@@ -11,7 +11,8 @@ endif()
 install(TARGETS redlease EXPORT redlease-targets
   LIBRARY COMPONENT library NAMELINK_COMPONENT development
   ARCHIVE COMPONENT development
-  FILE_SET HEADERS COMPONENT development)
+  FILE_SET HEADERS COMPONENT development
+  FILE_SET asio COMPONENT development)
 install(EXPORT redlease-targets NAMESPACE redlease:: FILE redlease-${kind}.cmake
   DESTINATION ${package_dir} COMPONENT development)
 

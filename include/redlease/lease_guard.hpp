@@ -107,9 +107,11 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard {
   const Error& last_error() const noexcept;
 
  private:
+  friend struct LeaseMaker;
   struct TryOnce {};
   LeaseGuard(TryOnce, Client&, const LeaseKey&, const LeaseOptions&);
   struct State;
+  explicit LeaseGuard(std::unique_ptr<State>) noexcept;
   static std::unique_ptr<State> start_renewing(Lease, const LeaseOptions&);
   std::unique_ptr<State> state_;
 };

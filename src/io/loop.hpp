@@ -51,11 +51,35 @@ class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
   std::size_t index_{0};  // in the latest poll
 };
 
+// See Loop::on_caller().
+class CallerJob : public ListHook<> {
+ public:
+  CallerJob(Loop& loop, FunctionRef<void()> function) noexcept : loop_(loop), function_(function) {}
+
+  bool await_ready() const noexcept { return false; }
+  template <class P>
+  void await_suspend(std::coroutine_handle<P> task) noexcept {
+    task_ = task;
+    submit(*task.promise().caller);
+  }
+  void await_resume() const {
+    if (exception_) std::rethrow_exception(exception_);
+  }
+
+ private:
+  friend class Loop;
+  void submit(Caller&) noexcept;
+
+  Loop& loop_;
+  const FunctionRef<void()> function_;
+  std::coroutine_handle<> task_;
+  std::exception_ptr exception_;
+};
+
 // A thread that is blocked in Loop::run().
 struct Caller : ListHook<> {
   Semaphore wakeup;
-  FunctionRef<void()> job;  // see Loop::on_caller()
-  std::coroutine_handle<> after_job;
+  IntrusiveList<CallerJob> jobs;
   std::exception_ptr exception;
   EventQueue events;
   // What it may still be polling after Loop::take_over().
@@ -109,24 +133,8 @@ class Loop {
   // For tasks that must go on without a caller. Throws std::system_error.
   void ensure_thread();
 
-  struct JobAwaiter {
-    Loop& loop;
-    FunctionRef<void()> job;
-    Caller* caller{nullptr};
-    bool await_ready() const noexcept { return false; }
-    template <class P>
-    void await_suspend(std::coroutine_handle<P> task) noexcept {
-      caller = task.promise().caller;
-      caller->job = job;
-      caller->after_job = task;
-      loop.wake(*caller);
-    }
-    void await_resume() const {
-      if (caller->exception) std::rethrow_exception(std::exchange(caller->exception, nullptr));
-    }
-  };
   // Runs the program's code on the thread that called run() for this task, without the lock.
-  [[nodiscard]] JobAwaiter on_caller(FunctionRef<void()> job) noexcept { return {*this, job}; }
+  [[nodiscard]] CallerJob on_caller(FunctionRef<void()> job) noexcept { return {*this, job}; }
 
   // Queues an event that belongs to no single call. The next caller passes it to the observer, without the lock.
   void report(EventQueue::Method, const Event&) noexcept;
@@ -136,6 +144,7 @@ class Loop {
   }
 
  private:
+  friend class CallerJob;
   friend class Pollable;
   friend class Signal;
 
@@ -153,7 +162,8 @@ class Loop {
 
   // Who drives: loop_driver.cpp.
   void block(FunctionRef<Task<void>(Caller&)> root);
-  void deliver_events(Caller&) const noexcept;
+  void run_jobs(Caller&) noexcept;
+  void deliver(EventQueue&) const noexcept;
   void drive(FunctionRef<bool()> should_stop) noexcept;
   void run_thread() noexcept;
   void find_driver() noexcept;

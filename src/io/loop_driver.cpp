@@ -57,20 +57,12 @@ void Loop::wake(Caller& caller) noexcept {
 
 void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
   Caller caller;
-  const auto is_needed = [&caller] { return caller.done || caller.job; };
+  const auto is_needed = [&caller] { return caller.done || !caller.jobs.empty(); };
   std::unique_lock lock(*this);
   calls_.spawn(root(caller), &caller);
   while (!caller.done) {
-    if (caller.job) {
-      lock.unlock();
-      deliver_events(caller);
-      try {
-        std::exchange(caller.job, {})();
-      } catch (...) {
-        caller.exception = std::current_exception();
-      }
-      lock.lock();
-      caller.after_job.resume();
+    if (!caller.jobs.empty()) {
+      run_jobs(caller);
     } else if (!driven_) {
       driving_caller_ = &caller;
       take_over_at_ = now_ + max_caller_drive;
@@ -86,12 +78,36 @@ void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
     }
   }
   if (lock) lock.unlock();
-  deliver_events(caller);
+  deliver(caller.events);
   if (caller.exception) std::rethrow_exception(caller.exception);
 }
 
-void Loop::deliver_events(Caller& caller) const noexcept {
-  if (observer_ && !caller.events.empty()) caller.events.deliver(*observer_, {}, Deadline::max());
+void CallerJob::submit(Caller& caller) noexcept {
+  caller.jobs.push_back(*this);
+  loop_.wake(caller);
+}
+
+// The caller's other tasks may add jobs and events while the lock is released.
+void Loop::run_jobs(Caller& caller) noexcept {
+  IntrusiveList<CallerJob> jobs;
+  while (CallerJob* const job = caller.jobs.front()) jobs.push_back(*job);
+  EventQueue events;
+  events.take(caller.events);
+  unlock();
+  deliver(events);
+  jobs.for_each([](CallerJob& job) {
+    try {
+      job.function_();
+    } catch (...) {
+      job.exception_ = std::current_exception();
+    }
+  });
+  lock();
+  while (CallerJob* const job = jobs.pop_front()) job->task_.resume();
+}
+
+void Loop::deliver(EventQueue& events) const noexcept {
+  if (observer_ && !events.empty()) events.deliver(*observer_, {}, Deadline::max());
 }
 
 void Loop::drive(FunctionRef<bool()> should_stop) noexcept {

@@ -119,6 +119,19 @@ class [[nodiscard]] Task {
   std::coroutine_handle<promise_type> handle_;
 };
 
+// co_await returns the task's caller, for TaskGroup::spawn().
+struct CurrentCaller {
+  Caller* caller{nullptr};
+
+  bool await_ready() const noexcept { return false; }
+  template <class P>
+  bool await_suspend(std::coroutine_handle<P> task) noexcept {
+    caller = task.promise().caller;
+    return false;
+  }
+  Caller* await_resume() const noexcept { return caller; }
+};
+
 // Owns tasks that run concurrently. It is one pointer, so that each lease can have one.
 class TaskGroup {
  public:

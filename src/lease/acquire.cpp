@@ -22,7 +22,7 @@ AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits)
 }
 
 AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token, const Granted& granted, Deadline begun,
-                               const Limits& limits, const Doubt& unanswered, bool contended) {
+                               const Limits& limits, const Doubt& unanswered, bool contended, LateGrant late) {
   Core& core = *spec.core;
   if (core.silent_until.load() != Deadline::min()) core.silent_until = Deadline::min();  // the server answers again
   auto state = std::make_unique<Lease::State>(spec, token, Phase::held);
@@ -37,7 +37,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
   state->min_hold = spec.min_hold;
   state->count_from(granted.counted_from);
   const Deadline now = core.clock.now();
-  if (now >= state->deadline) {
+  if (now >= state->deadline && late == LateGrant::withdraw) {
     clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
     return too_late(spec, token, limits);
   }

@@ -44,7 +44,8 @@ Core::Core(std::shared_ptr<LeaseStore> s, const ClientOptions& options)
       stopped(stopped_token()),
       holder(&host_and_pid),
       custom_engine(per_process_engine(nullptr, [this](Engine& made) { set_up_custom_store(made, *store); })),
-      renewer([this] { return new Renewer(*engine().renewals, store, observer, clock, prefix, stopped); }) {}
+      renewer([this] { return new Renewer(*engine().renewals, store, observer, clock, prefix, stopped); }),
+      dispatcher([this] { return new Dispatcher(engine().call_loop); }) {}
 
 LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, const LeaseOptions& options)
     : core(c),

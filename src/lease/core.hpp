@@ -15,9 +15,12 @@
 
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
+#include "../base/out_of_memory.hpp"
 #include "../os/fork.hpp"
+#include "../service/dispatcher.hpp"
 #include "../service/renewer.hpp"
 #include "../store/engine.hpp"
+#include "redlease/async/guard.hpp"
 #include "redlease/client.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/observer.hpp"
@@ -41,6 +44,7 @@ struct Core {
   PerProcess<std::string> holder;    // "host:pid"
   PerProcess<Engine> custom_engine;  // for a store of the program's own
   PerProcess<Renewer> renewer;
+  PerProcess<Dispatcher> dispatcher;
   // A release has not been answered. Until then, destructors leave theirs to the Renewer, so that a program with many
   // leases ends in time.
   std::atomic<Deadline> silent_until{Deadline::min()};
@@ -81,6 +85,9 @@ const Options& checked(const Options& options) {
 
 // Prefix and name joined. Throws std::invalid_argument if the result is not a valid name.
 std::string full_name(const Core&, std::string_view name);
+
+// Who holds the lease, in words.
+Error busy_error(const Busy&, Core&, const LeaseKey&);
 
 // Each call keeps a copy of `core`, since an Observer method may destroy the Client during the call.
 struct Client::State {
@@ -167,6 +174,23 @@ struct Lease::State {
   RenewOutcome renew() noexcept;
   // `at_the_end`: called by a destructor.
   ReleaseOutcome release(bool at_the_end = false) noexcept;
+
+  // The steps of release(), for a caller that sends the request itself.
+  struct Releasing {
+    ReleaseRequest request;
+    Deadline begun;
+    bool was_held, too_late;
+    bool may_overtake;  // an unanswered acquire of this token
+    bool may_defer;     // see Core::silent_until
+    Limits limits{};
+    Released result{ReleaseOutcome::unknown, {}, {Errc::unknown_outcome, out_of_memory}};
+  };
+  // Empty: it is not held, and nothing is to be sent.
+  std::optional<Releasing> begin_release(bool at_the_end) noexcept;
+  // Sets the limits if the request is to be sent now, and else the result. Calls no code of the program.
+  bool should_send(Releasing&) const;
+  ReleaseOutcome end_release(Releasing&) noexcept;
+
   void abandon() noexcept;
   const Error& error() const noexcept;
   void count_from(Deadline counted_from) noexcept;
@@ -192,12 +216,23 @@ struct Claim::State {
   void orphan() noexcept;
 };
 
+// What becomes of a grant whose deadline has passed when it is read.
+enum class LateGrant : std::uint8_t {
+  withdraw,  // this blocks
+  keep,      // it is a lost lease
+};
+
 struct LeaseMaker {
   using State = Lease::State;
   static const std::shared_ptr<Core>& core(const Client& client) noexcept { return client.state_->core; }
   // Null if the lease was moved from.
   static State* state(const Lease& lease) noexcept { return lease.state_.get(); }
   static std::unique_ptr<State> take(Lease& lease) noexcept { return std::move(lease.state_); }
+  static State* state(const LeaseGuard&) noexcept;
+  // Ends the renewals, and leaves the release to the caller. Null: the guard owns nothing in this process.
+  static State* unregister(LeaseGuard&) noexcept;
+  static AsyncGuard async_guard(Lease, const LeaseOptions&);
+  static LeaseGuard& base(AsyncGuard& guard) noexcept { return guard; }
   static Lease adopted(LeaseContext, const OwnerToken&, Millis min_hold);
 
   // Tries once, with a new token.
@@ -207,7 +242,7 @@ struct LeaseMaker {
   static Claim claim(const AcquireSpec&, const OwnerToken&, Doubtful);
   // Returns the lease, unless its deadline has passed already.
   static AcquireResult hold(const AcquireSpec&, const OwnerToken&, const Granted&, Deadline begun, const Limits&,
-                            const Doubt& = {}, bool contended = false);
+                            const Doubt& = {}, bool contended = false, LateGrant = LateGrant::withdraw);
   // Withdraws the token once more after `refused_after`, in the background. Deadline::min(): there is no need.
   static void clean_up(const AcquireSpec&, const OwnerToken&, Deadline refused_after,
                        std::string_view queue_entry = {}) noexcept;

@@ -36,9 +36,7 @@ std::string busy_text(const Busy& busy, Core& core, const LeaseKey& key) {
 Lease lease_of(AcquireResult result, Core& core, const LeaseKey& key) {
   return std::move(result).match(
       [](Lease lease) { return lease; },
-      [&](const Busy& busy) -> Lease {
-        throw AcquireError(AcquireOutcome::busy, {Errc::busy, busy_text(busy, core, key)});
-      },
+      [&](const Busy& busy) -> Lease { throw AcquireError(AcquireOutcome::busy, busy_error(busy, core, key)); },
       [](Claim claim) -> Lease {  // dropping the claim withdraws it
         throw AcquireError(AcquireOutcome::unknown, {Errc::unknown_outcome, claim.error().detail});
       },
@@ -53,6 +51,8 @@ LeaseLost lost(const LeaseKey& key, std::string_view why) {
 }
 
 }  // namespace
+
+Error busy_error(const Busy& busy, Core& core, const LeaseKey& key) { return {Errc::busy, busy_text(busy, core, key)}; }
 
 struct LeaseGuard::State {
   // Nothing may throw between taking the lease and the point from which it can be released.
@@ -109,10 +109,14 @@ struct LeaseGuard::State {
     return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(end());
   }
 
-  // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew, and releases it.
   ReleaseOutcome release(bool at_the_end = false) noexcept {
     if (released) return ReleaseOutcome::not_held;
-    if (in_forked_child()) return lease.release();  // sends nothing
+    if (!in_forked_child()) unregister();
+    return lease.release(at_the_end);
+  }
+
+  // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew.
+  void unregister() noexcept {
     released = true;
     renewer().unregister(entry);
     const auto loss = entry.loss.load();
@@ -120,7 +124,6 @@ struct LeaseGuard::State {
     lease.cause = loss.value_or(end());
     lease.loss_reported = loss.has_value();
     if (loss == LossCause::gone || loss == LossCause::taken) lease.phase = Phase::lost;
-    return lease.release(at_the_end);
   }
 
   LeaseMaker::State lease;
@@ -157,6 +160,21 @@ std::unique_ptr<LeaseGuard::State> LeaseGuard::start_renewing(Lease lease, const
   return std::make_unique<State>(lease, options, options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr);
 }
 
+AsyncGuard LeaseMaker::async_guard(Lease lease, const LeaseOptions& options) {
+  return AsyncGuard(LeaseGuard(LeaseGuard::start_renewing(std::move(lease), options)));
+}
+
+LeaseMaker::State* LeaseMaker::state(const LeaseGuard& guard) noexcept {
+  return guard.state_ ? &guard.state_->lease : nullptr;
+}
+
+LeaseMaker::State* LeaseMaker::unregister(LeaseGuard& guard) noexcept {
+  if (!guard.owns() || guard.state_->in_forked_child()) return nullptr;
+  guard.state_->unregister();
+  return state(guard);
+}
+
+LeaseGuard::LeaseGuard(std::unique_ptr<State> state) noexcept : state_(std::move(state)) {}
 LeaseGuard::LeaseGuard(LeaseGuard&&) noexcept = default;
 
 LeaseGuard& LeaseGuard::operator=(LeaseGuard&& other) noexcept {

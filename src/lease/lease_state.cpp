@@ -7,6 +7,7 @@
 #include "../base/immortal.hpp"
 #include "../base/out_of_memory.hpp"
 #include "../plan/renewal_plan.hpp"
+#include "../store/custom_backend.hpp"
 #include "core.hpp"
 #include "redlease/lease.hpp"
 
@@ -175,9 +176,20 @@ RenewOutcome Lease::State::renew() noexcept {
 }
 
 ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
+  std::optional<Releasing> releasing = begin_release(at_the_end);
+  if (!releasing) return ReleaseOutcome::not_held;
+  try {
+    if (should_send(*releasing)) releasing->result = call_store(*core().store, releasing->request, releasing->limits);
+  } catch (...) {
+    // The result stays unknown.
+  }
+  return end_release(*releasing);
+}
+
+std::optional<Lease::State::Releasing> Lease::State::begin_release(bool at_the_end) noexcept {
   if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) {
     explain(why_not_held());
-    return ReleaseOutcome::not_held;
+    return std::nullopt;
   }
   const Deadline begun = now();
   const bool was_held = phase == Phase::held;
@@ -190,34 +202,41 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   }
   // Compared with the time before the release is sent: the release may overtake an older request that is refused only
   // by the time of the release's reply.
-  const bool late_comers = aside && LeaseClock::now() < aside->refused_after;
+  const bool may_overtake = aside && LeaseClock::now() < aside->refused_after;
   // The previous owner of an adopted lease may have released it already, with a min_hold.
   std::optional<Millis> release_hold;
   if (min_hold > Millis(0) || !was_held) release_hold = min_hold;
-  Released released;
-  const Limits limits{deadline_in(context.op_timeout), {}};
-  try {
-    LeaseStore& store = *core().store;
-    if (at_the_end && LeaseClock::now() < core().silent_until.load() && core().renewer.get().open()) {
-      released.error = {
-          Errc::timed_out,
-          fmt::format("release {}: {} has just not answered another release. This one is sent in the background",
-                      in_quotes(name()), store.server())};
-    } else {
-      released = release_hold ? store.release_after(context.full_key(), token.str(), *release_hold, limits)
-                 : contended  ? store.hand_over(context.full_key(), token.str(), limits)
-                              : store.release(context.full_key(), token.str(), limits);
-      const bool silent = !nothing_left(released.outcome) && LeaseClock::now() >= limits.deadline;
-      core().silent_until = silent ? deadline_in(context.op_timeout) : Deadline::min();
-    }
-  } catch (...) {
-    released = {ReleaseOutcome::unknown, {}, {Errc::unknown_outcome, out_of_memory}};
+  const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
+  return Releasing{
+      {context.full_key(), token.str(), kind, release_hold}, begun, was_held, too_late, may_overtake, at_the_end};
+}
+
+bool Lease::State::should_send(Releasing& releasing) const {
+  const Deadline at = LeaseClock::now();
+  if (releasing.may_defer && at < core().silent_until.load() && core().renewer.get().open()) {
+    releasing.result = {
+        .error = {
+            Errc::timed_out,
+            fmt::format("release {}: {} has just not answered another release. This one is sent in the background",
+                        in_quotes(name()), core().backend().server())}};
+    return false;
   }
+  releasing.limits.deadline = at + context.op_timeout;
+  return true;
+}
+
+ReleaseOutcome Lease::State::end_release(Releasing& releasing) noexcept {
+  auto& [request, begun, was_held, too_late, may_overtake, may_defer, limits, released] = releasing;
+  if (limits.deadline != Deadline::max()) {
+    const bool silent = !nothing_left(released.outcome) && LeaseClock::now() >= limits.deadline;
+    core().silent_until = silent ? deadline_in(context.op_timeout) : Deadline::min();
+  }
+  std::optional<Millis> release_hold = request.min_hold;
   const Deadline answered = core().reported_at();
-  if (late_comers || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
+  if (may_overtake || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
     // A grant that arrives after the release covers no work, so min_hold does not apply to it.
     if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
-    if (late_comers) {
+    if (may_overtake) {
       context.withdraw_later(token, min_hold, aside->refused_after, aside->queue_entry, release_hold);
     } else {
       context.withdraw_later(token, min_hold, Deadline::min(), {}, release_hold);

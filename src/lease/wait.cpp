@@ -44,22 +44,29 @@ Wait::~Wait() {
 }
 
 AcquireResult Wait::run() try {
-  Acquisition outcome = backend_.loop().run([this] { return wait(); });
-  if (const auto* granted = std::get_if<Granted>(&outcome)) {
-    return LeaseMaker::hold(spec_, token_, *granted, step_begun_, {deadline_in(give_up_ - now()), stop_}, doubt_,
-                            contended_);
-  }
-  if (auto* doubtful = std::get_if<Doubtful>(&outcome)) return LeaseMaker::claim(spec_, token_, std::move(*doubtful));
-  if (doubt_.refused_after > left_at_) LeaseMaker::clean_up(spec_, token_, doubt_.refused_after, doubt_.queue_entry);
-  if (auto* busy = std::get_if<Busy>(&outcome)) return std::move(*busy);
-  return Unavailable{std::get<Error>(std::move(outcome))};
+  const LeaseClock::duration no_grace{};
+  backend_.loop().run([&] { return wait(no_grace); });
+  return result(LateGrant::withdraw);
 } catch (...) {
-  // Out of memory or threads: a request may have been sent.
-  LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry);
+  on_exception();
   throw;
 }
 
-Task<Acquisition> Wait::wait() {
+// Out of memory or threads: a request may have been sent.
+void Wait::on_exception() noexcept { LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry); }
+
+AcquireResult Wait::result(LateGrant late) {
+  if (const auto* granted = std::get_if<Granted>(&latest_)) {
+    return LeaseMaker::hold(spec_, token_, *granted, step_begun_, {deadline_in(give_up_ - now()), stop_}, doubt_,
+                            contended_, late);
+  }
+  if (auto* doubtful = std::get_if<Doubtful>(&latest_)) return LeaseMaker::claim(spec_, token_, std::move(*doubtful));
+  if (doubt_.refused_after > left_at_) LeaseMaker::clean_up(spec_, token_, doubt_.refused_after, doubt_.queue_entry);
+  if (auto* busy = std::get_if<Busy>(&latest_)) return std::move(*busy);
+  return Unavailable{std::get<Error>(std::move(latest_))};
+}
+
+Task<Unit> Wait::wait(const LeaseClock::duration& grace) {
   Waiter waiter(backend_.loop(), spec_.request(), token_, doubt_);
   const auto withdraw_later = [this] { LeaseMaker::clean_up(spec_, token_, doubt_.refused_after); };
   waiter.withdraw_later = withdraw_later;
@@ -82,7 +89,7 @@ Task<Acquisition> Wait::wait() {
     if (next.step == WaitPlan::Step::give_up) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
-      done = co_await request(waiter, plan, next.how);
+      done = co_await request(waiter, plan, next.how, grace);
     } else if (next.step == WaitPlan::Step::subscribe) {
       co_await subscribe(waiter, plan, next.until);
     } else if (const auto notification = waiter.mailbox ? waiter.mailbox->take() : std::nullopt) {
@@ -91,8 +98,7 @@ Task<Acquisition> Wait::wait() {
       co_await waiter.wakeup.wait(on_loop(next.until), stop_);
     }
   }
-  if (std::holds_alternative<Granted>(latest_) || std::holds_alternative<Doubtful>(latest_))
-    co_return std::move(latest_);
+  if (std::holds_alternative<Granted>(latest_) || std::holds_alternative<Doubtful>(latest_)) co_return Unit{};
 
   if (!done) {
     latest_ =
@@ -100,8 +106,8 @@ Task<Acquisition> Wait::wait() {
                                            in_quotes(spec_.key.str()), backend_.server())};
   }
   // An unanswered request may have got a queue entry, or the lease, after the latest reply.
-  if (plan.in_queue() || doubt_.refused_after != Deadline::min()) co_await leave(waiter, !done);
-  co_return std::move(latest_);
+  if (plan.in_queue() || doubt_.refused_after != Deadline::min()) co_await leave(waiter, !done, grace);
+  co_return Unit{};
 }
 
 // When to wake for a time of the Client's clock. A test may move that, so it is polled.
@@ -121,10 +127,10 @@ Task<void> Wait::await_turn(Waiter& waiter) {
 }
 
 // True: the wait is over.
-Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how) {
+Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClock::duration grace) {
   // A wait lasts at least one op_timeout for its first request; later ones end with the wait.
   const LeaseClock::duration whole = spec_.op_timeout;
-  auto timeout = std::min(whole, give_up_ - step_begun_);
+  auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
   if (attempts_++ == 0)
     timeout = std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
   const Limits limits{backend_.loop().now() + timeout, stop_};
@@ -182,11 +188,11 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   return counted_from.has_value();
 }
 
-Task<void> Wait::leave(Waiter& waiter, bool stopped) {
+Task<void> Wait::leave(Waiter& waiter, bool stopped, LeaseClock::duration grace) {
   left_at_ = backend_.loop().now();
-  const Limits limits{
-      left_at_ + std::min<LeaseClock::duration>(spec_.op_timeout, leave_timeout(waiter.round_trip.known(), stopped)),
-      {}};
+  const Limits limits{left_at_ + std::min<LeaseClock::duration>(
+                                     spec_.op_timeout, leave_timeout(waiter.round_trip.known(), stopped) + grace),
+                      {}};
   Released left = co_await backend_.leave(waiter, limits);
   if (nothing_left(left.outcome)) co_return;
   left.error.detail = fmt::format(

@@ -21,18 +21,24 @@ class Wait {
   Wait& operator=(const Wait&) = delete;
   ~Wait();
 
+  const AcquireSpec& spec() const noexcept { return spec_; }
   AcquireResult run();
+
+  // The steps of run(). Only the first needs the loop's lock. `grace`: how much later than the wait's end its last
+  // request may end, at the time of that request.
+  Task<Unit> wait(const LeaseClock::duration& grace);
+  AcquireResult result(LateGrant);
+  void on_exception() noexcept;
 
  private:
   Deadline now() const noexcept { return spec_.core->clock.now(); }
   Deadline on_loop(Deadline) const noexcept;
 
-  Task<Acquisition> wait();
   Task<void> await_turn(Waiter&);
-  Task<bool> request(Waiter&, WaitPlan&, QueueMode);
+  Task<bool> request(Waiter&, WaitPlan&, QueueMode, LeaseClock::duration grace);
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
-  Task<void> leave(Waiter&, bool stopped);
+  Task<void> leave(Waiter&, bool stopped, LeaseClock::duration grace);
 
   const AcquireSpec spec_;
   const std::stop_token stop_;

@@ -61,11 +61,6 @@ void Renewer::stand_by() {
   stands_by_ = true;
 }
 
-bool Renewer::open() noexcept {
-  const std::scoped_lock lock(loop_);
-  return !closed_;
-}
-
 void Renewer::unregister(RenewalEntry& entry) noexcept {
   {
     const std::scoped_lock lock(loop_);
@@ -123,7 +118,7 @@ bool Renewer::notice(RenewalEntry& entry) noexcept {
 
 void Renewer::close() noexcept {
   std::unique_lock lock(loop_);
-  if (std::exchange(closed_, true)) return;
+  if (closed_.exchange(true)) return;
   close_by_ = loop_.now() + max_op_timeout_;
   orphans_.hurry(loop_.now());
   for (const Slot& slot : slots_) {

@@ -55,7 +55,7 @@ class Renewer {
   // Withdraws the orphan in the background, unless the Renewer is closed or out of memory.
   void withdraw(Orphan) noexcept;
   // Whether withdraw() still takes something: the Client is there.
-  bool open() noexcept;
+  bool open() const noexcept { return !closed_; }
 
   // Ends keeping all leases. Gives the orphans one op_timeout, and waits for the program's functions that are running.
   void close() noexcept;
@@ -155,7 +155,7 @@ class Renewer {
   Deadline wake_at_{Deadline::min()};  // when its current wait ends
   Deadline busy_until_{};              // when there was work last
   Deadline close_by_{};
-  bool closed_{false};
+  std::atomic<bool> closed_{false};
   Semaphore finished_;              // run() has ended, after close()
   std::size_t pending_notices_{0};  // kept leases with a Notice that are not lost
   bool stands_by_{false};           // the Notifier keeps a thread ready

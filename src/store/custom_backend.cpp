@@ -141,6 +141,7 @@ Renewal call_store(LeaseStore& store, const RenewRequest& request, const Limits&
 }
 
 Released call_store(LeaseStore& store, const ReleaseRequest& request, const Limits& limits) {
+  if (request.kind == ReleaseKind::hand_over) return store.hand_over(request.key, request.token, limits);
   return request.min_hold ? store.release_after(request.key, request.token, *request.min_hold, limits)
                           : store.release(request.key, request.token, limits);
 }

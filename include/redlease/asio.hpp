@@ -1,0 +1,22 @@
+#pragma once
+// AsioClient for standalone Asio 1.22 or newer.
+#include <utility>  // before Asio: some versions lack it
+//
+#include <asio/any_io_executor.hpp>
+#include <asio/associated_cancellation_slot.hpp>
+#include <asio/bind_cancellation_slot.hpp>
+#include <asio/bind_executor.hpp>
+#include <asio/cancellation_signal.hpp>
+#include <asio/co_spawn.hpp>
+#include <asio/executor_work_guard.hpp>
+#include <asio/post.hpp>
+#include <asio/strand.hpp>
+#include <asio/use_awaitable.hpp>
+
+namespace redlease::inline v0::inline standalone_asio::asio_detail {
+namespace net = ::asio;
+}
+
+#define REDLEASE_ASIO standalone_asio
+#include "redlease/async/asio_client.hpp"
+#undef REDLEASE_ASIO

@@ -1,0 +1,146 @@
+// The steps of AsioClient::async_run. Included once for each kind of Asio, after asio_handler.hpp.
+#include <exception>
+#include <functional>
+#include <list>
+#include <memory>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "redlease/async.hpp"
+
+namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
+
+template <class Work>
+auto call_work(Work& work, const AsyncGuard& guard) {
+  if constexpr (std::invocable<Work&, const AsyncGuard&>) {
+    return work(guard);
+  } else {
+    static_assert(std::invocable<Work&>,
+                  "async_run: work takes a const AsyncGuard& or nothing, and returns an awaitable");
+    return work();
+  }
+}
+
+// Only Asio's handlers own it, so it ends with its context. `Value`: what the work returns, or nothing.
+template <class Work, class... Value>
+class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
+ public:
+  using Signature = void(std::exception_ptr, Value...);
+
+  // The strand serialises the cancellation with the work.
+  Run(const detail::AsyncScope& scope, const net::any_io_executor& executor, Work work)
+      : scope_(scope), strand_(net::make_strand(executor)), work_(std::move(work)) {}
+  ~Run() {
+    if (interrupt_) interrupt_->abandon();
+    if (caller_) caller_->abandon();
+  }
+
+  template <class Handler>
+  void start(Handler handler, const net::any_io_executor& io, detail::AsyncRequest request) {
+    name_ = request.key.str();
+    launch<std::exception_ptr, Value...>(std::move(handler), io, [this](const auto& pending) {
+      caller_ = pending;
+      receiver_ = pending;
+    });
+    auto next = [self = this->shared_from_this()](AsyncResult result) { self->on_acquire(std::move(result)); };
+    launch<AsyncResult>(std::move(next), strand_, [&](const auto& pending) {
+      scope_.acquire(std::move(request), pending->stop, caller_->stop.get_token(), {pending, pending});
+    });
+  }
+
+ private:
+  void on_acquire(AsyncResult result) {
+    if (result.outcome() != AcquireOutcome::acquired) {
+      error_ = std::make_exception_ptr(AcquireError(result.outcome(), result.error()));
+      return complete();
+    }
+    guard_ = std::move(result).guard();
+    watch_stop_tokens();
+    auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {
+      self->error_ = std::move(error);
+      self->value_ = std::make_shared<std::tuple<Value...>>(std::move(value)...);
+      self->release();
+    };
+    net::co_spawn(
+        strand_, [this] { return call_work(*work_, *guard_); },
+        net::bind_cancellation_slot(cancellation_.slot(), std::move(next)));
+  }
+
+  void watch_stop_tokens() {
+    auto cancel_work = [weak = this->weak_from_this()] {
+      if (const auto self = weak.lock()) self->cancellation_.emit(net::cancellation_type::terminal);
+    };
+    launch<>(std::move(cancel_work), strand_, [this](const auto& pending) {
+      interrupt_ = pending;
+      for (const std::stop_token& token : {guard_->stop_token(), caller_->stop.get_token(), scope_.client_closed()}) {
+        watchers_.emplace_back(token, [pending] { pending->post([pending] { pending->complete(); }); });
+      }
+    });
+  }
+
+  void release() {
+    interrupt_->abandon();
+    work_.reset();  // what it has captured may still use the resource
+    try {
+      guard_->ensure_held();
+      if (guard_->stop_token().stop_requested()) report_loss("was about to end, so the work was cancelled");
+      if (scope_.client_closed().stop_requested()) report_loss("has lost its Client, so the work was cancelled");
+    } catch (const LeaseLost& loss) {
+      report(loss);
+    }
+    auto next = [self = this->shared_from_this()](ReleaseOutcome outcome) {
+      if (outcome == ReleaseOutcome::not_held)
+        self->report_loss("was lost before its release. Check the work's effects");
+      self->complete();
+    };
+    launch<ReleaseOutcome>(std::move(next), strand_, [this](const auto& pending) {
+      scope_.release(*std::move(guard_), {pending, pending});
+    });
+  }
+
+  void report_loss(const char* what) { report(LeaseLost({Errc::lost, "lease \"" + name_ + "\" " + what})); }
+
+  // The first loss becomes the error, with the work's exception nested in it.
+  void report(const LeaseLost& loss) {
+    struct NestingLoss : LeaseLost, std::nested_exception {
+      explicit NestingLoss(const LeaseLost& outer) : LeaseLost(outer) {}
+    };
+    if (std::exchange(lost_, true)) return;
+    try {
+      if (error_) std::rethrow_exception(error_);
+      error_ = std::make_exception_ptr(loss);
+    } catch (...) {
+      error_ = std::make_exception_ptr(NestingLoss(loss));
+    }
+  }
+
+  void complete() {
+    work_.reset();
+    if (!value_) value_ = std::make_shared<std::tuple<Value...>>();
+    std::exchange(caller_, nullptr)
+        ->post([to = receiver_, error = std::move(error_), values = std::move(value_)]() mutable {
+          std::apply([&](Value&... value) { to->complete(std::move(error), std::move(value)...); }, *values);
+        });
+  }
+
+  const detail::AsyncScope scope_;
+  const net::any_io_executor strand_;
+  std::string name_;
+  std::shared_ptr<Pending> caller_, interrupt_;
+  std::shared_ptr<detail::Receiver<std::exception_ptr, Value...>> receiver_;
+  std::optional<AsyncGuard> guard_;
+  std::optional<Work> work_;
+  net::cancellation_signal cancellation_;
+  std::list<std::stop_callback<std::function<void()>>> watchers_;
+  std::exception_ptr error_;
+  std::shared_ptr<std::tuple<Value...>> value_;  // shared, since what is posted must be copyable
+  bool lost_{false};
+};
+
+template <class Work,
+          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<AsyncGuard&>()))::value_type>
+using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Work>, Run<Work, Value>>;
+
+}  // namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail

@@ -1,0 +1,120 @@
+#include "dispatcher.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <new>
+#include <utility>
+
+#include "../os/thread.hpp"
+#include "waits_for.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr Millis dispatcher_linger{1'000};
+constexpr Millis memory_retry{2};
+constexpr std::chrono::microseconds delay_per_operation{200};
+// Very many guards may end at once. Their releases must fit into a Link's backlog, and into their timeouts.
+constexpr std::size_t max_releases = 2'048;
+
+}  // namespace
+
+void Dispatcher::submit(std::unique_ptr<Operation>& operation, std::shared_ptr<void> owner) {
+  {
+    const MutexLock lock(mutex_);
+    if (!running_) {
+      thread_ = start_thread("redlease-async", [this, owner, former = std::move(thread_)]() mutable {
+        join(former);
+        run_thread();
+      });
+      running_ = true;
+    }
+    const bool notified = !submitted_.empty();
+    submitted_.push_back(*operation.release());
+    if (notified) return;
+  }
+  changed_.notify_all();
+}
+
+void Dispatcher::close() noexcept {
+  closed_.request_stop();
+  changed_.notify_all();
+  std::jthread thread;
+  {
+    const MutexLock lock(mutex_);
+    thread.swap(thread_);
+  }
+  join(thread);
+}
+
+void Dispatcher::run_thread() noexcept {
+  do {
+    try {
+      loop_.run([this] { return serve(); });
+    } catch (const std::bad_alloc&) {
+      std::this_thread::sleep_for(memory_retry);
+    }
+  } while (!retire());
+}
+
+bool Dispatcher::retire() noexcept {
+  const MutexLock lock(mutex_);
+  running_ = !submitted_.empty();
+  return !running_;
+}
+
+// Throws only before it has taken an operation.
+Task<Unit> Dispatcher::serve() {
+  Broadcast::Listener progress(loop_, changed_);
+  Caller* const caller = co_await CurrentCaller();
+  IntrusiveList<Operation> queued;
+  TaskGroup operations;
+  for (bool woken = true;;) {
+    {
+      const MutexLock lock(mutex_);
+      while (Operation* const operation = submitted_.front()) queued.push_back(*operation);
+    }
+    Millis timeout = dispatcher_linger;
+    try {
+      while (!queued.empty() && releases_.size() < max_releases)
+        operations.spawn(execute(*queued.front(), progress), caller);
+    } catch (const std::bad_alloc&) {
+      timeout = memory_retry;
+    }
+    if (queued.empty() && operations.empty() && (!woken || closed_.stop_requested())) co_return Unit{};
+    woken = co_await progress.wait(loop_.cached_now() + timeout);
+  }
+}
+
+Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
+  operation.unlink();
+  queueing_delay_ += delay_per_operation;
+  try {
+    co_await operation.run(*this);
+  } catch (...) {
+    // Memory or threads are short, or a custom store has thrown. finish() finds no result.
+  }
+  const auto finish = [&] { std::unique_ptr<Operation>(&operation)->finish(); };
+  co_await loop_.on_caller(finish);
+  queueing_delay_ -= delay_per_operation;
+  progress.set();
+}
+
+Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits) {
+  for (auto found = releases_.find(key); found != releases_.end() && !loop_.expired(limits);
+       found = releases_.find(key)) {
+    Follower released(loop_);
+    found->second.push_back(released);
+    co_await released.wait(limits);
+  }
+}
+
+Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key)
+    : all_(dispatcher.releases_), own_(all_.emplace(std::piecewise_construct, std::tuple(key), std::tuple())) {}
+
+Dispatcher::Release::~Release() {
+  while (Follower* const follower = own_->second.pop_front()) follower->set();
+  all_.erase(own_);
+}
+
+}  // namespace redlease::inline v0::detail
