@@ -1,6 +1,4 @@
 // What many leases cost: client CPU and memory while they are held, and server memory after their release.
-#include <malloc.h>
-
 #include <algorithm>
 #include <array>
 
@@ -14,12 +12,6 @@ constexpr Millis renewal_period = 10s;  // a third of the default ttl
 
 void report_cpu_per_renewal(State& state, double renewals) {
   state.counters["cpu_per_renewal"] = {renewals, benchmark::Counter::kIsRate | benchmark::Counter::kInvert};
-}
-
-// Not the resident size, which would hide the reuse of what earlier benchmarks have freed.
-double allocated_bytes() {
-  const auto heap = ::mallinfo2();
-  return static_cast<double>(heap.uordblks + heap.hblkhd);
 }
 
 void renewal_redlease(State& state) {

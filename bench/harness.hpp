@@ -1,6 +1,7 @@
 #pragma once
 // What the benchmarks share. Each starts its own servers. report.py turns their counters into docs/performance.md.
 #include <benchmark/benchmark.h>
+#include <malloc.h>
 
 #include <algorithm>
 #include <atomic>
@@ -8,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <redlease/redlease.hpp>
+#include <redlease/testing/fault_proxy.hpp>
 #include <redlease/testing/redis_server.hpp>
 #include <span>
 #include <thread>
@@ -40,6 +42,25 @@ inline std::string url_of(std::span<const RedisServer> servers) {
 
 inline void run_cycle(Client& client, const LeaseKey& key) {
   require(try_cycle(client, key), "acquire or release of a free name failed");
+}
+
+inline constexpr std::size_t few_callers = 16, many_callers = 256;
+
+// A server behind a proxy that adds 1 ms to each round trip.
+struct DelayedServer {
+  DelayedServer() {
+    redlease::Faults faults;
+    faults.up.delay = 1ms;
+    proxy.on_new(faults);
+  }
+  RedisServer server;
+  redlease::FaultProxy proxy{server.url()};
+};
+
+// Not the resident size, which would hide the reuse of what earlier benchmarks have freed.
+inline double allocated_bytes() {
+  const auto heap = ::mallinfo2();
+  return static_cast<double>(heap.uordblks + heap.hblkhd);
 }
 
 using Durations = std::vector<std::chrono::duration<double>>;

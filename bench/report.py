@@ -55,6 +55,8 @@ rates = table(["rate: higher is better", *columns], [
     compare("cycles, 16 threads", rate, threads["redlease"], "replay, a connection each", threads["replay"]),
     *(compare("cycles, 256 callers, 1 ms delay", rate, delayed["redlease"], f"{side}, pipelined", delayed[side])
       for side in ("replay", "redis-semaphore")),
+    *(compare("the same from one thread, `AsyncClient`", rate, values("delayed_async"), f"{side}, pipelined", delayed[side])
+      for side in ("replay", "redis-semaphore")),
     compare("hand-offs, 32 processes", rate, handoff["redlease"], "`BLPOP` and `LPUSH`", handoff["BLPOP"]),
     compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
     compare("the same in 4 processes", rate, fairness[5], "redlease, one server", fairness[1]),
@@ -65,6 +67,10 @@ client = table(["in a busy client", "redlease"], [
     ["waiters never served in 20 s, of 200 in 4 processes", "{:.0f} (quorum: {:.0f})".format(
         *(max(values(f"fairness/servers:{servers}", "never_served")) for servers in (1, 5)))],
     ["heap per lease, 100,000 leases", f"{median(values('renewal_redlease', 'bytes_per_lease')):.0f} bytes"],
+    ["heap per asynchronous wait, 10,000 waits", f"{median(values('async_waits/10000', 'bytes_per_wait')):,.0f} bytes"],
+    *([f"their {what}", "{:.0f} (one wait: {:.0f})".format(*(max(values(f"async_waits/{n}", counter)) for n in (10000, 1)))]
+      for what, counter in (("threads", "library_threads"), ("connections", "connections"))),
+    ["cancelling them all, until the queues are empty", duration(median(values("async_waits/10000", "real_time")))],
 ])
 load = table(["load on the server", "redlease"], [
     ["requests per hand-off, worst of 2, 32 and 200 waiters", number(max(values("handoff_requests", "requests")))],
@@ -86,7 +92,7 @@ draw("performance.svg", "What a lease costs: times (shorter is better) and rates
     panel("Time to acquire and release", duration, cycle),
     panel("Cycles a second, 16 threads", rate, threads),
     panel("The same at a quorum of 5", duration, quorum[0]),
-    panel("Cycles a second, 256 callers, 1 ms delay", rate, delayed),
+    panel("Cycles a second, 256 callers, 1 ms delay", rate, {"redlease, async": values("delayed_async"), **delayed}),
     panel("The same with 2 of the 5 stopped", duration, quorum[2]),
     panel("Hand-offs a second, 32 processes", rate, handoff),
     panel("CPU time per renewal, 100,000 leases", duration, renewal),

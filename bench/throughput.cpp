@@ -1,26 +1,12 @@
 // Many callers, each with a name of its own.
 #include <cstdio>
 #include <deque>
-#include <redlease/testing/fault_proxy.hpp>
 
 #include "harness.hpp"
 #include "recording.hpp"
 
 namespace bench {
 namespace {
-
-constexpr std::size_t few_callers = 16, many_callers = 256;
-
-// A server behind a proxy that adds 1 ms to each round trip.
-struct DelayedServer {
-  DelayedServer() {
-    redlease::Faults faults;
-    faults.up.delay = 1ms;
-    proxy.on_new(faults);
-  }
-  RedisServer server;
-  redlease::FaultProxy proxy{server.url()};
-};
 
 void measure_callers(State& state, const std::string& url, std::size_t count) {
   Client client(url);

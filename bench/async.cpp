@@ -1,0 +1,121 @@
+// The asynchronous front, used by one thread.
+#include <condition_variable>
+#include <filesystem>
+#include <fstream>
+#include <mutex>
+#include <redlease/async.hpp>
+
+#include "harness.hpp"
+
+namespace bench {
+namespace {
+
+using redlease::AsyncClient;
+using redlease::AsyncResult;
+
+class EventLoop {
+ public:
+  AsyncClient::Post post() {
+    return [this](std::function<void()> function) {
+      std::unique_lock lock(mutex_);
+      queue_.push_back(std::move(function));
+      lock.unlock();
+      posted_.notify_one();
+    };
+  }
+
+  void run_for(Millis time) {
+    const auto end = std::chrono::steady_clock::now() + time;
+    for (std::vector<std::function<void()>> batch; std::chrono::steady_clock::now() < end; batch.clear()) {
+      std::unique_lock lock(mutex_);
+      posted_.wait_until(lock, end, [this] { return !queue_.empty(); });
+      batch.swap(queue_);
+      lock.unlock();
+      for (const auto& function : batch) function();
+    }
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable posted_;
+  std::vector<std::function<void()>> queue_;
+};
+
+void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, Tally& tally) {
+  leases.acquire(key, {}, [&](AsyncResult result) {
+    auto guard = std::move(result).guard();
+    if (!guard) return tally.add(false);
+    leases.release(*std::move(guard), [&](redlease::ReleaseOutcome outcome) {
+      tally.add(outcome == redlease::ReleaseOutcome::released);
+      repeat_cycle(leases, key, tally);
+    });
+  });
+}
+
+void delayed_async(State& state) {
+  const DelayedServer delayed;
+  Client client(delayed.proxy.url());
+  EventLoop loop;
+  const AsyncClient leases(client, loop.post());
+  std::vector<LeaseKey> keys;
+  for (std::size_t i = 0; i < many_callers; ++i) keys.emplace_back(key_name(i));
+  Tally tally;
+  const std::jthread thread([&](std::stop_token stop) {
+    for (const LeaseKey& key : keys) repeat_cycle(leases, key, tally);
+    while (!stop.stop_requested()) loop.run_for(100ms);
+  });
+  measure_rate(state, tally);
+}
+BENCHMARK(delayed_async)->Iterations(2)->UseRealTime();
+
+// Waits for up to 100 held names. The time is that from cancelling all until they have completed and the queues are
+// empty.
+void async_waits(State& state) {
+  const auto waits = static_cast<std::size_t>(state.range(0));
+  const RedisServer server;
+  Connection control(server.socket_path());
+  Client client(server.unix_url());
+  std::vector<redlease::Lease> held;
+  for (std::size_t i = 0; i < 100; ++i) held.push_back(client.try_acquire(key_name(i), {.ttl = 10min}).lease().value());
+  EventLoop loop;
+  const AsyncClient leases(client, loop.post());
+  const auto await_queued = [&](std::size_t expected) {
+    for (const auto end = redlease::deadline_in(30s);; loop.run_for(20ms)) {
+      const Reply queued = control.call({"EVAL",
+                                         "local n = 0 for _, key in ipairs(redis.call('KEYS', '*lease:queue')) do n = "
+                                         "n + redis.call('ZCARD', key) end return n",
+                                         "0"});
+      if (std::cmp_equal(queued->integer, expected)) return;
+      require(redlease::LeaseClock::now() < end, "the queues do not reach their size");
+    }
+  };
+
+  const double bytes_before = allocated_bytes();
+  std::stop_source stop;
+  Tally cancelled;
+  for (std::size_t i = 0; i < waits; ++i) {
+    leases.acquire(held[i % held.size()].key(), {.wait = 1min}, stop.get_token(),
+                   [&](const AsyncResult& result) { cancelled.add(result.error().code == redlease::Errc::cancelled); });
+  }
+  await_queued(waits);
+  loop.run_for(2500ms);  // until idle threads have ended
+  state.counters["bytes_per_wait"] = (allocated_bytes() - bytes_before) / static_cast<double>(waits);
+  state.counters["connections"] = control.info("connected_clients:") - 1;
+  double threads = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    std::ifstream(task.path() / "comm") >> name;
+    if (name.starts_with("redlease-")) ++threads;
+  }
+  state.counters["library_threads"] = threads;
+  while (state.KeepRunning()) {
+    stop.request_stop();
+    while (std::cmp_less(cancelled.succeeded + cancelled.failed, waits)) loop.run_for(1ms);
+    await_queued(0);
+  }
+  state.counters["failed"] = static_cast<double>(cancelled.failed);
+}
+BENCHMARK(async_waits)->Arg(1)->Arg(10'000)->Iterations(1)->Repetitions(1)->Unit(benchmark::kSecond)->UseRealTime();
+
+}  // namespace
+}  // namespace bench
