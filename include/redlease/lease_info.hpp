@@ -1,5 +1,6 @@
 #pragma once
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -7,6 +8,23 @@
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0 {
+
+/// How much of a name a holder has, or a waiter asks for. A request is granted if no waiter is ahead of it, and its
+/// permits and those that are held fit into the lowest limit of them all.
+struct Share {
+  static constexpr std::uint32_t max_holders = 256;      ///< of one name at a time; further ones wait
+  static constexpr std::uint32_t max_limit = 1'000'000;  ///< a limit above max_holders is for holders of many permits
+
+  /// Which guard it is.
+  enum class Kind : std::uint8_t {
+    exclusive,  ///< LeaseGuard: 1 of 1
+    semaphore,  ///< SemaphoreGuard
+    reader,     ///< SharedLeaseGuard: 1 of max_holders
+  };
+  Kind kind{Kind::exclusive};  ///< which guard it is
+  std::uint32_t permits{1};    ///< 1 to `limit`
+  std::uint32_t limit{1};      ///< 1 to max_limit
+};
 
 /// The reply if somebody else holds the lease.
 struct Busy {

@@ -10,7 +10,7 @@ namespace redlease::inline v0 {
 using namespace detail;
 
 AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits) {
-  const OwnerToken token = OwnerToken::generate();
+  const OwnerToken token = generate_token(spec.share);
   const Deadline begun = spec.core->reported_at();
   try {
     return settle(spec, token, spec.core->store->acquire(spec.request(token.str()), limits), begun, limits);
@@ -32,6 +32,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
     state->aside = std::make_unique<Lease::State::Aside>(
         Lease::State::Aside{.refused_after = unanswered.refused_after, .queue_entry = unanswered.queue_entry});
   }
+  state->slot = granted.slot;
   state->partial = granted.partial;
   state->contended = contended;
   state->min_hold = spec.min_hold;

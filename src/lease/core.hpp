@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/out_of_memory.hpp"
+#include "../base/share.hpp"
 #include "../os/fork.hpp"
 #include "../service/dispatcher.hpp"
 #include "../service/renewer.hpp"
@@ -118,6 +119,7 @@ struct AcquireSpec : LeaseContext {
   std::optional<FencingToken> floor{};
   std::string label{};
   Millis min_hold{0};
+  Share share{};
 
   AcquireSpec(const std::shared_ptr<Core>& c, const LeaseKey& k, const LeaseOptions& options)
       : LeaseContext(c, k, options),
@@ -140,7 +142,8 @@ struct Lease::State {
 
   LeaseContext context;
   OwnerToken token;
-  Phase phase;
+  std::uint8_t slot{0};  // see Granted::slot
+  Phase phase : 2;
   bool loss_reported : 1 {false};
   bool contended : 1 {false};        // we waited for it, so others may be waiting too
   bool partial : 1 {false};          // see Granted::partial

@@ -184,7 +184,8 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   if (notification.kind == Notification::Kind::hint) plan.on_hint(at + notification.delay);
   if (notification.kind != Notification::Kind::grant) return false;
   const std::optional<Deadline> counted_from = plan.on_grant(at, notification.server_time);
-  if (counted_from) latest_ = Granted{notification.fence, *counted_from};
+  if (counted_from)
+    latest_ = Granted{.fence = notification.fence, .counted_from = *counted_from, .slot = notification.slot};
   return counted_from.has_value();
 }
 

@@ -44,7 +44,7 @@ class Wait {
   const std::stop_token stop_;
   const Deadline begun_, give_up_;
   Backend& backend_;
-  OwnerToken token_{OwnerToken::generate()};
+  OwnerToken token_{generate_token(spec_.share)};
   Doubt doubt_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   Deadline step_begun_{};

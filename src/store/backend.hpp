@@ -73,6 +73,11 @@ class Backend {
   // due. Throws only for `true`.
   virtual void stand_by(bool) {}
 
+  // Why it cannot grant this kind of share. Empty: it can.
+  virtual std::string_view refusal_of(Share::Kind) const noexcept {
+    return "a LeaseStore of your own has exclusive leases only. Use a server, Sentinel, Cluster or memory:";
+  }
+
   // The steps of a wait. By default there is no queue, and the waiter polls.
   virtual bool has_queue() const noexcept { return false; }
   // Returns whether the waiter is subscribed from the start.

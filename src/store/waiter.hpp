@@ -22,6 +22,7 @@ struct Notification {
   FencingToken fence{};          // of a grant
   std::int64_t server_time{0};   // of a grant, in microseconds
   LeaseClock::duration delay{};  // of a hint: before the request
+  std::uint8_t slot{0};          // of a grant
 };
 
 // What a backend keeps for a waiter in order to wake it.

@@ -34,6 +34,7 @@ struct Granted {
   FencingToken fence{};     ///< higher than that of every earlier grant of the name
   Deadline counted_from{};  ///< read before the first byte of the request left; the ttl begins here for the holder
   bool partial{false};      ///< some servers of the store may lack the lease: a guard renews it early to repair that
+  std::uint8_t slot{0};     ///< of a semaphore's single permit, in the built-in stores
 };
 
 /// The requests for one token that got no reply. The Client withdraws them with LeaseStore::release.
