@@ -74,6 +74,11 @@ Result<bool> Client::break_lease(const LeaseKey& key) {
   return core->store->break_lease(full_name(*core, key.str()), core->call_limits());
 }
 
+Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) {
+  const std::shared_ptr<Core> core = state_->core;
+  return core->store->break_holder(full_name(*core, key.str()), fence, core->call_limits());
+}
+
 Result<Unit> Client::ping() {
   const std::shared_ptr<Core> core = state_->core;
   return core->store->ping(core->call_limits());

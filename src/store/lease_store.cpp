@@ -1,6 +1,10 @@
 #include "redlease/store/lease_store.hpp"
 
+#include <fmt/format.h>
+
 #include <utility>
+
+#include "../base/helper_names.hpp"
 
 namespace redlease::inline v0 {
 
@@ -15,6 +19,12 @@ Released LeaseStore::release_after(std::string_view key, std::string_view token,
   if (still.outcome == RenewOutcome::renewed) return {ReleaseOutcome::released, {}, {}};
   if (still.outcome == RenewOutcome::lost) return {ReleaseOutcome::not_held, still.cause, {}};
   return {ReleaseOutcome::unavailable, {}, std::move(still.error)};
+}
+
+Result<bool> LeaseStore::break_holder(std::string_view key, FencingToken, const Limits&) {
+  return Error{Errc::unsupported,
+               fmt::format("break {}: {} cannot end a grant by its fence; nothing was changed. Leave the fence out",
+                           detail::in_quotes(key), server())};
 }
 
 }  // namespace redlease::inline v0

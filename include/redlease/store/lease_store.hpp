@@ -120,6 +120,8 @@ class REDLEASE_EXPORT LeaseStore {
   virtual Result<LeaseInfo> inspect(std::string_view key, const Limits&) = 0;
   /// For Client::break_lease: frees the key, whoever holds it.
   virtual Result<bool> break_lease(std::string_view key, const Limits&) = 0;
+  /// For Client::break_lease with a fence: ends only the grant that has it. The default fails with Errc::unsupported.
+  virtual Result<bool> break_holder(std::string_view key, FencingToken, const Limits&);
   /// For redlease::fenced_set: compares the fence and writes in one atomic step.
   virtual Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) = 0;
   /// For Client::ping: whether the store replies.

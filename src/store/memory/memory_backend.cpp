@@ -76,6 +76,7 @@ class MemoryStore::Backend final : public detail::Backend {
     co_return call_store(store_, request, {});
   }
 
+  std::string_view refusal_of(Share::Kind) const noexcept override { return {}; }
   bool has_queue() const noexcept override { return true; }
 
   bool attach(Waiter& waiter) override {

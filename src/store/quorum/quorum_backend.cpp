@@ -81,6 +81,18 @@ std::optional<Error> QuorumBackend::refusal(const Limits& limits, Millis ttl) co
           ttl.count(), quarantine.count())};
 }
 
+std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
+  switch (kind) {
+    case Share::Kind::semaphore:
+      return "a semaphore by majority admits too many: with 3 servers and a limit of 2, three holders can each have 2 "
+             "servers. Use a server, Sentinel or Cluster, or one exclusive lease per slot";
+    case Share::Kind::reader:
+      return "a quorum has no queue, so readers could keep a writer out for ever. Use a server, Sentinel or Cluster";
+    case Share::Kind::exclusive: break;
+  }
+  return {};
+}
+
 Task<void> QuorumBackend::vote(VoteCount& votes, FanOut::Encode encode, VoteCount::Judge judge, VoteCount::Until until,
                                const Limits& limits) {
   co_await servers_.connect(limits);

@@ -39,6 +39,7 @@ class QuorumBackend final : public ServerBackend {
   Task<Result<bool>> break_lease(std::string_view key, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
+  std::string_view refusal_of(Share::Kind) const noexcept override;
 
   bool attach(Waiter& waiter) override { return queues_.attach(waiter), false; }
   Deadline turn_of(const Waiter& waiter) override { return queues_.turn_of(waiter); }

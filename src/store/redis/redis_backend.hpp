@@ -26,6 +26,7 @@ class RedisBackend final : public ServerBackend {
   Task<Result<bool>> break_lease(std::string_view key, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
+  std::string_view refusal_of(Share::Kind) const noexcept override { return {}; }
 
   // In redis_queue.cpp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
   bool has_queue() const noexcept override { return true; }
