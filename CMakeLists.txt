@@ -100,6 +100,8 @@ target_sources(redlease PRIVATE
   src/lease/client.cpp
   src/lease/core.cpp
   src/lease/fenced.cpp
+  src/lease/guard_sequence.cpp
+  src/lease/leader.cpp
   src/lease/lease.cpp
   src/lease/lease_guard.cpp
   src/lease/lease_state.cpp
@@ -181,6 +183,7 @@ target_sources(redlease PUBLIC FILE_SET asio TYPE HEADERS BASE_DIRS include FILE
 target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/async.hpp
   include/redlease/async/guard.hpp
+  include/redlease/async/kinds.hpp
   include/redlease/async/receiver.hpp
   include/redlease/client.hpp
   include/redlease/clock.hpp
@@ -188,13 +191,17 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/error.hpp
   include/redlease/export.hpp
   include/redlease/fenced.hpp
+  include/redlease/guard_set.hpp
+  include/redlease/leader.hpp
   include/redlease/lease.hpp
   include/redlease/lease_guard.hpp
   include/redlease/lease_info.hpp
   include/redlease/metrics.hpp
+  include/redlease/multi_guard.hpp
   include/redlease/observer.hpp
   include/redlease/options.hpp
   include/redlease/redlease.hpp
+  include/redlease/share_guard.hpp
   include/redlease/store/cluster_store.hpp
   include/redlease/store/lease_store.hpp
   include/redlease/store/memory_store.hpp

@@ -29,6 +29,8 @@
 #include "../../src/lease/client.cpp"
 #include "../../src/lease/core.cpp"
 #include "../../src/lease/fenced.cpp"
+#include "../../src/lease/guard_sequence.cpp"
+#include "../../src/lease/leader.cpp"
 #include "../../src/lease/lease.cpp"
 #include "../../src/lease/lease_guard.cpp"
 #include "../../src/lease/lease_state.cpp"

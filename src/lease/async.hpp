@@ -6,7 +6,7 @@
 #include <stop_token>
 #include <utility>
 
-#include "core.hpp"
+#include "guard_sequence.hpp"
 #include "redlease/async.hpp"
 
 namespace redlease::inline v0::detail {
@@ -20,8 +20,6 @@ struct AsyncScope::State {
   const std::shared_ptr<Core> core;
   PerProcess<std::stop_source> destroyed{[] { return new std::stop_source; }};
 };
-
-using StopCallback = std::stop_callback<std::function<void()>>;
 
 // The one completion of an operation. Thread-safe.
 template <class Outcome>

@@ -234,7 +234,14 @@ struct LeaseMaker {
   static State* state(const LeaseGuard&) noexcept;
   // Ends the renewals, and leaves the release to the caller. Null: the guard owns nothing in this process.
   static State* unregister(LeaseGuard&) noexcept;
-  static AsyncGuard async_guard(Lease, const LeaseOptions&);
+  static State* state(const AsyncGuard& guard) noexcept { return state(base(guard)); }
+  // Takes the lease, and starts to renew it. `Notice`: null if there is nothing to notify yet.
+  static LeaseGuard guard(Lease&, const LeaseOptions&, std::shared_ptr<Notice>);
+  template <class Guard>
+  static Guard as(LeaseGuard guard) noexcept {
+    return Guard(std::move(guard));
+  }
+  static const LeaseGuard& base(const AsyncGuard& guard) noexcept { return guard; }
   static LeaseGuard& base(AsyncGuard& guard) noexcept { return guard; }
   static Lease adopted(LeaseContext, const OwnerToken&, Millis min_hold);
 

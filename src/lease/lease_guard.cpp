@@ -160,8 +160,8 @@ std::unique_ptr<LeaseGuard::State> LeaseGuard::start_renewing(Lease lease, const
   return std::make_unique<State>(lease, options, options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr);
 }
 
-AsyncGuard LeaseMaker::async_guard(Lease lease, const LeaseOptions& options) {
-  return AsyncGuard(LeaseGuard(LeaseGuard::start_renewing(std::move(lease), options)));
+LeaseGuard LeaseMaker::guard(Lease& lease, const LeaseOptions& options, std::shared_ptr<Notice> notice) {
+  return LeaseGuard(std::make_unique<LeaseGuard::State>(lease, options, std::move(notice)));
 }
 
 LeaseMaker::State* LeaseMaker::state(const LeaseGuard& guard) noexcept {

@@ -44,16 +44,22 @@ Wait::~Wait() {
 }
 
 AcquireResult Wait::run() try {
-  const LeaseClock::duration no_grace{};
-  backend_.loop().run([&] { return wait(no_grace); });
+  block();
   return result(LateGrant::withdraw);
 } catch (...) {
   on_exception();
   throw;
 }
 
+void Wait::block() {
+  const LeaseClock::duration no_grace{};
+  backend_.loop().run([&] { return wait(no_grace); });
+}
+
 // Out of memory or threads: a request may have been sent.
-void Wait::on_exception() noexcept { LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry); }
+void Wait::on_exception() noexcept {
+  if (attempts_ > 0) LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry);
+}
 
 AcquireResult Wait::result(LateGrant late) {
   if (const auto* granted = std::get_if<Granted>(&latest_)) {

@@ -27,6 +27,7 @@ class Wait {
   // The steps of run(). Only the first needs the loop's lock. `grace`: how much later than the wait's end its last
   // request may end, at the time of that request.
   Task<Unit> wait(const LeaseClock::duration& grace);
+  void block();  // runs wait() without grace
   AcquireResult result(LateGrant);
   void on_exception() noexcept;
 

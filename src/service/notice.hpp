@@ -18,7 +18,9 @@ namespace redlease::inline v0::detail {
 class Notice {
  public:
   Notice() noexcept = default;
-  explicit Notice(std::function<void(LossCause)> on_lost) : on_lost_(std::move(on_lost)) {}
+  // `stop`: a source that several leases share.
+  explicit Notice(std::function<void(LossCause)> on_lost, std::stop_source stop = std::stop_source(std::nostopstate))
+      : on_lost_(std::move(on_lost)), stop_(std::move(stop)) {}
 
   // The next four functions need the renewal loop's lock.
   bool has_on_lost() const noexcept { return static_cast<bool>(on_lost_); }

@@ -13,7 +13,7 @@ set(rank_service 3)
 set(rank_lease 4)
 set(rank_cli 5)
 set(rank_testing 5)
-set(public_lease asio async boost_asio client fenced lease lease_guard redlease src)
+set(public_lease asio async boost_asio client fenced guard_set leader lease lease_guard multi_guard redlease share_guard src)
 
 function(layer_of path out) # a path below the top of the project
   if(path MATCHES "^include/redlease/async/")

@@ -21,25 +21,25 @@ class Initiation {
   }
   executor_type get_executor() const noexcept { return executor_; }
 
-  template <class Handler>
-  void operator()(Handler handler, detail::AsyncRequest request) const {
-    launch<AsyncResult>(std::move(handler), executor_, [&](const auto& pending) {
+  template <class Handler, class Guard>
+  void operator()(Handler handler, detail::TypedRequest<Guard> request) const {
+    launch<BasicAsyncResult<Guard>>(std::move(handler), executor_, [&](const auto& pending) {
       scope.acquire(std::move(request), pending->stop, {}, {pending, pending});
     });
   }
-  template <class Handler>
-  void operator()(Handler handler, AsyncGuard guard) const {
+  template <class Handler, detail::AsyncGuardType Guard>
+  void operator()(Handler handler, Guard guard) const {
     launch<ReleaseOutcome>(std::move(handler), executor_, [&](const auto& pending) {
       scope.release(std::move(guard), {pending, pending});
     });
   }
-  template <class Handler, class Work>
-  void operator()(Handler handler, detail::AsyncRequest request, Work work) const {
+  template <class Handler, class Guard, class Work>
+  void operator()(Handler handler, detail::TypedRequest<Guard> request, Work work) const {
     executor_type executor = executor_;
     if constexpr (HasContext<net::associated_executor_t<Handler, executor_type>>) {
       executor = net::get_associated_executor(handler, executor_);
     }
-    std::make_shared<RunFor<Work>>(scope, executor, std::move(work))
+    std::make_shared<RunFor<Guard, Work>>(scope, executor, std::move(work))
         ->start(std::move(handler), executor_, std::move(request));
   }
 
@@ -67,6 +67,8 @@ concept MayBeMiscompiled =
 /// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
 /// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
 ///
+/// A `key` is a LeaseKey. For the other kinds of guard it is what semaphore(), shared_lease() or multi_lease() return.
+///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
 /// async_release as unknown; an async_run goes on. Destroying the execution context or the Client cancels all of them.
 /// A grant that a stopped context has not taken within one ttl is released.
@@ -93,10 +95,10 @@ class AsioClient {
   /// - otherwise what the work threw.
   ///
   /// A terminal or partial cancellation cancels the wait or the work, but not the release.
-  template <class Work, class Token>
-  auto async_run(const LeaseKey& key, const AsyncOptions& options, Work&& work, Token&& token) const {
+  template <class Key = LeaseKey, class Work, class Token>
+  auto async_run(const Key& key, const AsyncOptions& options, Work&& work, Token&& token) const {
     const auto run = [&] {
-      return initiate<Token, typename asio_detail::RunFor<std::decay_t<Work>>::Signature>(
+      return initiate<Token, typename asio_detail::RunFor<detail::GuardFor<Key>, std::decay_t<Work>>::Signature>(
           token, initiation_.scope.prepare(key, options), std::decay_t<Work>(std::forward<Work>(work)));
     };
     static_assert(
@@ -108,14 +110,14 @@ class AsioClient {
 
   /// As Client::acquire. The signature is `void(AsyncResult)`. After a terminal or partial cancellation the outcome is
   /// unavailable (Errc::cancelled) or unknown, unless another one was decided before.
-  template <class Token>
-  auto async_acquire(const LeaseKey& key, const AsyncOptions& options, Token&& token) const {
-    return initiate<Token, void(AsyncResult)>(token, initiation_.scope.prepare(key, options));
+  template <class Key = LeaseKey, class Token>
+  auto async_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
+    return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 
   /// As LeaseGuard::release. The signature is `void(ReleaseOutcome)`. It cannot be cancelled.
-  template <class Token>
-  auto async_release(AsyncGuard guard, Token&& token) const {
+  template <detail::AsyncGuardType Guard, class Token>
+  auto async_release(Guard guard, Token&& token) const {
     return initiate<Token, void(ReleaseOutcome)>(token, std::move(guard));
   }
 

@@ -12,20 +12,20 @@
 
 namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
 
-template <class Work>
-auto call_work(Work& work, const AsyncGuard& guard) {
-  if constexpr (std::invocable<Work&, const AsyncGuard&>) {
+template <class Guard, class Work>
+auto call_work(Work& work, const Guard& guard) {
+  if constexpr (std::invocable<Work&, const Guard&>) {
     return work(guard);
   } else {
     static_assert(std::invocable<Work&>,
-                  "async_run: work takes a const AsyncGuard& or nothing, and returns an awaitable");
+                  "async_run: work takes the guard by const reference or nothing, and returns an awaitable");
     return work();
   }
 }
 
 // Only Asio's handlers own it, so it ends with its context. `Value`: what the work returns, or nothing.
-template <class Work, class... Value>
-class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
+template <class Guard, class Work, class... Value>
+class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
  public:
   using Signature = void(std::exception_ptr, Value...);
 
@@ -38,20 +38,22 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
   }
 
   template <class Handler>
-  void start(Handler handler, const net::any_io_executor& io, detail::AsyncRequest request) {
-    name_ = request.key.str();
+  void start(Handler handler, const net::any_io_executor& io, detail::TypedRequest<Guard> request) {
+    for (const LeaseKey& key : request.wanted.keys) name_.append(name_.empty() ? "" : "\" or \"").append(key.str());
     launch<std::exception_ptr, Value...>(std::move(handler), io, [this](const auto& pending) {
       caller_ = pending;
       receiver_ = pending;
     });
-    auto next = [self = this->shared_from_this()](AsyncResult result) { self->on_acquire(std::move(result)); };
-    launch<AsyncResult>(std::move(next), strand_, [&](const auto& pending) {
+    auto next = [self = this->shared_from_this()](BasicAsyncResult<Guard> result) {
+      self->on_acquire(std::move(result));
+    };
+    launch<BasicAsyncResult<Guard>>(std::move(next), strand_, [&](const auto& pending) {
       scope_.acquire(std::move(request), pending->stop, caller_->stop.get_token(), {pending, pending});
     });
   }
 
  private:
-  void on_acquire(AsyncResult result) {
+  void on_acquire(BasicAsyncResult<Guard> result) {
     if (result.outcome() != AcquireOutcome::acquired) {
       error_ = std::make_exception_ptr(AcquireError(result.outcome(), result.error()));
       return complete();
@@ -130,7 +132,7 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
   std::string name_;
   std::shared_ptr<Pending> caller_, interrupt_;
   std::shared_ptr<detail::Receiver<std::exception_ptr, Value...>> receiver_;
-  std::optional<AsyncGuard> guard_;
+  std::optional<Guard> guard_;
   std::optional<Work> work_;
   net::cancellation_signal cancellation_;
   std::list<std::stop_callback<std::function<void()>>> watchers_;
@@ -139,8 +141,8 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
   bool lost_{false};
 };
 
-template <class Work,
-          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<AsyncGuard&>()))::value_type>
-using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Work>, Run<Work, Value>>;
+template <class Guard, class Work,
+          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<Guard&>()))::value_type>
+using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Guard, Work>, Run<Guard, Work, Value>>;
 
 }  // namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail

@@ -62,21 +62,22 @@ struct Unknown {
 
 /// The result of an asynchronous acquire: exactly one of four. It owns the lease, so dropping it queues the release.
 /// Move-only, not thread-safe.
-class [[nodiscard]] REDLEASE_EXPORT AsyncResult {
+template <class Guard>
+class [[nodiscard]] BasicAsyncResult {
  public:
   /// Unavailable. Asio needs a default constructor.
-  AsyncResult() : AsyncResult(Unavailable{{Errc::cancelled, "no result"}}) {}
-  AsyncResult(AsyncGuard g) : v_(std::move(g)) {}                                    ///< acquired
-  AsyncResult(Busy b, Error why) : v_(std::move(b)), busy_error_(std::move(why)) {}  ///< busy
-  AsyncResult(Unknown u) : v_(std::move(u)) {}                                       ///< unknown
-  AsyncResult(Unavailable u) : v_(std::move(u)) {}                                   ///< unavailable
+  BasicAsyncResult() : BasicAsyncResult(Unavailable{{Errc::cancelled, "no result"}}) {}
+  BasicAsyncResult(Guard g) : v_(std::move(g)) {}                                         ///< acquired
+  BasicAsyncResult(Busy b, Error why) : v_(std::move(b)), busy_error_(std::move(why)) {}  ///< busy
+  BasicAsyncResult(Unknown u) : v_(std::move(u)) {}                                       ///< unknown
+  BasicAsyncResult(Unavailable u) : v_(std::move(u)) {}                                   ///< unavailable
 
   /// Which of the four it is.
   AcquireOutcome outcome() const noexcept { return static_cast<AcquireOutcome>(v_.index()); }
 
-  /// Calls the one handler that fits, with the AsyncGuard, Busy, Unknown or Unavailable moved in. All return the same
+  /// Calls the one handler that fits, with the guard, Busy, Unknown or Unavailable moved in. All return the same
   /// type.
-  template <std::invocable<AsyncGuard> OnGuard, std::invocable<Busy> OnBusy, std::invocable<Unknown> OnUnknown,
+  template <std::invocable<Guard> OnGuard, std::invocable<Busy> OnBusy, std::invocable<Unknown> OnUnknown,
             std::invocable<Unavailable> OnUnavailable>
   decltype(auto) match(OnGuard&& on_guard, OnBusy&& on_busy, OnUnknown&& on_unknown,
                        OnUnavailable&& on_unavailable) && {
@@ -87,17 +88,27 @@ class [[nodiscard]] REDLEASE_EXPORT AsyncResult {
   }
 
   /// The guard if the lease was acquired, else nothing. outcome() and error() stay as they are.
-  std::optional<AsyncGuard> guard() && noexcept;
+  std::optional<Guard> guard() && noexcept {
+    Guard* const owned = std::get_if<Guard>(&v_);
+    if (owned == nullptr || !owned->owns()) return std::nullopt;
+    return std::move(*owned);
+  }
   /// Who holds it if it is busy, else null. Lives as long as this result.
   const Busy* busy() const noexcept { return std::get_if<Busy>(&v_); }
   /// Why it is unavailable, if it is, else null. Lives as long as this result.
   const Unavailable* unavailable() const noexcept { return std::get_if<Unavailable>(&v_); }
   /// Why the lease was not acquired, as in an AcquireError; empty if it was. Lives as long as this result.
-  const Error& error() const noexcept;
+  const Error& error() const noexcept {
+    if (const auto* const unknown = std::get_if<Unknown>(&v_)) return unknown->error;
+    return unavailable() != nullptr ? unavailable()->error : busy_error_;
+  }
 
  private:
-  std::variant<AsyncGuard, Busy, Unknown, Unavailable> v_;
+  std::variant<Guard, Busy, Unknown, Unavailable> v_;
   Error busy_error_;
 };
+
+/// The result for an exclusive lease.
+using AsyncResult = BasicAsyncResult<AsyncGuard>;
 
 }  // namespace redlease::inline v0

@@ -1,0 +1,45 @@
+#pragma once
+// Leader election. The leader is the holder of an ordinary lease.
+#include <functional>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "redlease/client.hpp"
+#include "redlease/export.hpp"
+
+namespace redlease::inline v0 {
+
+/// Waits for the lease, calls `work` on this thread, and releases when it has returned. After a loss it queues again.
+/// Returns after `stop`, or when `work` returns although it still leads.
+///
+/// The work's token stops on `stop` and as LeaseGuard::stop_token() does: then return promptly. `term` is the fence.
+/// LeaseOptions::label is what followers see, such as an address. A LeaseOptions::wait of 0 means no limit.
+///
+/// A LeaseLost from `work` counts as a loss; other exceptions pass, after the release. Throws as LeaseGuard's
+/// constructor if a limited wait ends or waiting cannot help, as with a wrong password. Outages do not end it.
+REDLEASE_EXPORT void run_as_leader(Client&, const LeaseKey&, LeaseOptions, const std::stop_token& stop,
+                                   const std::function<void(std::stop_token, FencingToken term)>& work);
+
+/// Who led when the server replied.
+struct Leader {
+  std::string label;    ///< its LeaseOptions::label
+  std::string holder;   ///< "host:pid"; empty if it does not use this library
+  FencingToken term{};  ///< higher than that of each earlier leader
+  /// Compares all members.
+  friend bool operator==(const Leader&, const Leader&) = default;
+};
+
+/// The leader, or none. Takes as long and throws as Client::inspect.
+REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(Client&, const LeaseKey&);
+
+/// Calls `on_change` on this thread with the leader or none: first at the start, then after each change, until `stop`.
+///
+/// It sends one request per `interval`, so it may skip a shorter term. During an outage it reports none once the last
+/// known leader's lease would have ended. Throws std::system_error if asking again cannot help, std::invalid_argument
+/// unless the interval is 1 ms to 24 h, and what `on_change` throws.
+REDLEASE_EXPORT void watch_leader(Client&, const LeaseKey&, const std::stop_token& stop,
+                                  const std::function<void(const std::optional<Leader>&)>& on_change,
+                                  Millis interval = Millis(250));
+
+}  // namespace redlease::inline v0
