@@ -105,6 +105,8 @@ target_sources(redlease PRIVATE
   src/lease/lease.cpp
   src/lease/lease_guard.cpp
   src/lease/lease_state.cpp
+  src/lease/once.cpp
+  src/lease/once_rules.cpp
   src/lease/wait.cpp
   src/os/fork.cpp
   src/os/poll.cpp
@@ -151,6 +153,7 @@ target_sources(redlease PRIVATE
   src/store/redis/execute.cpp
   src/store/redis/redis_backend.cpp
   src/store/redis/redis_queue.cpp
+  src/store/redis/redis_record.cpp
   src/store/redis/replica_acks.cpp
   src/store/redis/replies.cpp
   src/store/redis/script_reply.cpp
@@ -199,6 +202,7 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/metrics.hpp
   include/redlease/multi_guard.hpp
   include/redlease/observer.hpp
+  include/redlease/once.hpp
   include/redlease/options.hpp
   include/redlease/redlease.hpp
   include/redlease/share_guard.hpp

@@ -12,6 +12,7 @@
 #include "redlease/metrics.hpp"
 #include "redlease/multi_guard.hpp"
 #include "redlease/observer.hpp"
+#include "redlease/once.hpp"
 #include "redlease/options.hpp"
 #include "redlease/share_guard.hpp"
 #include "redlease/types.hpp"

@@ -8,10 +8,12 @@ namespace redlease::inline v0::detail {
 inline constexpr std::string_view meta_suffix = "lease:meta";
 inline constexpr std::string_view queue_suffix = "lease:queue";
 inline constexpr std::string_view seen_suffix = "lease:seen";
+inline constexpr std::string_view once_suffix = "lease:once";
 
 // Whether a lease with this name could collide with a helper key of another lease.
 constexpr bool is_helper_name(std::string_view name) noexcept {
-  return name.ends_with(meta_suffix) || name.ends_with(queue_suffix) || name.ends_with(seen_suffix);
+  return name.ends_with(meta_suffix) || name.ends_with(queue_suffix) || name.ends_with(seen_suffix) ||
+         name.ends_with(once_suffix);
 }
 
 // The name that a Client with this prefix uses for the lease at `key`. If the key lacks the prefix, as after a takeover

@@ -16,6 +16,7 @@ add_library(redlease_tool_parts OBJECT
   commands/bench.cpp
   commands/command_line.cpp
   commands/ls.cpp
+  commands/once.cpp
   commands/run.cpp
   commands/show.cpp
   commands/trace.cpp

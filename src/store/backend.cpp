@@ -47,6 +47,10 @@ Task<Released> Backend::withdraw(std::string_view key, std::string_view token, D
   co_return Released{ReleaseOutcome::unknown, {}, named("withdraw", key, std::move(error))};
 }
 
+Task<Result<RecordReply>> Backend::swap_record(const RecordRequest&, const Limits&) {
+  co_return Error{Errc::unsupported, std::string(refusal_of_records())};
+}
+
 Task<WaitReply> Backend::request(Waiter& waiter, QueueMode, Millis, const Limits& limits) {
   if (waiter.in_doubt) {
     const ReleaseRequest withdrawal{waiter.request.key, waiter.request.token, ReleaseKind::withdraw, {}, {},

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "../io/loop.hpp"
+#include "record.hpp"
 #include "waiter.hpp"
 
 namespace redlease::inline v0::detail {
@@ -77,6 +78,13 @@ class Backend {
   virtual std::string_view refusal_of(Share::Kind) const noexcept {
     return "a LeaseStore of your own has exclusive leases only. Use a server, Sentinel, Cluster or memory:";
   }
+
+  // Why it keeps no records of runs. Empty: it does.
+  virtual std::string_view refusal_of_records() const noexcept {
+    return "a LeaseStore of your own keeps no record of runs. Use a server, Sentinel, Cluster or memory:";
+  }
+  // The error is unknown_outcome if the record may have changed.
+  virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&);
 
   // The steps of a wait. By default there is no queue, and the waiter polls.
   virtual bool has_queue() const noexcept { return false; }

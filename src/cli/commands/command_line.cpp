@@ -80,6 +80,7 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
   add_ls(app, context);
   add_wait(app, context);
   add_break(app, context);
+  add_reset(app, context);
   add_watch(app, context);
   add_trace(app, context);
   add_bench(app, context);

@@ -13,6 +13,7 @@ void add_show(CLI::App&, Context&);
 void add_ls(CLI::App&, Context&);
 void add_wait(CLI::App&, Context&);
 void add_break(CLI::App&, Context&);
+void add_reset(CLI::App&, Context&);
 void add_watch(CLI::App&, Context&);
 void add_trace(CLI::App&, Context&);
 void add_doctor(CLI::App&, Context&);

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/once.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
@@ -32,6 +33,7 @@ struct RunInput {
   std::string key;
   LeaseOptions options;
   std::optional<Millis> grace, max_hold;
+  std::optional<OnceOptions> once;
   int busy_exit{number(Exit::busy)};
 };
 
@@ -55,11 +57,15 @@ TimeLimits limits_of(const RunInput& given) {
 }
 
 // This process's environment, plus the variables that identify the lease.
-std::vector<std::string> environment_of(const Context& context, const LeaseGuard& guard) {
+std::vector<std::string> environment_of(const Context& context, const LeaseGuard& guard, const RunRecord* run) {
   std::map<std::string, std::string> ours = context.environment();
   ours["REDLEASE_KEY"] = guard.key().str();
   ours["REDLEASE_TOKEN"] = guard.token().str();
   ours["REDLEASE_FENCE"] = fmt::format("{}", static_cast<std::uint64_t>(guard.fencing_token()));
+  if (run != nullptr) {
+    ours["REDLEASE_PERIOD"] = run->period;
+    ours["REDLEASE_ATTEMPT"] = fmt::format("{}", run->attempt);
+  }
   std::vector<std::string> out;
   for (char** entry = ::environ; *entry != nullptr; ++entry) {
     const std::string_view text(*entry);
@@ -78,6 +84,7 @@ struct NotBegun {
   /// Says what became of the lease.
   std::string give_back() {
     begun = true;
+    once.cancel();
     Lease lease = client.adopt(key, token, {.ttl = options.ttl, .op_timeout = options.op_timeout});  // no min_hold
     switch (lease.release()) {
       case ReleaseOutcome::released: return "the lease was given back";
@@ -92,10 +99,11 @@ struct NotBegun {
   const LeaseKey& key;
   const OwnerToken& token;
   const LeaseOptions& options;
+  OnceSteps& once;
   bool begun{false};
 };
 
-int hold(const Context& context, Client& client, Events& events, Lease lease, LastRenewal& renewals,
+int hold(const Context& context, Client& client, Events& events, Lease lease, LastRenewal& renewals, OnceSteps& once,
          const RunInput& given) {
   TimeLimits limits = limits_of(given);
   if (given.max_hold) limits.cap = deadline_in(*given.max_hold);
@@ -106,12 +114,13 @@ int hold(const Context& context, Client& client, Events& events, Lease lease, La
   options.on_lost = [&events](LossCause) { events.wake(); };
   LeaseMaker::state(lease)->unused = true;  // if the guard cannot be made, min_hold does not apply
   LeaseGuard guard(client, std::move(lease), options);
-  NotBegun work{client, guard.key(), guard.token(), options};
+  NotBegun work{client, guard.key(), guard.token(), options, once};
+  if (const auto exit = once.begin(guard)) return *exit;
   const std::string key = printable(guard.key().str());
   Watchdog watchdog(context.inherited, guard.deadline(), key);
   Terminal terminal;
   const bool in_foreground = terminal.for_us_alone();
-  Command command(context.command, environment_of(context, guard), context.inherited, watchdog, terminal,
+  Command command(context.command, environment_of(context, guard, once.run()), context.inherited, watchdog, terminal,
                   in_foreground);
   work.begun = true;
   Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, limits);
@@ -119,6 +128,7 @@ int hold(const Context& context, Client& client, Events& events, Lease lease, La
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.give_back()));
   }
+  if (!supervisor.cut_short()) once.finish(guard, status);
   const ReleaseOutcome released = guard.release();
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
@@ -153,15 +163,18 @@ int run(const Context& context, const RunInput& given) {
   ClientOptions base;
   base.observer = renewals;
   Client client = context.client(std::move(base));
-  auto result = acquire_and_report(context, client, key, given.options, signals.token(), given.busy_exit);
+  LeaseOptions options = given.options;
+  OnceSteps once(context, client, key, given.once, options);
+  if (const auto exit = once.prepare(options.wait, signals)) return *exit;
+  auto result = acquire_and_report(context, client, key, options, signals.token(), given.busy_exit);
   const int signal = signals.end();
   auto lease = lease_or_explain(context, std::move(result), key, signal, given.busy_exit);
   if (!lease) return given.busy_exit;
-  NotBegun work{client, key, lease->token(), given.options};
+  NotBegun work{client, key, lease->token(), given.options, once};
   if (signal != 0) throw interrupted(signal, "before the command was started");
   Events events;
   work.begun = true;  // from here on, hold() gives the lease back
-  return hold(context, client, events, std::move(*lease), *renewals, given);
+  return hold(context, client, events, std::move(*lease), *renewals, once, given);
 }
 
 }  // namespace
@@ -181,7 +194,9 @@ void add_run(CLI::App& app, Context& context) {
       "Keep others from the lease for at least so long, also when the command has ended: for cron, whose clocks "
       "differ");
   add_busy_exit(*command, given->busy_exit);
-  command->callback([&context, given] {
+  const auto once_options = add_once_options(*command);
+  command->callback([&context, given, once_options] {
+    given->once = once_options();
     given->options.op_timeout = context.op_timeout();
     context.action = [&context, given] { return run(context, *given); };
   });

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/once.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
@@ -52,6 +53,14 @@ std::string queue_of(const LeaseInfo& info) {
   }
   if (info.waiters > info.waiting.size()) out += row("", "…");
   return out;
+}
+
+std::string run_rows(const RunRecord& run) {
+  std::string result(to_string(run.state));
+  if (run.state == RunState::failed) result += fmt::format(" with exit code {}", *run.exit_code);
+  if (run.duration) result += " after " + show(*run.duration);
+  return row("last run", result) + row("period", fmt::format("{}, attempt {}", printable(run.period), run.attempt)) +
+         row("started", fmt::format("{} by {}", detail::utc_text(run.started_at), participant(run.holder, run.label)));
 }
 
 // What one server of a quorum says.
@@ -112,10 +121,15 @@ int show_one(const Context& context, const LeaseKey& key) {
   Client client = context.client();
   const auto info = client.inspect(key);
   if (!info.has_value()) throw failure(info.error());
+  const auto run = last_run(client, key);
+  if (!run.has_value()) throw failure(run.error());
   if (context.json()) {
-    Context::print_json(lease_json(key.str(), info.value()));
+    Json out = lease_json(key.str(), info.value());
+    if (run.value()) out["last_run"] = run_json(run.value());
+    Context::print_json(out);
   } else {
     print(described(key, info.value(), Screen(STDOUT_FILENO)) + queue_of(info.value()));
+    if (run.value()) print(run_rows(*run.value()));
   }
   return number(Exit::ok);
 }

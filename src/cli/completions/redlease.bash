@@ -5,6 +5,7 @@ _redlease_options() { # command
     every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
     run)
       echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --busy-exit
+      echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts
       ;;
     acquire) echo --ttl --wait --label --fence-floor --busy-exit ;;
     renew) echo --token --ttl ;;
@@ -13,6 +14,7 @@ _redlease_options() { # command
     ls) echo --all ;;
     wait) echo --wait ;;
     break) echo --yes ;;
+    reset) echo --yes ;;
     watch) echo --interval --for ;;
     trace) echo --pattern --for --interval --output ;;
     doctor) echo --ttl --limit --accept --scratch-key --node --server-only ;;
@@ -21,7 +23,7 @@ _redlease_options() { # command
 }
 
 _redlease() {
-  local commands="run acquire renew release show ls wait break watch trace doctor bench"
+  local commands="run acquire renew release show ls wait break reset watch trace doctor bench"
   local current=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]} command="" word i
   COMPREPLY=()
   # bash takes --option=value apart at the "=".
@@ -53,6 +55,7 @@ _redlease() {
     --wait) COMPREPLY=($(compgen -W "0 10s 1m forever" -- "$current")) && return ;;
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
     --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
+    --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac
   if [[ -z $command ]]; then

@@ -20,6 +20,11 @@ enum class Exit : std::uint8_t {
   busy = 75,         ///< EX_TEMPFAIL: another holder has the lease, or the wait timed out
   denied = 77,       ///< EX_NOPERM
   lost = 79,         ///< the lease was lost, or is not held
+
+  // See OnceOutcome.
+  failed_earlier = 80,
+  interrupted_earlier = 81,
+  superseded = 82,
 };
 
 constexpr int number(Exit e) { return static_cast<int>(e); }

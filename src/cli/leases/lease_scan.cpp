@@ -144,7 +144,7 @@ std::optional<std::string> lease_of(std::string_view key, std::string_view suffi
 
 // The lease that this helper key belongs to: K:lease:meta or K:{K}lease:meta. Empty if it is not a helper key.
 std::optional<std::string> lease_of_helper(std::string_view key) {
-  for (const std::string_view suffix : {meta_suffix, queue_suffix, seen_suffix}) {
+  for (const std::string_view suffix : {meta_suffix, queue_suffix, seen_suffix, once_suffix}) {
     if (auto name = lease_of(key, suffix)) return name;
   }
   return std::nullopt;

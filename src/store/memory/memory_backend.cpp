@@ -77,6 +77,13 @@ class MemoryStore::Backend final : public detail::Backend {
   }
 
   std::string_view refusal_of(Share::Kind) const noexcept override { return {}; }
+  std::string_view refusal_of_records() const noexcept override { return {}; }
+
+  Task<Result<RecordReply>> swap_record(const RecordRequest& request, const Limits& limits) override {
+    if (auto error = store_.state_->over(limits)) co_return *std::move(error);
+    co_return swap_in_table(request);
+  }
+
   bool has_queue() const noexcept override { return true; }
 
   bool attach(Waiter& waiter) override {
@@ -90,6 +97,23 @@ class MemoryStore::Backend final : public detail::Backend {
   }
 
  private:
+  RecordReply swap_in_table(const RecordRequest& request) {
+    const Clock& clock = store_.state_->clock;
+    MemoryTable& table = *store_.state_->table.get();
+    const MutexLock lock(table.mutex);
+    const Deadline now = clock.now();
+    Entry& entry = table.at(request.key, now);
+    if (now >= entry.record_expires) entry.record.clear();
+    if (entry.record == request.expected && (request.token.empty() || entry.held_by(request.token, now))) {
+      entry.record = request.desired;
+      entry.record_expires = deadline_after(now, request.retention);
+    }
+    const ServerTime time = &clock == &Clock::real() ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
+                                                     : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));
+    const std::string token = entry.record.substr(0, entry.record.find(' '));
+    return {entry.record, entry.held_by(token, now), time};
+  }
+
   WaitReply enqueue(MemoryWaiter& self, QueueMode how) {
     using Standing = MemoryWaiter::Standing;
     State& state = *store_.state_;

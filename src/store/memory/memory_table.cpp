@@ -138,7 +138,8 @@ void MemoryTable::sweep(Deadline now) {
   const std::uint64_t clock = clock_fence();
   for (auto it = entries_.begin(); it != entries_.end();) {
     const Entry& entry = it->second;
-    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > clock) {
+    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > clock ||
+        now < entry.record_expires) {
       ++it;
     } else {
       forgotten_ = std::max(forgotten_, entry.fence);

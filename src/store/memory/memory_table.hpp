@@ -51,6 +51,9 @@ struct Entry {
   std::uint64_t fence{0};
   std::optional<FencingToken> resource{};
   std::vector<MemoryWaiter*> queue{};  // by arrival; empty if `resource` is set
+
+  std::string record{};  // see store/record.hpp
+  Deadline record_expires{Deadline::min()};
 };
 
 // Leases and waiters by name. There is no timer for the end of a lease: the next request serves the queue.

@@ -39,6 +39,10 @@ class QuorumBackend final : public ServerBackend {
   Task<Result<bool>> break_lease(std::string_view key, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
+  std::string_view refusal_of_records() const noexcept override {
+    return "if one server of a quorum restarts empty, a majority may not know of a run and repeat it. Use one server, "
+           "Sentinel or Cluster";
+  }
   std::string_view refusal_of(Share::Kind) const noexcept override;
 
   bool attach(Waiter& waiter) override { return queues_.attach(waiter), false; }

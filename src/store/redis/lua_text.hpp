@@ -756,6 +756,30 @@ return 2
 )lua";
 inline constexpr std::string_view quorum_renew_sha = "66c0155dd6b8428af7b82c9f000f58d8bc8ba2c9";
 
+inline constexpr std::string_view record_script = R"lua(local REFUSED=-2
+local call,key,record_key=redis.pcall,KEYS[1],KEYS[2]
+local expected,desired,retention,token=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
+local time=call('TIME')
+if time.err then return {REFUSED,'TIME',time.err,key} end
+local holder=call('GET',key)
+if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
+local record=call('GET',record_key) or ''
+if type(record)=='table' then return {REFUSED,'GET',record.err,record_key} end
+if record==expected and record~=desired and (token=='' or token==holder) then
+if desired=='' then
+local removed=call('DEL',record_key)
+if type(removed)=='table' then return {REFUSED,'DEL',removed.err,record_key} end
+else
+call('PEXPIRE',record_key,retention)
+local set=call('SET',record_key,desired,'PX',retention)
+if set.err then return {REFUSED,'SET',set.err,record_key} end
+end
+record=desired
+end
+return {record,holder==string.match(record,'^[^ ]+') and 1 or 0,time[1]*1000+math.floor(time[2]/1000)}
+)lua";
+inline constexpr std::string_view record_sha = "88be6fc22b694246e11398bc3afa419796b18681";
+
 inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
 local call=redis.pcall
 local keys,args=KEYS,ARGV

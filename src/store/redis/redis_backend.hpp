@@ -28,6 +28,10 @@ class RedisBackend final : public ServerBackend {
   Task<Result<Unit>> ping(const Limits&) override;
   std::string_view refusal_of(Share::Kind) const noexcept override { return {}; }
 
+  // In redis_record.cpp.
+  std::string_view refusal_of_records() const noexcept override { return {}; }
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+
   // In redis_queue.cpp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
   bool has_queue() const noexcept override { return true; }
   bool attach(Waiter&) override;

@@ -21,6 +21,7 @@ struct Scripts {
   static constexpr Script quorum_renew{12, lua::quorum_renew_script, lua::quorum_renew_sha};
   static constexpr Script quorum_release{13, lua::quorum_release_script, lua::quorum_release_sha};
   static constexpr Script quorum_break{14, lua::quorum_break_script, lua::quorum_break_sha};
+  static constexpr Script record{15, lua::record_script, lua::record_sha};
 };
 
 }  // namespace redlease::inline v0::detail
