@@ -87,7 +87,7 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease safety process deployment fuzz CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease kinds safety process deployment fuzz CACHE STRING "The folders of tests to build")
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
   add_subdirectory(${folder})
 endforeach()

@@ -100,7 +100,7 @@ using OnceWork = std::function<int(const LeaseGuard&, const RunRecord&)>;
 /// guard's stop token has stopped, no result is recorded, since the work may have ended early.
 ///
 /// LeaseOptions::wait is how long to wait for the server and for a run in progress. The period is fixed by the server's
-/// first reply. `stop` ends the waiting, not the work. Recording the result is retried for up to one ttl.
+/// first reply. `stop` ends the waiting, not the work. Recording the result is retried for up to 30 s, within the ttl.
 ///
 /// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold, a quorum and a
 /// custom store. A MemoryStore with a Clock of yours takes its time as that since 1970; early callers really sleep.

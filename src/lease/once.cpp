@@ -16,6 +16,8 @@ namespace redlease::inline v0 {
 namespace detail {
 namespace {
 
+constexpr Millis max_finish_retries{30'000};
+
 // The lease's whole key. Throws if the store keeps no records.
 std::string job_key(Core& core, const LeaseKey& key) {
   if (const std::string_view reason = core.backend().refusal_of_records(); !reason.empty()) {
@@ -173,7 +175,9 @@ void OnceCall::finish(const LeaseGuard& guard, int exit_code) {
   run_->state = exit_code == 0 ? RunState::succeeded : RunState::failed;
   result_.last_run = run_;
   const std::string finished = encode_run(*run_);
-  const Limits retries{deadline_in(time_left(guard.deadline(), core_->clock.now())), {}};
+  // The last try and the release must fit into the lease, or finished work would look like a loss.
+  const auto spare = time_left(guard.deadline(), core_->clock.now() + 2 * op_timeout_);
+  const Limits retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), {}};
   // It needs no lease: the result is true as long as no other run has started.
   const Result<RecordReply> reply = swap({key_, started_, finished, options_.retention}, retries);
   Error error;

@@ -49,8 +49,10 @@ TEST(LeaseKey, KeyRejectsEmptyNullAndOverlongNames) {
 }
 
 TEST(LeaseKey, KeyRejectsNamesThatCouldBeHelperKeys) {
-  for (const auto* name : {"lease:meta", "x:lease:queue", "x:{x}lease:seen"}) {
-    EXPECT_NE(refusal(name).find("must not end in lease:meta, lease:queue or lease:seen"), std::string::npos) << name;
+  for (const auto* name : {"lease:meta", "x:lease:queue", "x:{x}lease:seen", "x:{x}lease:once"}) {
+    EXPECT_NE(refusal(name).find("must not end in lease:meta, lease:queue, lease:seen or lease:once"),
+              std::string::npos)
+        << name;
   }
   EXPECT_NE(refusal("a\nlease:meta").find("\"a\\x0alease:meta\""), std::string::npos) << "one line for a log";
   for (const auto* name : {"lease:metal", "lease:meta ", "lease", "Lease:Meta"}) EXPECT_EQ(LeaseKey(name).str(), name);

@@ -1,0 +1,240 @@
+// run_once: its rules in memory, and its record at a server.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "lease/once_call.hpp"
+#include "lease/promise_support.hpp"
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "redlease/testing/redis_server.hpp"
+#include "support/raw_client.hpp"
+#include "support/wall_clock.hpp"
+
+namespace redlease::once_test {
+namespace {
+
+using namespace std::chrono_literals;
+using enum OnceOutcome;
+
+const OnceOptions today{.period_id = "2027-03-28"};
+const LeaseOptions patient{.ttl = 5min, .wait = 1min, .op_timeout = 20s};
+const std::string record_key = "job:{job}lease:once";
+
+class OnceTest : public ::testing::Test {
+ protected:
+  OnceResult call(Client& at, const OnceOptions& options = today, int exit_code = 0) {
+    return run_once(at, "job", options, patient, [&](const LeaseGuard&, const RunRecord&) {
+      ++starts;
+      return exit_code;
+    });
+  }
+  std::atomic<int> starts{0};
+};
+
+class OnceRules : public OnceTest {
+ protected:
+  ManualClock clock;  // 01:00
+  Client client{std::make_shared<MemoryStore>(clock), {.clock = &clock}};
+};
+
+TEST_F(OnceRules, PeriodChangesAtOffsetMinusTolerance) {
+  const auto at = [](Millis time, const OnceOptions& options) {
+    return detail::period_at(std::chrono::sys_days(2027y / 3 / 28) + time, options).name;
+  };
+  EXPECT_EQ(at(-1ms, {.period = 24h, .tolerance = 0ms}), "2027-03-27T00:00:00Z");
+  EXPECT_EQ(at(0ms, {.period = 24h, .tolerance = 0ms}), "2027-03-28T00:00:00Z");
+  EXPECT_EQ(at(3h - 270s - 1ms, {.period = 24h, .offset = 3h}), "2027-03-27T03:00:00Z");
+  EXPECT_EQ(at(3h - 270s, {.period = 24h, .offset = 3h}), "2027-03-28T03:00:00Z");
+  EXPECT_EQ(at(74ms, {.period = 100ms}), "2027-03-28T00:00:00Z");
+  EXPECT_EQ(at(75ms, {.period = 100ms}), "2027-03-28T00:00:00.100Z");
+}
+
+TEST_F(OnceRules, EarlyCallerSleepsAndRunsTheComingPeriod) {
+  EXPECT_EQ(call(client, {.period = 1h}).outcome, succeeded);
+  clock.advance(1h - 30ms);
+  const Deadline boundary = deadline_in(30ms);
+  EXPECT_EQ(call(client, {.period = 1h}).period, "1970-01-01T02:00:00Z");
+  EXPECT_GE(LeaseClock::now(), boundary);
+  clock.advance(1s);
+  EXPECT_EQ(call(client, {.period = 1h}).outcome, succeeded_earlier);
+  EXPECT_EQ(call(client, {.period = 24h}).outcome, succeeded_earlier) << "a longer period includes that run";
+  EXPECT_EQ(starts, 2);
+}
+
+TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
+  const OnceOptions hourly{.period = 1h, .retention = 2h};
+  detail::OnceCall waiter(client, "job", hourly, patient);
+  Millis wait{0};
+  ASSERT_TRUE(waiter.prepare(wait, {}));
+  EXPECT_EQ(call(client, hourly).outcome, succeeded);
+  for (int i = 0; i < 2'000; ++i) (void)client.try_acquire(std::to_string(i));  // unused names are swept
+  for (const OnceOutcome outcome : {succeeded_earlier, superseded}) {
+    clock.advance(1h);
+    EXPECT_FALSE(waiter.begin(LeaseGuard(client, "job", patient)));
+    EXPECT_EQ(waiter.result().outcome, outcome);
+  }
+  EXPECT_FALSE(last_run(client, "job").value());
+}
+
+TEST_F(OnceRules, ResultOfWorkThatWasToldToStopIsNotRecorded) {
+  const auto outlive_lease = [&](const LeaseGuard&, const RunRecord&) { return clock.advance(1h), 0; };
+  EXPECT_EQ(run_once(client, "job", today, patient, outlive_lease).outcome, lost);
+  EXPECT_EQ(call(client).outcome, interrupted_earlier);
+}
+
+TEST_F(OnceRules, UnsoundCallsAreRefused) {
+  Client quorum("quorum:redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3");
+  Client custom(std::make_shared<testing_support::SpyStore>(std::make_shared<MemoryStore>()));
+  for (Client* const at : {&quorum, &custom}) {
+    EXPECT_THROW((void)call(*at), std::invalid_argument);
+    EXPECT_THROW((void)reset_last_run(*at, "job"), std::invalid_argument);
+  }
+  const std::vector<OnceOptions> invalid{{},
+                                         {.period = 0ms},
+                                         {.period = 1h, .period_id = "1"},
+                                         {.period = 1h, .offset = 1h},
+                                         {.period = 1h, .tolerance = 31min},
+                                         {.period = 1h, .attempts = 0},
+                                         {.period = 1h, .retention = 1h},
+                                         {.period_id = "a b"}};
+  for (const OnceOptions& options : invalid) EXPECT_THROW((void)call(client, options), std::invalid_argument);
+}
+
+class OnceInStore : public OnceTest, public ::testing::WithParamInterface<bool> {
+ protected:
+  const std::unique_ptr<RedisServer> server = GetParam() ? std::make_unique<RedisServer>() : nullptr;
+  Client client{server ? server->url() : "memory:", {.key_prefix = "app:", .call_timeout = 20s}};
+};
+INSTANTIATE_TEST_SUITE_P(, OnceInStore, ::testing::Bool(),
+                         [](const auto& store) { return store.param ? "Server" : "Memory"; });
+
+TEST_P(OnceInStore, ManyCallersStartOnlyTheAllowedAttempts) {
+  const auto crowd = [&](const OnceOptions& options, int exit_code) {
+    std::vector<std::jthread> callers(16);
+    for (auto& caller : callers)
+      caller = std::jthread([&] { EXPECT_EQ(call(client, options, exit_code).done(), exit_code == 0); });
+  };
+  crowd({.period_id = "1", .attempts = 3}, 7);
+  EXPECT_EQ(starts, 3);
+  crowd({.period_id = "2", .attempts = 3}, 0);
+  EXPECT_EQ(starts, 4);
+  EXPECT_EQ(last_run(client, "job").value()->attempt, 1U);
+  EXPECT_EQ(call(client, {.period_id = "1", .attempts = 9}).outcome, superseded);
+}
+
+TEST_P(OnceInStore, ExceptionIsAFailureUntilReset) {
+  const auto work = [&](const LeaseGuard& guard, const RunRecord& run) -> int {
+    EXPECT_EQ(run.fence, guard.fencing_token());
+    EXPECT_EQ(last_run(client, "job").value()->state, RunState::running);
+    EXPECT_EQ(run_once(client, "job", today, {.op_timeout = 10s}, [](auto&&...) { return 0; }).outcome, busy);
+    EXPECT_EQ(reset_last_run(client, "job").error().code, Errc::busy);
+    throw std::range_error("work");
+  };
+  EXPECT_THROW((void)run_once(client, "job", today, {.op_timeout = 10s, .label = "two words"}, work), std::range_error);
+  const OnceResult later = call(client);
+  ASSERT_EQ(later.outcome, failed_earlier);
+  EXPECT_EQ(later.last_run->exit_code, 1);
+  EXPECT_EQ(later.last_run->label, "two words");
+  EXPECT_LT(std::chrono::abs(std::chrono::system_clock::now() - later.last_run->started_at), 10min);
+  EXPECT_TRUE(reset_last_run(client, "job").value());
+  EXPECT_FALSE(reset_last_run(client, "job").value());
+  EXPECT_EQ(call(client).outcome, succeeded);
+}
+
+TEST_P(OnceInStore, StaleHolderNeitherStartsNorOverwritesALaterRun) {
+  const auto work = [&](const LeaseGuard& guard, const RunRecord&) {
+    EXPECT_TRUE(client.break_lease("job").value());
+    EXPECT_FALSE(detail::OnceCall(client, "job", {.period_id = "2028"}, patient).begin(guard));
+    EXPECT_EQ(call(client).outcome, interrupted_earlier);
+    EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2}, 7).outcome, failed);
+    return 0;
+  };
+  EXPECT_EQ(run_once(client, "job", today, patient, work).outcome, lost);
+  EXPECT_EQ(last_run(client, "job").value()->exit_code, 7);
+}
+
+class OnceAtServer : public OnceTest {
+ protected:
+  ServersWithOwnClocks own_clocks;
+  RedisServer server{{"repl-diskless-sync-delay 0"}};
+  RawClient raw{server.unix_url()};
+  Client client{server.url(), {.call_timeout = 20s}};
+};
+
+TEST_F(OnceAtServer, ClockSetBackRepeatsNothingAndIsReported) {
+  const OnceOptions daily{.period = 24h, .tolerance = 0ms};
+  WallClock clock(server.dir());
+  EXPECT_EQ(call(client, daily).outcome, succeeded);
+  clock.set_ahead(72h);
+  EXPECT_EQ(call(client, daily).outcome, succeeded);
+  clock.set_ahead(0h);
+  const OnceResult result = call(client, daily);
+  EXPECT_EQ(result.outcome, superseded);
+  EXPECT_NE(result.message.find("in the future"), std::string::npos) << result.message;
+  EXPECT_TRUE(reset_last_run(client, "job").value());
+  EXPECT_EQ(call(client, daily).outcome, succeeded);
+}
+
+TEST_F(OnceAtServer, AnyLostReplyStillGivesOneRecordedRun) {
+  FaultProxy proxy(server.url());
+  for (std::uint64_t bytes = 1;; bytes += 23) {
+    raw.flushall();
+    const std::size_t connection = proxy.connections();
+    proxy.on_next({.down = {.cut_after = bytes}});
+    Client through(proxy.url());
+    const OnceResult result = call(through);
+    // A repeated release finds nothing, which is no loss.
+    EXPECT_EQ(result.outcome, succeeded) << bytes << ": " << result.message;
+    EXPECT_EQ(call(client).outcome, succeeded_earlier);
+    ASSERT_EQ(starts.exchange(0), 1) << bytes;
+    if (proxy.stats(connection).down < bytes) break;
+  }
+}
+
+TEST_F(OnceAtServer, StartCountsOnlyOnceReplicasHaveIt) {
+  Client with_acks(server.url(), {.acks = 1});
+  {
+    const LeaseGuard guard(client, "job", patient);
+    detail::OnceCall unconfirmed(with_acks, "job", today, {});
+    EXPECT_FALSE(unconfirmed.begin(guard));
+    EXPECT_EQ(unconfirmed.result().outcome, unknown);
+  }
+  const RedisServer replica{{"replicaof 127.0.0.1 " + std::to_string(server.port())}};
+  const auto work = [&](auto&&...) { return RawClient(replica.unix_url()).exists(record_key) ? 0 : 1; };
+  EXPECT_EQ(run_once(with_acks, "job", today, patient, work).outcome, succeeded) << "the first start was taken back";
+}
+
+TEST_F(OnceAtServer, FullServerTakesTheResult) {
+  EXPECT_FALSE(
+      run_once(client, "job", today, patient, [&](auto&&...) { return raw.config_set("maxmemory", "1"), 0; }).error);
+  EXPECT_EQ(call(client).outcome, succeeded_earlier);
+}
+
+TEST_F(OnceAtServer, LostRecordRunsAgain) {
+  const OnceResult result =
+      run_once(client, "job", today, patient, [&](auto&&...) { return raw.del(record_key) ? 0 : 1; });
+  EXPECT_EQ(result.outcome, succeeded);
+  EXPECT_EQ(result.error, Errc::lost);
+  EXPECT_EQ(call(client).outcome, succeeded);
+  EXPECT_EQ(std::chrono::round<std::chrono::days>(Millis(raw.pttl(record_key))).count(), 400);
+}
+
+TEST_F(OnceAtServer, RecordThatCannotBeComparedStartsNothing) {
+  raw.set(record_key, "something else");
+  EXPECT_EQ(call(client).error, Errc::not_a_lease);
+  EXPECT_TRUE(reset_last_run(client, "job").value());
+  EXPECT_EQ(call(client).outcome, succeeded);
+  EXPECT_EQ(call(client, {.period = 1h}).error, Errc::not_a_lease);
+  EXPECT_EQ(starts, 1);
+}
+
+}  // namespace
+}  // namespace redlease::once_test
