@@ -19,7 +19,7 @@ struct Wanted {
 
 // Constructors and release() wait for the server, so the asynchronous guards lack them.
 template <class Guard>
-concept Blocking = std::same_as<Guard, LeaseGuard>;
+concept BlockingGuard = std::same_as<Guard, LeaseGuard>;
 
 struct GuardAccess {
   template <class Set>
@@ -90,7 +90,7 @@ class GuardSet {
   }
 
   /// As LeaseGuard::release, for each name. Returns not_held if any was not held, and released only if all were.
-  ReleaseOutcome release() noexcept requires detail::Blocking<Guard> {
+  ReleaseOutcome release() noexcept requires detail::BlockingGuard<Guard> {
     ReleaseOutcome outcome = owns() ? ReleaseOutcome::released : ReleaseOutcome::not_held;
     for (Guard& guard : guards_) outcome = detail::worse(outcome, guard.release());
     return outcome;

@@ -25,12 +25,12 @@ class [[nodiscard]] BasicMultiGuard : public GuardSet<Guard> {
   /// name that failed, or unavailable with Errc::lost if an earlier name was lost meanwhile. No name, or the same name
   /// twice, is std::invalid_argument.
   [[nodiscard]] BasicMultiGuard(Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
-                                const std::stop_token& stop = {}) requires detail::Blocking<Guard>
+                                const std::stop_token& stop = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::acquire_guards(client, {std::move(keys)}, options, stop)) {}
   /// Tries each name once. If one is busy, owns() is false and nothing is thrown.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] BasicMultiGuard(Client& client, std::vector<LeaseKey> keys, Tag,
-                                const LeaseOptions& options = {}) requires detail::Blocking<Guard>
+                                const LeaseOptions& options = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::try_acquire_guards(client, {std::move(keys)}, options)) {}
 
   /// The fence of one name. Throws LeaseLost if this guard never owned any, and std::invalid_argument for another name.

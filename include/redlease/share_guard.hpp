@@ -50,12 +50,12 @@ class [[nodiscard]] BasicSemaphoreGuard : public GuardSet<Guard> {
   /// SemaphoreOptions out of bounds, for a min_hold, at a quorum, and with a LeaseStore of your own.
   [[nodiscard]] BasicSemaphoreGuard(Client& client, const LeaseKey& key, SemaphoreOptions semaphore,
                                     const LeaseOptions& options = {},
-                                    const std::stop_token& stop = {}) requires detail::Blocking<Guard>
+                                    const std::stop_token& stop = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::acquire_guards(client, {{key}, detail::semaphore_share(semaphore)}, options, stop)) {}
   /// Tries once. If it is busy, owns() is false and nothing is thrown.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] BasicSemaphoreGuard(Client& client, const LeaseKey& key, SemaphoreOptions semaphore, Tag,
-                                    const LeaseOptions& options = {}) requires detail::Blocking<Guard>
+                                    const LeaseOptions& options = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::try_acquire_guards(client, {{key}, detail::semaphore_share(semaphore)}, options)) {}
 
   /// The slot, if this holder has one permit. Throws LeaseLost if it never owned any, as do the next two.
@@ -82,12 +82,12 @@ class [[nodiscard]] BasicSharedGuard : public GuardSet<Guard> {
   /// Waits and throws as LeaseGuard's constructor. Also throws std::invalid_argument, before anything is sent, for a
   /// min_hold, at a quorum, and with a LeaseStore of your own.
   [[nodiscard]] BasicSharedGuard(Client& client, const LeaseKey& key, const LeaseOptions& options = {},
-                                 const std::stop_token& stop = {}) requires detail::Blocking<Guard>
+                                 const std::stop_token& stop = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::acquire_guards(client, {{key}, detail::reader_share}, options, stop)) {}
   /// Tries once. If it is busy, owns() is false and nothing is thrown.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] BasicSharedGuard(Client& client, const LeaseKey& key, Tag,
-                                 const LeaseOptions& options = {}) requires detail::Blocking<Guard>
+                                 const LeaseOptions& options = {}) requires detail::BlockingGuard<Guard>
       : GuardSet<Guard>(detail::try_acquire_guards(client, {{key}, detail::reader_share}, options)) {}
 
   /// Higher than the fence of each earlier writer, and lower than that of each later one. Throws LeaseLost if this

@@ -89,7 +89,7 @@ template <class Guard>
 auto GuardSequence<Guard>::advance() -> std::optional<Outcome> {
   using Next = std::optional<Outcome>;
   Next failure =
-      wait_->result(Blocking<Guard> ? LateGrant::withdraw : LateGrant::keep)
+      wait_->result(BlockingGuard<Guard> ? LateGrant::withdraw : LateGrant::keep)
           .match(
               [this](Lease lease) -> Next {
                 guards_.push_back(LeaseMaker::as<Guard>(LeaseMaker::guard(lease, options_, make_notice())));
