@@ -2,17 +2,41 @@
 # its SHA-1. The header is part of the repository, so that the sources compile without a build system. Each run of CMake
 # writes it anew if a script has changed.
 #
-# A line "-- insert NAME" stands for the text of insert/NAME.lua. `cmake -Dwhole=FOLDER -P embed_lua.cmake` writes the scripts
-# with their inserts into that folder, for luacheck.
+# lua/lib/frame.lua explains imports. `cmake -Dwhole=FOLDER -P embed_lua.cmake` writes the complete scripts into that folder,
+# for luacheck.
 cmake_minimum_required(VERSION 3.25)
 include(${CMAKE_CURRENT_LIST_DIR}/minify_lua.cmake)
 set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/store/redis)
 file(GLOB scripts ${lua_source}/lua/*.lua)
-file(GLOB inserts ${lua_source}/lua/insert/*.lua)
+file(GLOB library ${lua_source}/lua/lib/*.lua)
 if(NOT CMAKE_SCRIPT_MODE_FILE)
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts} ${inserts})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts} ${library})
 endif()
 
+# Replaces each line "-- import a, b" by those of the files that are not in the list `imported` yet.
+function(resolve_imports text out)
+  set(result "")
+  while(text MATCHES " *-- import ([a-z_, ]+)\n")
+    string(FIND "${text}" "${CMAKE_MATCH_0}" start)
+    string(SUBSTRING "${text}" 0 ${start} before)
+    string(LENGTH "${before}${CMAKE_MATCH_0}" end)
+    string(SUBSTRING "${text}" ${end} -1 text)
+    string(APPEND result "${before}")
+    string(REPLACE ", " ";" names "${CMAKE_MATCH_1}")
+    foreach(name IN LISTS names)
+      if(NOT name IN_LIST imported)
+        list(APPEND imported ${name})
+        file(READ ${lua_source}/lua/lib/${name}.lua functions)
+        resolve_imports("${functions}" functions)
+        string(APPEND result "${functions}")
+      endif()
+    endforeach()
+  endwhile()
+  set(${out} "${result}${text}")
+  return(PROPAGATE ${out} imported)
+endfunction()
+
+file(READ ${lua_source}/lua/lib/frame.lua frame)
 set(header "#pragma once
 // Written by cmake/embed_lua.cmake from lua/*.lua. Change those, not this.
 // clang-format off
@@ -23,11 +47,11 @@ namespace redlease::inline v0::detail::lua {
 foreach(script ${scripts})
   get_filename_component(name ${script} NAME_WE)
   file(READ ${script} text)
-  while(text MATCHES "-- insert ([a-z_]+)\n")
-    set(line "${CMAKE_MATCH_0}")
-    file(READ ${lua_source}/lua/insert/${CMAKE_MATCH_1}.lua insert)
-    string(REPLACE "${line}" "${insert}" text "${text}")
-  endwhile()
+  set(imported "")
+  resolve_imports("${text}" text)
+  if(text MATCHES "must\\(")
+    string(REPLACE "-- script\n" "${text}" text "${frame}")
+  endif()
   if(whole)
     file(WRITE ${whole}/${name}.lua "${text}")
   endif()

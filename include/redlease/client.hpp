@@ -83,7 +83,8 @@ class REDLEASE_EXPORT Client {
   /// holds something else is left alone (not_a_lease). Takes at most ClientOptions::call_timeout. Throws as inspect
   /// does.
   Result<bool> break_lease(const LeaseKey&);
-  /// The same for the one holder with this LeaseHolder::fence. Other holders of shares keep theirs.
+  /// The same for the one holder with this LeaseHolder::fence. Other holders of shares keep theirs. A quorum fails with
+  /// Errc::unsupported.
   Result<bool> break_lease(const LeaseKey&, FencingToken);
 
   /// Whether the server replies. Takes at most ClientOptions::call_timeout.

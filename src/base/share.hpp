@@ -2,6 +2,7 @@
 // A share is the suffix of its owner token: "+2/8" for 2 permits of 8, "+r" for a reader. An exclusive token has none.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -38,6 +39,17 @@ inline Share share_of(std::string_view token) noexcept {
 
 constexpr bool has_slot(const Share& share) noexcept {
   return share.kind == Share::Kind::semaphore && share.permits == 1;
+}
+
+// Sets the members that describe the name as a whole from `holders`.
+inline void summarize_holders(LeaseInfo& info) {
+  info.held = !info.holders.empty();
+  info.remaining.reset();
+  for (const LeaseHolder& each : info.holders) info.remaining = std::max(info.remaining, each.remaining);
+  if (!info.held) return;
+  info.holder = info.holders.front().holder;
+  info.label = info.holders.front().label;
+  info.held_for = info.holders.front().held_for;
 }
 
 }  // namespace redlease::inline v0::detail

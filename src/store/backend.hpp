@@ -108,7 +108,7 @@ class ServerBackend : public Backend {
  public:
   using Backend::Backend;
   virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) = 0;
-  virtual Task<Result<bool>> break_lease(std::string_view key, const Limits&) = 0;
+  virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) = 0;
   virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
                                           const Limits&) = 0;
   virtual Task<Result<Unit>> ping(const Limits&) = 0;

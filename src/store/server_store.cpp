@@ -67,7 +67,11 @@ Result<LeaseInfo> ServerStore::inspect(std::string_view key, const Limits& limit
 }
 
 Result<bool> ServerStore::break_lease(std::string_view key, const Limits& limits) {
-  return state_->run([&](ServerBackend& backend) { return backend.break_lease(key, limits); });
+  return state_->run([&](ServerBackend& backend) { return backend.break_lease(key, std::nullopt, limits); });
+}
+
+Result<bool> ServerStore::break_holder(std::string_view key, FencingToken fence, const Limits& limits) {
+  return state_->run([&](ServerBackend& backend) { return backend.break_lease(key, fence, limits); });
 }
 
 Result<Fenced> ServerStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,

@@ -2,6 +2,7 @@
 #include <mutex>
 #include <optional>
 
+#include "base/share.hpp"
 #include "store/engine.hpp"
 
 namespace redlease::testing_support {
@@ -11,7 +12,8 @@ using detail::QueueMode;
 // The steps of one waiter at a built-in store, as blocking calls. The store and the request's texts must outlive it.
 class BlockingWaiter {
  public:
-  BlockingWaiter(LeaseStore& store, const AcquireRequest& request) : backend_(*detail::Engine::of(store)->calls) {
+  BlockingWaiter(LeaseStore& store, const AcquireRequest& request, const Share& share = {})
+      : backend_(*detail::Engine::of(store)->calls), token_(detail::generate_token(share)) {
     const std::scoped_lock lock(backend_.loop());
     subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, doubt_));
   }
@@ -48,7 +50,7 @@ class BlockingWaiter {
   }
 
   detail::Backend& backend_;
-  OwnerToken token_{OwnerToken::generate()};
+  OwnerToken token_;
   Doubt doubt_;
   std::optional<detail::Waiter> waiter_;
   bool subscribed_at_once_{false};

@@ -26,6 +26,7 @@ class REDLEASE_EXPORT ServerStore : public LeaseStore {
   Released release_after(std::string_view key, std::string_view token, Millis min_hold, const Limits&) override;
   Result<LeaseInfo> inspect(std::string_view key, const Limits&) override;
   Result<bool> break_lease(std::string_view key, const Limits&) override;
+  Result<bool> break_holder(std::string_view key, FencingToken, const Limits&) override;
   Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   /// Whether the server replies. At a cluster: all nodes that have slots. At a quorum: a majority.
   Result<Unit> ping(const Limits&) override;

@@ -29,7 +29,7 @@ class MemoryMailbox final : public Mailbox {
   ~MemoryMailbox() override {
     const MutexLock lock(table_.mutex);
     try {
-      if (self.standing == Standing::queued) table_.leave(*table_.find(self.request.key), self);
+      if (self.standing == Standing::queued) table_.leave(*table_.find(self.request.key), self, clock_.now());
       if (self.standing == Standing::granted) table_.release(self.request.key, self.request.token, clock_.now());
     } catch (const std::bad_alloc&) {
       // No memory to grant the lease to the next waiter. The key is free, and that waiter's next request finds out.
@@ -43,8 +43,11 @@ class MemoryMailbox final : public Mailbox {
     if (entry != nullptr) table_.serve(*entry, now);  // there is no timer for the end of a lease
     if (self.standing == Standing::granted) {
       self.standing = Standing::apart;
-      if (entry != nullptr && entry->held_by(self.request.token, now)) {
-        return Notification{Notification::Kind::grant, FencingToken{entry->fence}, micros(entry->since)};
+      if (const MemoryHolder* holder = entry != nullptr ? entry->holder_of(self.request.token, now) : nullptr) {
+        return Notification{.kind = Notification::Kind::grant,
+                            .fence = holder->fence,
+                            .server_time = micros(holder->since),
+                            .slot = holder->slot.value_or(0)};
       }
       self.hinted = true;  // it has expired or was broken already. The next request gets the position back
     }
@@ -131,19 +134,19 @@ class MemoryStore::Backend final : public detail::Backend {
     if (!settled && !entry.held_by(request.token, now)) table.join(entry, self, now);
     table.serve(entry, now);
     if (self.standing == Standing::refused) return {state.no_fence_left(request.key)};
-    if (entry.held_by(request.token, now)) {
+    if (MemoryHolder* const holder = entry.holder_of(request.token, now)) {
       self.standing = Standing::apart;
-      entry.expires = std::max(entry.expires, deadline_after(now, request.ttl));
-      return {Granted{FencingToken{entry.fence}, sent}};
+      holder->extend(now, request.ttl);
+      return {holder->granted(sent)};
     }
 
-    Busy busy = busy_with(entry, now);
+    Busy busy = entry.busy_for(request.token, now);
     const QueuePosition position{.remaining = busy.remaining,
                                  .ahead = MemoryTable::ahead_of(self, entry),
                                  .sent = sent,
                                  .server_time = micros(now)};
     if (how == QueueMode::queue || how == QueueMode::reserve) return {std::move(busy), position};
-    table.leave(entry, self);
+    table.leave(entry, self, now);
     return {std::move(busy)};
   }
 

@@ -44,6 +44,7 @@ struct MemoryStore::State {
                         in_quotes(key), server)};
   }
 
+  Result<bool> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&);
   void set_up(Engine&) const;
 
   const Clock& clock;
@@ -53,16 +54,5 @@ struct MemoryStore::State {
   MemoryStore* store{nullptr};
   PerProcess<Engine> engine{per_process_engine(nullptr, [this](Engine& made) { set_up(made); })};
 };
-
-// "host:pid label"
-inline std::string shown(std::string_view holder, std::string_view label) {
-  std::string text(holder);
-  if (!label.empty()) text.append(" ").append(label);
-  return text;
-}
-
-inline Busy busy_with(const Entry& entry, Deadline now) {
-  return {entry.remaining(now), shown(entry.holder, entry.label), entry.given_back};
-}
 
 }  // namespace redlease::inline v0

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "../../base/share.hpp"
 #include "memory_state.hpp"
 
 namespace redlease::inline v0 {
@@ -40,13 +41,13 @@ Acquisition MemoryStore::acquire(const AcquireRequest& request, const Limits& li
   Entry& entry = table.at(request.key, now);
   if (entry.resource) return state_->holds_no_lease(request.key);
   table.serve(entry, now);  // waiters come first
-  if (entry.held(now)) {
-    if (!entry.held_by(request.token, now)) return busy_with(entry, now);
-    entry.expires = std::max(entry.expires, deadline_after(now, request.ttl));
-  } else if (!table.grant(entry, request, now)) {
-    return state_->no_fence_left(request.key);
+  if (MemoryHolder* const holder = entry.holder_of(request.token, now)) {
+    holder->extend(now, request.ttl);
+    return holder->granted(counted_from);
   }
-  return Granted{FencingToken{entry.fence}, counted_from};
+  if (!entry.queue.empty() || !entry.fits(share_of(request.token), now)) return entry.busy_for(request.token, now);
+  if (!table.grant(entry, request, now)) return state_->no_fence_left(request.key);
+  return entry.holders.back().granted(counted_from);
 }
 
 Renewal MemoryStore::renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) {
@@ -71,9 +72,10 @@ Renewal MemoryStore::adopt(std::string_view key, std::string_view token, Millis 
     renewal.outcome = RenewOutcome::lost;
     return renewal;
   }
-  entry->expires = std::max(entry->expires, deadline_after(now, ttl));
+  MemoryHolder& holder = *entry->holder_of(token, now);
+  holder.extend(now, ttl);
   renewal.outcome = RenewOutcome::renewed;
-  renewal.fence = FencingToken{entry->fence};
+  renewal.fence = holder.fence;
   return renewal;
 }
 
@@ -103,29 +105,35 @@ Result<LeaseInfo> MemoryStore::inspect(std::string_view key, const Limits& limit
   for (const MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), shown_waiters))) {
     const AcquireRequest& request = waiter->request;
     info.queue.push_back(shown(request.holder, request.label));
-    info.waiting.push_back(
-        {std::string(request.holder), std::string(request.label), std::chrono::floor<Millis>(now - waiter->since)});
+    info.waiting.push_back({std::string(request.holder), std::string(request.label),
+                            std::chrono::floor<Millis>(now - waiter->since), share_of(request.token)});
   }
-  info.held = entry->held(now);
-  if (!info.held) return info;
-  info.holder = entry->holder;
-  info.label = entry->label;
-  info.given_back = entry->given_back;
-  info.remaining = entry->remaining(now);
-  info.held_for = std::chrono::floor<Millis>(now - entry->since);
+  for (const MemoryHolder& each : entry->holders) {
+    if (now >= each.expires) continue;
+    info.holders.push_back({each.holder, each.label, each.share, each.slot, each.fence, each.remaining(now),
+                            std::chrono::floor<Millis>(now - each.since)});
+    info.given_back = each.given_back;
+  }
+  summarize_holders(info);
   return info;
 }
 
+Result<bool> MemoryStore::State::break_lease(std::string_view key, std::optional<FencingToken> only,
+                                             const Limits& limits) {
+  if (auto error = over(limits)) return *std::move(error);
+  MemoryTable& leases = *table.get();
+  const MutexLock lock(leases.mutex);
+  Entry* const entry = leases.find(key);
+  if (entry != nullptr && entry->resource) return holds_no_lease(key);
+  return entry != nullptr && leases.free(*entry, only, clock.now());
+}
+
 Result<bool> MemoryStore::break_lease(std::string_view key, const Limits& limits) {
-  if (auto error = state_->over(limits)) return *std::move(error);
-  MemoryTable& table = *state_->table.get();
-  const MutexLock lock(table.mutex);
-  Entry* const entry = table.find(key);
-  if (entry != nullptr && entry->resource) return state_->holds_no_lease(key);
-  const Deadline now = state_->clock.now();
-  const bool held = entry != nullptr && entry->held(now);
-  if (held) table.free(*entry, now);
-  return held;
+  return state_->break_lease(key, std::nullopt, limits);
+}
+
+Result<bool> MemoryStore::break_holder(std::string_view key, FencingToken fence, const Limits& limits) {
+  return state_->break_lease(key, fence, limits);
 }
 
 Result<Fenced> MemoryStore::fenced_set(std::string_view key, std::string_view, FencingToken fence,

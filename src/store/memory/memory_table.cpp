@@ -1,11 +1,13 @@
 #include "memory_table.hpp"
 
 #include <algorithm>
+#include <bitset>
 #include <chrono>
 #include <map>
 #include <span>
 
 #include "../../base/process_wide.hpp"
+#include "../../base/share.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -30,11 +32,69 @@ auto place_of(const MemoryWaiter& waiter, Queue& queue) noexcept {
   return std::ranges::lower_bound(queue, waiter.arrival, {}, &MemoryWaiter::arrival);
 }
 
+std::uint8_t lowest_free_slot(const Entry& entry) noexcept {
+  std::bitset<Share::max_holders> taken;
+  for (const MemoryHolder& each : entry.holders) {
+    if (each.slot) taken[*each.slot] = true;
+  }
+  std::uint8_t slot = 0;
+  while (taken[slot]) ++slot;
+  return slot;
+}
+
 }  // namespace
 
+std::string shown(std::string_view holder, std::string_view label) {
+  std::string text(holder);
+  if (!label.empty()) text.append(" ").append(label);
+  return text;
+}
+
+bool Entry::held(Deadline now) const noexcept {
+  return std::ranges::any_of(holders, [&](const MemoryHolder& each) { return now < each.expires; });
+}
+
+MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
+  const auto found = std::ranges::find(holders, token, &MemoryHolder::token);
+  return found != holders.end() && now < found->expires && !found->given_back ? &*found : nullptr;
+}
+
+bool Entry::fits(const Share& share, Deadline at) const noexcept {
+  std::uint32_t count = 1, permits = share.permits, limit = share.limit;
+  for (const MemoryHolder& each : holders) {
+    if (at >= each.expires) continue;
+    ++count;
+    permits += each.share.permits;
+    limit = std::min(limit, each.share.limit);
+  }
+  return permits <= limit && count <= Share::max_holders;
+}
+
+Busy Entry::busy_for(std::string_view token, Deadline now) const {
+  const MemoryHolder& binding =
+      *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
+  Busy busy{binding.remaining(now), shown(binding.holder, binding.label), binding.given_back};
+  if (binding.share.kind == Share::Kind::exclusive) return busy;
+
+  // As on a server, the first waiter counts only while a permit is free.
+  const bool blocked = !queue.empty() && fits({.limit = Share::max_limit}, now);
+  const Share own = share_of(token), first = blocked ? share_of(queue.front()->request.token) : own;
+  busy.remaining = Millis::max();
+  busy.shares = static_cast<std::uint32_t>(holders.size());
+  busy.permits_held = 0;
+  busy.limit = binding.share.limit;
+  for (const MemoryHolder& each : holders) {
+    busy.permits_held += each.share.permits;
+    if (each.remaining(now) < busy.remaining && fits(own, each.expires) && fits(first, each.expires))
+      busy.remaining = each.remaining(now);
+  }
+  return busy;
+}
+
 bool Entry::expired(Deadline now, Millis retention) const noexcept {
-  return !resource && queue.empty() && now >= deadline_after(std::max({since, expires, freed}), retention) &&
-         fence <= clock_fence();
+  Deadline end = freed;
+  for (const MemoryHolder& each : holders) end = std::max(end, each.expires);
+  return !resource && queue.empty() && now >= deadline_after(end, retention) && fence <= clock_fence();
 }
 
 Entry* MemoryTable::find(std::string_view key) {
@@ -59,18 +119,25 @@ std::optional<std::uint64_t> MemoryTable::next_fence(const Entry& entry, std::op
 bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline now) {
   const auto fence = next_fence(entry, request.floor);
   if (!fence) return false;
-  entry.token = request.token;
-  entry.holder = request.holder;
-  entry.label = request.label;
+  const Share share = share_of(request.token);
+  entry.holders.push_back({.token = std::string(request.token),
+                           .holder = std::string(request.holder),
+                           .label = std::string(request.label),
+                           .share = share,
+                           .slot = has_slot(share) ? std::optional(lowest_free_slot(entry)) : std::nullopt,
+                           .fence = FencingToken{*fence},
+                           .since = now,
+                           .expires = deadline_after(now, request.ttl)});
   entry.fence = *fence;
-  entry.since = now;
-  entry.given_back = false;
-  entry.expires = deadline_after(now, request.ttl);  // last, since the copies above may throw std::bad_alloc
   return true;
 }
 
 void MemoryTable::serve(Entry& entry, Deadline now) {
-  while (!entry.held(now) && !entry.queue.empty()) {
+  for (const MemoryHolder& each : entry.holders) {
+    if (now >= each.expires) entry.freed = std::max(entry.freed, each.expires);
+  }
+  std::erase_if(entry.holders, [&](const MemoryHolder& each) { return now >= each.expires; });
+  while (!entry.queue.empty() && entry.fits(share_of(entry.queue.front()->request.token), now)) {
     MemoryWaiter& first = *entry.queue.front();
     const bool granted = grant(entry, first.request, now);
     entry.queue.erase(entry.queue.begin());
@@ -79,18 +146,20 @@ void MemoryTable::serve(Entry& entry, Deadline now) {
   }
 }
 
-void MemoryTable::free(Entry& entry, Deadline now) {
-  entry.expires = Deadline::min();
+bool MemoryTable::free(Entry& entry, std::optional<FencingToken> only, Deadline now) {
+  const auto ends = [&](const MemoryHolder& each) { return now < each.expires && (!only || each.fence == *only); };
+  if (std::erase_if(entry.holders, ends) == 0) return false;
   entry.freed = now;
   serve(entry, now);
+  return true;
 }
 
-std::optional<LossCause> MemoryTable::loss(const Entry* entry, std::string_view token, Deadline now) noexcept {
+std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token, Deadline now) noexcept {
   if (entry != nullptr && entry->resource) return LossCause::taken;
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
-  if (entry->token != token) return LossCause::taken;
-  if (entry->given_back) return LossCause::gone;
-  return std::nullopt;
+  if (entry->held_by(token, now)) return std::nullopt;
+  const MemoryHolder& first = entry->holders.front();
+  return first.given_back && first.token == token ? LossCause::gone : LossCause::taken;
 }
 
 Released MemoryTable::release(std::string_view key, std::string_view token, Deadline now, Millis min_hold) {
@@ -100,12 +169,13 @@ Released MemoryTable::release(std::string_view key, std::string_view token, Dead
     if (entry != nullptr) serve(*entry, now);
     return {ReleaseOutcome::not_held, cause, {}};
   }
-  const Deadline soonest = deadline_after(std::min(entry->since, now), min_hold);
-  if (now >= soonest) {
-    free(*entry, now);
+  MemoryHolder& holder = *entry->holder_of(token, now);
+  const Deadline soonest = deadline_after(std::min(holder.since, now), min_hold);
+  if (now >= soonest || holder.share.kind != Share::Kind::exclusive) {
+    free(*entry, holder.fence, now);
   } else {
-    entry->expires = soonest;
-    entry->given_back = true;
+    holder.expires = soonest;
+    holder.given_back = true;
     for (MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
       waiter->hinted = true;
       waiter->wakeup.post();
@@ -123,9 +193,10 @@ void MemoryTable::join(Entry& entry, MemoryWaiter& waiter, Deadline now) {
   waiter.standing = MemoryWaiter::Standing::queued;
 }
 
-void MemoryTable::leave(Entry& entry, MemoryWaiter& waiter) {
+void MemoryTable::leave(Entry& entry, MemoryWaiter& waiter, Deadline now) {
   entry.queue.erase(place_of(waiter, entry.queue));
   waiter.standing = MemoryWaiter::Standing::apart;
+  serve(entry, now);
 }
 
 std::size_t MemoryTable::ahead_of(const MemoryWaiter& waiter, const Entry& entry) noexcept {

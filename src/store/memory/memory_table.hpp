@@ -1,5 +1,6 @@
 #pragma once
 // The data of a MemoryStore: leases and their waiters.
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -34,21 +35,43 @@ struct MemoryWaiter {
   bool hinted{false};  // the lease ends earlier than it was told, so it should ask again
 };
 
-// What is stored under one name: a lease and its waiters, the fence of a former lease, or the fence of a fenced value.
+// One grant: a lease or a share.
+struct MemoryHolder {
+  Millis remaining(Deadline now) const noexcept { return std::chrono::ceil<Millis>(expires - now); }
+  void extend(Deadline now, Millis ttl) noexcept { expires = std::max(expires, deadline_after(now, ttl)); }
+  Granted granted(Deadline counted_from) const noexcept {
+    return {.fence = fence, .counted_from = counted_from, .slot = slot.value_or(0)};
+  }
+
+  std::string token, holder, label;
+  Share share;
+  std::optional<std::uint8_t> slot;
+  FencingToken fence;
+  Deadline since, expires;
+  bool given_back{false};  // released, but busy until its min_hold is over
+};
+
+// "host:pid label"
+std::string shown(std::string_view holder, std::string_view label);
+
+// What is stored under one name: holders and waiters, the fence of a former lease, or the fence of a fenced value.
 // The value itself is not stored, since no function reads it.
 struct Entry {
-  bool held(Deadline now) const noexcept { return now < expires; }
-  bool held_by(std::string_view who, Deadline now) const noexcept { return held(now) && !given_back && token == who; }
-  Millis remaining(Deadline now) const noexcept { return std::chrono::ceil<Millis>(expires - now); }
+  bool held(Deadline now) const noexcept;
+  // Null if the token holds nothing.
+  MemoryHolder* holder_of(std::string_view token, Deadline now) noexcept;
+  bool held_by(std::string_view token, Deadline now) noexcept { return holder_of(token, now) != nullptr; }
+  // Whether the share may be held beside the holders that are left at this time.
+  bool fits(const Share&, Deadline at) const noexcept;
+  // Why the token gets nothing. The queue has just been served.
+  Busy busy_for(std::string_view token, Deadline now) const;
   // Whether a server would have nothing left of the name. The memory is freed by a sweep, which may come sooner or
   // later.
   bool expired(Deadline now, Millis retention) const noexcept;
 
-  Deadline expires{Deadline::min()};
-  Deadline since{}, freed{Deadline::min()};
-  bool given_back{false};  // released, but busy until its min_hold is over
-  std::string token, holder, label;
-  std::uint64_t fence{0};
+  std::vector<MemoryHolder> holders{};  // oldest first. Those that have expired stay until the queue is served
+  Deadline freed{Deadline::min()};      // the latest end of a holder that was removed
+  std::uint64_t fence{0};               // of the last grant
   std::optional<FencingToken> resource{};
   std::vector<MemoryWaiter*> queue{};  // by arrival; empty if `resource` is set
 
@@ -64,20 +87,21 @@ class MemoryTable {
   Entry* find(std::string_view key) REDLEASE_REQUIRES(mutex);
   Entry& at(std::string_view key, Deadline now) REDLEASE_REQUIRES(mutex);
 
-  // Grants a free key. False: there is no higher fence.
+  // Adds a holder that fits. False: there is no higher fence.
   bool grant(Entry&, const AcquireRequest&, Deadline now) REDLEASE_REQUIRES(mutex);
-  // If the key is free, grants it to the first waiter.
+  // Removes expired holders, and grants to the waiters at the head of the queue while they fit.
   void serve(Entry&, Deadline now) REDLEASE_REQUIRES(mutex);
-  // Ends the lease, and serves the queue.
-  void free(Entry&, Deadline now) REDLEASE_REQUIRES(mutex);
+  // Ends all grants, or the one with this fence, and serves the queue. Returns whether there was one.
+  bool free(Entry&, std::optional<FencingToken> only, Deadline now) REDLEASE_REQUIRES(mutex);
   // Why the token does not hold the lease; none if it does.
-  static std::optional<LossCause> loss(const Entry*, std::string_view token, Deadline now) noexcept;
+  static std::optional<LossCause> loss(Entry*, std::string_view token, Deadline now) noexcept;
   Released release(std::string_view key, std::string_view token, Deadline now, Millis min_hold = {})
       REDLEASE_REQUIRES(mutex);
 
   // Adds the waiter to the queue, at the place that it had before, or at the end.
   void join(Entry&, MemoryWaiter&, Deadline now) REDLEASE_REQUIRES(mutex);
-  void leave(Entry&, MemoryWaiter&) REDLEASE_REQUIRES(mutex);
+  // Serves those behind it.
+  void leave(Entry&, MemoryWaiter&, Deadline now) REDLEASE_REQUIRES(mutex);
   static std::size_t ahead_of(const MemoryWaiter&, const Entry&) noexcept;
 
  private:

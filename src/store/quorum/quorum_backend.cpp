@@ -50,6 +50,10 @@ LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
     for (const LeaseInfo* one : held) {
       if (same(*one, info) && one->fence == fence) info.held_for = std::max(info.held_for, one->held_for);
     }
+    LeaseHolder& holder = info.holders.front();
+    holder.remaining = info.remaining;
+    holder.held_for = info.held_for;
+    if (holder.held_for) holder.fence = fence;
   }
   info.fence = fence;
   return info;
@@ -124,8 +128,14 @@ Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limit
   co_return merged(inspection.each);
 }
 
-Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, const Limits& limits) {
+Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+                                              const Limits& limits) {
   if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
+  if (only) {
+    Error error{Errc::unsupported,
+                "a quorum's servers may know one grant by different fences; nothing was sent. Leave the fence out"};
+    co_return named("break", key, std::move(error));
+  }
   bool removed = false;
   const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key); };
   const auto judge = [&](FanOut::Result& result, Error& why) {

@@ -52,9 +52,11 @@ void encode_release(Encoder& out, Millis retention, const ReleaseRequest& reques
   out.script(Scripts::release, 4, std::span(words).first(count));
 }
 
-void encode_break(Encoder& out, Millis retention, std::string_view key) {
+void encode_break(Encoder& out, Millis retention, std::string_view key, std::optional<FencingToken> only) {
   const HelperNames names(key);
-  out.script(Scripts::break_lease, 4, {key, names.meta(), names.queue(), names.seen(), Decimal(retention)});
+  const Decimal keep(retention), fence(only.value_or(FencingToken{}));
+  const std::array<std::string_view, 6> words{key, names.meta(), names.queue(), names.seen(), keep, fence};
+  out.script(Scripts::break_lease, 4, std::span(words).first(only ? 6 : 5));
 }
 
 void encode_inspect(Encoder& out, std::string_view key) {

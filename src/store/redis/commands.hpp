@@ -1,6 +1,7 @@
 #pragma once
 // The request of each script in lua/. replies.hpp reads their replies. `retention`: ClientOptions::fence_retention.
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "../../wire/encoder.hpp"
@@ -22,7 +23,7 @@ void encode_acquire(Encoder&, Millis retention, const AcquireRequest&, Deadline 
 void encode_renew(Encoder&, Millis retention, const RenewRequest&, bool refresh_meta);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, Millis retention, const ReleaseRequest&);
-void encode_break(Encoder&, Millis retention, std::string_view key);
+void encode_break(Encoder&, Millis retention, std::string_view key, std::optional<FencingToken> only = {});
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
 

@@ -5,983 +5,1685 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(local BUSY,TOO_LATE,REFUSED,NO_FENCE=0,-1,-2,-3
-local call=redis.pcall
+inline constexpr std::string_view acquire_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
 local keys,args=KEYS,ARGV
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,ttl,not_after,retention,how=args[1],args[2],args[3],args[6],args[7]
-local holder=call('GET',key)
-if holder and type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-local leave,busy
-if how then
-leave=function()
-local own_entry=ARGV[8]
-local removed=call('ZREM',queue_key,own_entry,(string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')))
-if type(removed)=='table' and not string.find(removed.err,'^WRONGTYPE') then
-return {REFUSED,'ZREM',removed.err,queue_key}
+local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[6]
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
 end
+local function next_fence(previous,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
+local fence=clock
+local last=previous and string.match(previous,'^%d+')
+last=last and last+0
+if last and last>=fence then fence=last+1 end
+if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
+local low=fence % 10000000
+return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local value=must('GET',key)
+local now,now_text=server_time()
+if not_after~='0' and now>not_after+0 then return {-1,now_text} end
+if not value and #token<=49 and call('ZCARD',queue_key)==0 then
+local fence,lead=next_fence(must('GET',meta_key),floor,now)
+write_meta(fence,lead,token,now_text,who,ttl,retention)
+if must('SET',key,token,'NX','PX',ttl) then return fence..' '..now_text end
+end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function parse_shares(value,now)
+if not is_share_list(value) then return nil end
+local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
+repeat
+local to=string.find(value,'\n',from,true)
+local token,permits,limit,expiry,fence,slot =
+string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
+if not to or not token then return nil end
+local remaining=expiry - now_ms
+if remaining>=0 then
+holders[#holders+1]={
+token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
+remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+end
+from=to+1
+until from>#value
+return holders
+end
+local function without_channel(entry)
+return (string.gsub(entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -'))
+end
+local function leave_queue(token,entry)
+local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
+if not ok and not string.find(refusal[3],'^WRONGTYPE') then error(refusal) end
 call('HDEL',seen_key,token)
 end
-busy=function(remaining,who,now,now_text)
-if how=='l' then return leave() or {BUSY,remaining,who} end
-local own_entry,arrival,lifetime,channel_id=ARGV[8],ARGV[9],ARGV[10],ARGV[11]
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-local other_form=string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')
-if channel_id=='-' then own_entry,other_form=other_form,own_entry end
-local place=arrival
-local moves=other_form~=own_entry
+local function queue_life(lifetime,retention)
+return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
+end
+local request={token=token,ttl=ttl,floor=floor,who=who,
+how=args[7],entry=args[8],arrival=args[9],lifetime=args[10],channel_id=args[11]}
+if value and string.find(value,token,1,true) then
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if not retention then return end
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
+local function find_share(list,token,now)
+local _,from=string.find(list,'\n'..token..' ',1,true)
+if not from then return nil end
+local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
+local remaining=expiry and expiry - math.floor(now/1000)
+if not remaining or remaining<0 then return nil end
+return {remaining=remaining,grant=grant,from=from,to=to}
+end
+local function extend_share(list,token,ttl,retention,now)
+local share=find_share(list,token,now)
+if not share then return nil end
+local now_ms,key_ttl=math.floor(now/1000),ttl+0
+if must('PTTL',key)<0 then
+for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
+end
+extend_key(string.format('%.0f',key_ttl),retention)
+local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
+must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
+return share.grant
+end
+local function repeat_grant(value,request,retention,now,now_text)
+if is_share_list(value) then return extend_share(value,request.token,request.ttl,retention,now) end
+if value~=request.token then return nil end
+local meta=must('GET',meta_key)
+local last=parse_meta(meta,request.token)
+if last.spent then return nil end
+extend_key(request.ttl,retention)
+if last.since then return last.fence end
+local fence,lead=next_fence(meta,request.floor,now)
+write_meta(fence,lead,request.token,now_text,request.who,request.ttl,retention)
+return fence
+end
+local grant=repeat_grant(value,request,retention,now,now_text)
+if grant then return grant..' '..now_text end
+if value==token then return {0,0,''} end
+end
+local holders=not value and {} or parse_shares(value,now)
+local grant,remaining,holder,usage
+if holders then
+local function share_of(token)
+local dot,plus,suffix
+if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
+if dot==17 and plus==50 then
+if suffix=='r' then return 1,256,'reader' end
+local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
+permits,limit=tonumber(permits or 0),tonumber(limit or 0)
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+end
+return 1,1,'exclusive'
+end
+local function first_conflict(holders,permits,limit)
+for count=1,#holders do
+local holder=holders[count]
+permits=permits+holder.permits
+if holder.limit<limit then limit=holder.limit end
+if permits>limit or count>=256 then return holder end
+end
+return nil
+end
+local function index_of(holders,field,wanted)
+for index=1,#holders do
+if holders[index][field]==wanted then return index end
+end
+return nil
+end
+local function longest_ttl(holders)
+local longest=1
+for index=1,#holders do
+if holders[index].remaining>longest then longest=holders[index].remaining end
+end
+return string.format('%.0f',longest)
+end
+local function write_holders(lease,ttl)
+local value=lease.holders[1].token
+if lease.holders[1].kind~='exclusive' then
+local lines={LIST_HEADER}
+for index,holder in ipairs(lease.holders) do
+lines[index+1]=holder.line or
+holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
+holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+end
+value=table.concat(lines)
+end
+if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
+lease.exists=true
+return true
+end
+local function commit_grants(lease,first,meta)
+local holders,taken,slot=lease.holders,{},0
+for index=1,first - 1 do taken[holders[index].slot]=true end
+local fence,lead=meta,0
+if not meta and first>1 then fence=holders[first - 1].fence end
+for index=first,#holders do
+local holder=holders[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.fence,holder.slot=fence,''
+if holder.kind=='semaphore' and holder.permits==1 then
+repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
+end
+end
+local newest,ttl=holders[#holders],longest_ttl(holders)
+write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+return write_holders(lease,ttl)
+end
+local function parse_entry(entry,arrival)
+local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+if not token then return nil end
+local permits,limit,kind=share_of(token)
+return {
+token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
+entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+end
+local function is_alive(waiter,now,heartbeats)
+local age=(now - waiter.arrival)/1000
+local alive=age>=0 and age<=waiter.lifetime
+if age<0 or age>=waiter.lifetime/4 then
+local alive_until=tonumber(call('HGET',seen_key,waiter.token))
+if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
+end
+if not alive or not waiter.channel then return alive end
+local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+waiter.subscribed=subscribers and subscribers>0
+return subscribers~=0
+end
+local function requeue(waiter,retention,heartbeats)
+call('ZADD',queue_key,waiter.arrival,waiter.entry)
+call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
+heartbeats[waiter.token]=nil
+end
+local function pop_waiters(lease,caller,asks,heartbeats)
+local holders=lease.holders
+for _=1,512 do
+if first_conflict(holders,1,math.huge) then break end
+local popped=call('ZPOPMIN',queue_key)
+if not popped[1] then return true end
+local waiter=parse_entry(popped[1],popped[2])
+local is_caller=waiter and waiter.token==caller
+local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
+if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
+if first_conflict(holders,waiter.permits,waiter.limit) then
+requeue(waiter,lease.retention,heartbeats)
+return false,waiter
+end
+if is_caller then return true end
+if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
+holders[#holders+1]=waiter
+end
+end
+return false
+end
+local function publish_grants(lease,first)
+local refused,unverified=false,false
+for index=first,#lease.holders do
+local waiter=lease.holders[index]
+if waiter.subscribed then
+local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
+if type(call('PUBLISH',waiter.channel,message))~='number' then
+waiter.remaining,refused=waiter.lifetime/2,true
+end
+elseif waiter.channel then
+call('PUBLISH',waiter.channel,waiter.token)
+unverified=true
+end
+end
+if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
+return refused or unverified
+end
+local function admit(lease,caller,asks)
+local first,heartbeats=#lease.holders+1,{}
+local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
+local granted,notify_failed=false,false
+if lease.holders[first] then
+local meta=call('GET',meta_key)
+local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if ok and written then
+granted,notify_failed=true,publish_grants(lease,first)
+else
+while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+callers_turn=true
+end
+end
+for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
+return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+end
+local function request_turn(lease,request)
+local holders=lease.holders
+request.permits,request.limit,request.kind=share_of(request.token)
+local has_waiters=(tonumber(call('ZCARD',queue_key)) or 0)>0
+local ahead=has_waiters and admit(lease,request.token,true) or {callers_turn=true}
+local arrival=(request.arrival or 0)+0
+local is_next=ahead.callers_turn or ahead.blocked and arrival>0 and arrival<ahead.blocked.arrival+0
+local fits=is_next and not first_conflict(holders,request.permits,request.limit)
+local leaves=request.how=='l' and not fits or request.how and has_waiters and fits
+if leaves then leave_queue(request.token,request.entry) end
+if fits then
+holders[#holders+1],request.remaining=request,request.ttl+0
+if not commit_grants(lease,#holders,must('GET',meta_key)) then return nil,0,'' end
+end
+if has_waiters and (fits or leaves) then admit(lease,request.token,false) end
+if fits then return request.fence..request.slot end
+local function explain_busy(holders,request,blocked)
+if #holders==0 then return 0,'' end
+local by_expiry,permits,binding={},0,holders[1]
+for index,holder in ipairs(holders) do
+by_expiry[index],permits=holder,permits+holder.permits
+if holder.limit<binding.limit then binding=holder end
+end
+table.sort(by_expiry,function(one,other) return one.remaining>other.remaining end)
+local remaining=0
+for _,waiter in ipairs({request,blocked}) do
+local conflict=first_conflict(by_expiry,waiter.permits,waiter.limit)
+if conflict then remaining=math.max(remaining,math.floor(conflict.remaining)) end
+end
+local who=' '..(binding.who or string.match(binding.line,'^%S+ %S+ %S+ %S+ (.*)\n'))
+if binding.kind=='exclusive' then return remaining,who end
+return remaining,who,{#holders,permits,binding.limit}
+end
+return nil,explain_busy(holders,request,ahead.blocked)
+end
+local lease={holders=holders,exists=value~=false,retention=retention,now=now,now_text=now_text}
+grant,remaining,holder,usage=request_turn(lease,request)
+if grant then return grant..' '..now_text end
+else
+remaining,holder=must('PTTL',key),parse_meta(call('GET',meta_key),value).who or ''
+if request.how=='l' then leave_queue(token,request.entry) end
+end
+if not request.how or request.how=='l' then return {0,remaining,holder,usage} end
+local function join_queue(waiter,retention,now,now_text)
+local arrival,lifetime,life=waiter.arrival,waiter.lifetime,queue_life(waiter.lifetime,retention)
+local entry,other_form=waiter.entry,without_channel(waiter.entry)
+if waiter.channel_id=='-' then entry,other_form=other_form,entry end
+local score=arrival
+local moves=other_form~=entry
 if arrival=='0' then
 local found=moves and call('ZSCORE',queue_key,other_form)
 moves=found~=false
-place=type(found)=='string' and found or now_text
+score=type(found)=='string' and found or now_text
+else
+call('PEXPIRE',queue_key,life)
 end
-if arrival~='0' then call('PEXPIRE',queue_key,queue_life) end
-local added=call('ZADD',queue_key,'NX',place,own_entry)
-if type(added)=='table' then return {REFUSED,'ZADD',added.err,queue_key} end
-if moves then
-local removed=call('ZREM',queue_key,other_form)
-if type(removed)=='table' then return {REFUSED,'ZREM',removed.err,queue_key} end
-end
-local set=call('PEXPIRE',queue_key,queue_life)
-if type(set)=='table' then
-call('ZREM',queue_key,own_entry)
-return {REFUSED,'PEXPIRE',set.err,queue_key}
+local added=must('ZADD',queue_key,'NX',score,entry)
+if moves then must('ZREM',queue_key,other_form) end
+local expires,refusal=pcall(must,'PEXPIRE',queue_key,life)
+if not expires then
+call('ZREM',queue_key,entry)
+error(refusal)
 end
 if arrival=='0' then
-if added==0 then place=tonumber(call('ZSCORE',queue_key,own_entry)) or now end
-arrival=string.format('%.0f',place)
+if added==0 then score=tonumber(call('ZSCORE',queue_key,entry)) or now end
+arrival=string.format('%.0f',score)
 elseif now - arrival>=lifetime*250 or now<arrival+0 then
-local written=call('HSET',seen_key,token,string.format('%.0f',now/1000+lifetime))
-if type(written)=='number' then call('PEXPIRE',seen_key,queue_life) end
+local written=call('HSET',seen_key,waiter.token,string.format('%.0f',now/1000+lifetime))
+if type(written)=='number' then call('PEXPIRE',seen_key,life) end
 end
-local ahead=call('ZRANK',queue_key,own_entry)
-local subscribed=1
-if channel_id~='-' then
-local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..channel_id)
-subscribed=numsub.err and -1 or numsub[2]>0 and 1 or 0
-if how=='p' and subscribed~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then subscribed=-2 end
+local ahead=call('ZRANK',queue_key,entry)
+return type(ahead)=='number' and ahead or 0,arrival
 end
-return {BUSY,remaining,who,now_text,type(ahead)=='number' and ahead or 0,arrival,subscribed}
+local function subscription_state(waiter)
+if waiter.channel_id=='-' then return 1 end
+local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..waiter.channel_id)
+local state=numsub.err and -1 or numsub[2]>0 and 1 or 0
+if waiter.how=='p' and state~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then return -2 end
+return state
 end
-end
-if holder and holder~=token then
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local meta=call('GET',meta_key)
-local old_fence=type(meta)=='string' and string.match(meta,'^%d+ ')
-local who=''
-if old_fence and string.sub(meta,#old_fence+1,#old_fence+#holder+1)==holder..' ' then
-who=string.match(meta,'^%d+([ -].*)$',#old_fence+#holder+2) or ''
-end
-if not how then return {BUSY,remaining,who} end
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
-return busy(remaining,who,now,now_text)
-end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
-if holder then
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark=='-' then return {BUSY,0,''} end
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if meta_key then
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-if since then return old_fence..' '..now_text end
-else
-local waiters=call('ZCARD',queue_key)
-if waiters~=0 and type(waiters)=='number' then
-local asker=token
-local next_holder,next_ttl,searched,notify_failed
-local seen_of,alive_until
-for _=1,512 do
-local first=call('ZPOPMIN',queue_key)
-local entry,arrival=first[1],first[2]
-if not entry then
-searched=true
-break
-end
-local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if waiter==asker then
-searched=true
-break
-end
-if not now then
-meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local time=call('TIME')
-if time.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-break
-end
-seconds=time[1]+0
-now,now_text=seconds*1000000+time[2],time[1]..string.format('%06d',time[2])
-end
-if waiter and waiter~=token then
-local age=(now - arrival)/1000
-local alive=age>=0 and age<=lifetime+0
-if age<0 or age>=lifetime/4 then
-if waiter~=seen_of then
-seen_of,alive_until=waiter,tonumber(call('HGET',seen_key,waiter))
-call('HDEL',seen_key,waiter)
-end
-if alive_until then alive=alive_until>=now/1000 end
-end
-local channel='redlease:inbox:'..channel_id
-local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
-local subscribers=numsub and not numsub.err and numsub[2]
-if alive and subscribers~=0 then
-local clock=now+seconds*(1048576 - 1000000)
-local fence=clock
-local last=meta and string.match(meta,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
-end
-local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and granted_ttl or until_it_asks
-local set=fence<=2^53 - 2 and
-call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
-if not set or set.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-searched=true
-break
-end
-if subscribers then
-if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,notify_failed=until_it_asks,true
-call('PEXPIRE',key,next_ttl)
-end
-elseif channel_id~='-' then
-call('PUBLISH',channel,waiter)
-notify_failed=true
-end
-next_holder,searched=who,true
-break
-end
-end
-end
-if next_holder then
-if how then return busy(next_ttl+0,' '..next_holder,now,now_text) end
-return {BUSY,next_ttl+0,' '..next_holder}
-end
-if not searched then
-if how then return busy(0,'',now,now_text) end
-return {BUSY,0,''}
-end
-if how then
-local refused=leave()
-if refused then return refused end
-end
-end
-end
-local floor,who=args[4],args[5]
-local clock=now+seconds*(1048576 - 1000000)
-local fence=clock
-local last=meta and string.match(meta,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-if fence>2^53 - 2 then return {NO_FENCE} end
-local granted_ttl=ttl
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
-end
-local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
-if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
-if not holder then
-local set=call('SET',key,token,'NX','PX',ttl)
-if not set then return how and busy(0,'',now,now_text) or {BUSY,0,''} end
-if set.err then return {REFUSED,'SET',set.err,key} end
-end
-return fence_text..' '..now_text
+local ahead,arrival=join_queue(request,retention,now,now_text)
+return {0,remaining,holder,now_text,ahead,arrival,subscription_state(request),usage}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view acquire_sha = "712bf5dc8bfd52c8eb24fa4bce536de784492328";
+inline constexpr std::string_view acquire_sha = "a97b2e8c43951c82e2a50d1d8e8447b6cafd00ab";
 
-inline constexpr std::string_view adopt_script = R"lua(local REFUSED,NO_FENCE=-2,-3
-local call=redis.pcall
+inline constexpr std::string_view adopt_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
 local key,meta_key,token,ttl,retention=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-if not holder then return {0} end
-if holder~=token then return {-1} end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark=='-' then return {0} end
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
+local function server_time()
+local time=must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if meta_key then
+return time[1]*1000000+micros,time[1]..micros
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
 end
-if since then return {1,old_fence} end
-local floor,who='0',''
-local clock=now+seconds*(1048576 - 1000000)
+local function find_share(list,token,now)
+local _,from=string.find(list,'\n'..token..' ',1,true)
+if not from then return nil end
+local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
+local remaining=expiry and expiry - math.floor(now/1000)
+if not remaining or remaining<0 then return nil end
+return {remaining=remaining,grant=grant,from=from,to=to}
+end
+local function extend_share(list,token,ttl,retention,now)
+local share=find_share(list,token,now)
+if not share then return nil end
+local now_ms,key_ttl=math.floor(now/1000),ttl+0
+if must('PTTL',key)<0 then
+for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
+end
+extend_key(string.format('%.0f',key_ttl),retention)
+local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
+must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
+return share.grant
+end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function next_fence(previous,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=meta and string.match(meta,'^%d+')
+local last=previous and string.match(previous,'^%d+')
 last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
 local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-if fence>2^53 - 2 then return {NO_FENCE} end
-local granted_ttl=ttl
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
 end
-local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
-if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
-return {1,fence_text}
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local function repeat_grant(value,request,retention,now,now_text)
+if is_share_list(value) then return extend_share(value,request.token,request.ttl,retention,now) end
+if value~=request.token then return nil end
+local meta=must('GET',meta_key)
+local last=parse_meta(meta,request.token)
+if last.spent then return nil end
+extend_key(request.ttl,retention)
+if last.since then return last.fence end
+local fence,lead=next_fence(meta,request.floor,now)
+write_meta(fence,lead,request.token,now_text,request.who,request.ttl,retention)
+return fence
+end
+local value=must('GET',key)
+if not value then return {0} end
+local grant=repeat_grant(value,{token=token,ttl=ttl,floor='0',who=''},retention,server_time())
+if grant then return {1,string.match(grant,'^%d+')} end
+return {value==token and 0 or -1}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view adopt_sha = "27cb4b71f220fe7b2992d3e376908dae317c0806";
+inline constexpr std::string_view adopt_sha = "99bcd544ae38be627688f736294ec1dbda4d25d2";
 
-inline constexpr std::string_view break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
-local call=redis.pcall
+inline constexpr std::string_view break_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
 local key,meta_key,queue_key,seen_key=KEYS[1],KEYS[2],KEYS[3],KEYS[4]
-local retention=ARGV[1]
-local token=call('GET',key)
-if type(token)=='table' then return {REFUSED,'GET',token.err,key} end
-if not token then return 0 end
-if #token==0 or #token>256 then return {NO_TOKEN,#token} end
-local meta,seconds,now,now_text
-local asker=false
-local next_holder,next_ttl,searched,notify_failed
-local seen_of,alive_until
-for _=1,512 do
-local first=call('ZPOPMIN',queue_key)
-local entry,arrival=first[1],first[2]
-if not entry then
-searched=true
-break
+local retention,fence=ARGV[1],ARGV[2]
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
 end
-local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if waiter==asker then
-searched=true
-break
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
 end
-if not now then
-meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
+local function read_lease(value,retention)
+if not is_share_list(value) then return nil end
+local function parse_shares(value,now)
+if not is_share_list(value) then return nil end
+local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
+repeat
+local to=string.find(value,'\n',from,true)
+local token,permits,limit,expiry,fence,slot =
+string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
+if not to or not token then return nil end
+local remaining=expiry - now_ms
+if remaining>=0 then
+holders[#holders+1]={
+token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
+remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+end
+from=to+1
+until from>#value
+return holders
+end
+local now,now_text=server_time()
+local holders=parse_shares(value,now)
+return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
+end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function expire_meta(token,ends_in,retention)
+local meta=call('GET',meta_key)
+local last=parse_meta(meta,token or '')
+if type(meta)~='string' or token and not last.since then return end
 local time=call('TIME')
-if time.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-break
-end
-seconds=time[1]+0
-now,now_text=seconds*1000000+time[2],time[1]..string.format('%06d',time[2])
-end
-if waiter and waiter~=token then
-local age=(now - arrival)/1000
-local alive=age>=0 and age<=lifetime+0
-if age<0 or age>=lifetime/4 then
-if waiter~=seen_of then
-seen_of,alive_until=waiter,tonumber(call('HGET',seen_key,waiter))
-call('HDEL',seen_key,waiter)
-end
-if alive_until then alive=alive_until>=now/1000 end
-end
-local channel='redlease:inbox:'..channel_id
-local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
-local subscribers=numsub and not numsub.err and numsub[2]
-if alive and subscribers~=0 then
-local clock=now+seconds*(1048576 - 1000000)
-local fence=clock
-local last=meta and string.match(meta,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
-end
-local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and granted_ttl or until_it_asks
-local set=fence<=2^53 - 2 and
-call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
-if not set or set.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-searched=true
-break
-end
-if subscribers then
-if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,notify_failed=until_it_asks,true
-call('PEXPIRE',key,next_ttl)
-end
-elseif channel_id~='-' then
-call('PUBLISH',channel,waiter)
-notify_failed=true
-end
-next_holder,searched=who,true
-break
-end
-end
-end
-if not next_holder then
-local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-local ends_in=0
-local record=call('GET',meta_key)
-local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
-local wall=call('TIME')
-if not wall.err then
-local last_fence=digits+0
-local fraction=last_fence % 1048576
-local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
+if time.err then return end
+local fence=last.fence+0
+local fraction=fence % 1048576
+local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
 if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
+local function share_of(token)
+local dot,plus,suffix
+if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
+if dot==17 and plus==50 then
+if suffix=='r' then return 1,256,'reader' end
+local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
+permits,limit=tonumber(permits or 0),tonumber(limit or 0)
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+end
+return 1,1,'exclusive'
+end
+local function first_conflict(holders,permits,limit)
+for count=1,#holders do
+local holder=holders[count]
+permits=permits+holder.permits
+if holder.limit<limit then limit=holder.limit end
+if permits>limit or count>=256 then return holder end
+end
+return nil
+end
+local function index_of(holders,field,wanted)
+for index=1,#holders do
+if holders[index][field]==wanted then return index end
+end
+return nil
+end
+local function next_fence(previous,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
+local fence=clock
+local last=previous and string.match(previous,'^%d+')
+last=last and last+0
+if last and last>=fence then fence=last+1 end
+if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
+local low=fence % 10000000
+return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local function longest_ttl(holders)
+local longest=1
+for index=1,#holders do
+if holders[index].remaining>longest then longest=holders[index].remaining end
+end
+return string.format('%.0f',longest)
+end
+local function write_holders(lease,ttl)
+local value=lease.holders[1].token
+if lease.holders[1].kind~='exclusive' then
+local lines={LIST_HEADER}
+for index,holder in ipairs(lease.holders) do
+lines[index+1]=holder.line or
+holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
+holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+end
+value=table.concat(lines)
+end
+if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
+lease.exists=true
+return true
+end
+local function commit_grants(lease,first,meta)
+local holders,taken,slot=lease.holders,{},0
+for index=1,first - 1 do taken[holders[index].slot]=true end
+local fence,lead=meta,0
+if not meta and first>1 then fence=holders[first - 1].fence end
+for index=first,#holders do
+local holder=holders[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.fence,holder.slot=fence,''
+if holder.kind=='semaphore' and holder.permits==1 then
+repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
 end
 end
-return notify_failed and 2 or 1
+local newest,ttl=holders[#holders],longest_ttl(holders)
+write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+return write_holders(lease,ttl)
+end
+local function queue_life(lifetime,retention)
+return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
+end
+local function parse_entry(entry,arrival)
+local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+if not token then return nil end
+local permits,limit,kind=share_of(token)
+return {
+token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
+entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+end
+local function is_alive(waiter,now,heartbeats)
+local age=(now - waiter.arrival)/1000
+local alive=age>=0 and age<=waiter.lifetime
+if age<0 or age>=waiter.lifetime/4 then
+local alive_until=tonumber(call('HGET',seen_key,waiter.token))
+if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
+end
+if not alive or not waiter.channel then return alive end
+local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+waiter.subscribed=subscribers and subscribers>0
+return subscribers~=0
+end
+local function requeue(waiter,retention,heartbeats)
+call('ZADD',queue_key,waiter.arrival,waiter.entry)
+call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
+heartbeats[waiter.token]=nil
+end
+local function pop_waiters(lease,caller,asks,heartbeats)
+local holders=lease.holders
+for _=1,512 do
+if first_conflict(holders,1,math.huge) then break end
+local popped=call('ZPOPMIN',queue_key)
+if not popped[1] then return true end
+local waiter=parse_entry(popped[1],popped[2])
+local is_caller=waiter and waiter.token==caller
+local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
+if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
+if first_conflict(holders,waiter.permits,waiter.limit) then
+requeue(waiter,lease.retention,heartbeats)
+return false,waiter
+end
+if is_caller then return true end
+if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
+holders[#holders+1]=waiter
+end
+end
+return false
+end
+local function publish_grants(lease,first)
+local refused,unverified=false,false
+for index=first,#lease.holders do
+local waiter=lease.holders[index]
+if waiter.subscribed then
+local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
+if type(call('PUBLISH',waiter.channel,message))~='number' then
+waiter.remaining,refused=waiter.lifetime/2,true
+end
+elseif waiter.channel then
+call('PUBLISH',waiter.channel,waiter.token)
+unverified=true
+end
+end
+if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
+return refused or unverified
+end
+local function admit(lease,caller,asks)
+local first,heartbeats=#lease.holders+1,{}
+local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
+local granted,notify_failed=false,false
+if lease.holders[first] then
+local meta=call('GET',meta_key)
+local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if ok and written then
+granted,notify_failed=true,publish_grants(lease,first)
+else
+while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+callers_turn=true
+end
+end
+for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
+return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+end
+local function hand_over(token,retention,shares)
+local lease=shares
+if not shares then
+local ok,now,now_text=pcall(server_time)
+lease={holders={},exists=true,retention=retention,now=ok and now,now_text=now_text}
+end
+local admitted=lease.now and admit(lease,token,false)
+if admitted and admitted.granted then return admitted.notify_failed and 2 or 1 end
+local function shrink_key(lease)
+if #lease.holders==0 then
+must('DEL',key)
+else
+local ttl=longest_ttl(lease.holders)
+must('PEXPIRE',key,ttl)
+write_holders(lease,ttl)
+end
+end
+shrink_key(lease)
+if #lease.holders==0 then expire_meta(not shares and token or nil,0,retention) end
+return 1
+end
+local value=must('GET',key)
+if not value then return 0 end
+local lease=read_lease(value,retention)
+if lease and fence then
+local index=index_of(lease.holders,'fence',fence)
+return index and hand_over(table.remove(lease.holders,index).token,retention,lease) or 0
+elseif lease then
+lease.holders={}
+return hand_over(nil,retention,lease)
+end
+if #value==0 or #value>256 then return {-4,#value} end
+local last=fence and parse_meta(must('GET',meta_key),value)
+if last and not (last.since and last.fence==fence) then return 0 end
+return hand_over(value,retention)
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view break_sha = "94f00a6ed4c58033004faad400834d49e0baaeee";
+inline constexpr std::string_view break_sha = "ec50cd36f3b87640d4f74b2f1d38cd451e8cb414";
 
-inline constexpr std::string_view fenced_set_script = R"lua(local WRITTEN,STALE,REFUSED,OTHER=1,0,-2,-4
-local call,key,fence=redis.pcall,KEYS[1],ARGV[1]
-local newest=call('HGET',key,'fence')
-if type(newest)=='table' then return {REFUSED,'HGET',newest.err,key} end
+inline constexpr std::string_view fenced_set_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local WRITTEN,STALE,OTHER=1,0,-4
+local key,fence=KEYS[1],ARGV[1]
+local newest=must('HGET',key,'fence')
 if not newest then
-local exists=call('EXISTS',key)
-if type(exists)=='table' then return {REFUSED,'EXISTS',exists.err,key} end
-if exists==1 then return {OTHER} end
+if must('EXISTS',key)==1 then return {OTHER} end
 elseif not string.match(newest,'^%d+$') then
 return {OTHER}
 elseif tonumber(newest)>fence+0 then
 return {STALE,newest}
 end
-local set=call('HSET',key,'fence',fence,'value',ARGV[2])
-if type(set)=='table' then return {REFUSED,'HSET',set.err,key} end
+must('HSET',key,'fence',fence,'value',ARGV[2])
 return {WRITTEN,fence}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view fenced_set_sha = "f7258d384728120a22c2c5be9ba2f584cdd330d7";
+inline constexpr std::string_view fenced_set_sha = "9e49fbc0f168f57079e5066a3c69f5ef3933eab5";
 
-inline constexpr std::string_view free_script = R"lua(local REFUSED=-2
-local call,key=redis.pcall,KEYS[1]
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-if holder~=ARGV[1] then return holder and -1 or 0 end
-local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-return 1
-)lua";
-inline constexpr std::string_view free_sha = "461dc9327fcd94c08d1d4693e3c9287e09dcf36b";
-
-inline constexpr std::string_view inspect_script = R"lua(local REFUSED=-2
-local call=redis.pcall
-local key,meta_key,queue_key=KEYS[1],KEYS[2],KEYS[3]
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
+inline constexpr std::string_view free_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,token=KEYS[1],ARGV[1]
+local value=must('GET',key)
+if value==token then return must('DEL',key) end
+local function server_time()
+local time=must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local fence,since,who='0','',''
-if meta then
-fence=string.match(meta,'^%d+') or '0'
-if holder and string.sub(meta,#fence+1,#fence+#holder+2)==' '..holder..' ' then
-since,who=string.match(meta,'^(%d+)([ -].*)$',#fence+#holder+3)
+return time[1]*1000000+micros,time[1]..micros
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function read_lease(value,retention)
+if not is_share_list(value) then return nil end
+local function parse_shares(value,now)
+if not is_share_list(value) then return nil end
+local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
+repeat
+local to=string.find(value,'\n',from,true)
+local token,permits,limit,expiry,fence,slot =
+string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
+if not to or not token then return nil end
+local remaining=expiry - now_ms
+if remaining>=0 then
+holders[#holders+1]={
+token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
+remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+end
+from=to+1
+until from>#value
+return holders
+end
+local now,now_text=server_time()
+local holders=parse_shares(value,now)
+return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
+end
+local function index_of(holders,field,wanted)
+for index=1,#holders do
+if holders[index][field]==wanted then return index end
+end
+return nil
+end
+local function longest_ttl(holders)
+local longest=1
+for index=1,#holders do
+if holders[index].remaining>longest then longest=holders[index].remaining end
+end
+return string.format('%.0f',longest)
+end
+local function write_holders(lease,ttl)
+local value=lease.holders[1].token
+if lease.holders[1].kind~='exclusive' then
+local lines={LIST_HEADER}
+for index,holder in ipairs(lease.holders) do
+lines[index+1]=holder.line or
+holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
+holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+end
+value=table.concat(lines)
+end
+if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
+lease.exists=true
+return true
+end
+local function shrink_key(lease)
+if #lease.holders==0 then
+must('DEL',key)
+else
+local ttl=longest_ttl(lease.holders)
+must('PEXPIRE',key,ttl)
+write_holders(lease,ttl)
 end
 end
-local waiters=call('ZCARD',queue_key)
-if type(waiters)=='table' then waiters=0 end
+local lease=read_lease(value)
+local index=lease and index_of(lease.holders,'token',token)
+if not index then return value and -1 or 0 end
+table.remove(lease.holders,index)
+shrink_key(lease)
+return 1
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
+)lua";
+inline constexpr std::string_view free_sha = "1b02e8500f64f238caaf822dd4f6019ce22f2c11";
+
+inline constexpr std::string_view inspect_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,meta_key,queue_key=KEYS[1],KEYS[2],KEYS[3]
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
+end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function parse_shares(value,now)
+if not is_share_list(value) then return nil end
+local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
+repeat
+local to=string.find(value,'\n',from,true)
+local token,permits,limit,expiry,fence,slot =
+string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
+if not to or not token then return nil end
+local remaining=expiry - now_ms
+if remaining>=0 then
+holders[#holders+1]={
+token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
+remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+end
+from=to+1
+until from>#value
+return holders
+end
+local value=must('GET',key)
+local last=parse_meta(must('GET',meta_key),value or '')
+local now,now_text=server_time()
+local remaining=must('PTTL',key)
+local shares=parse_shares(value,now)
+for index,holder in ipairs(shares or {}) do shares[index]=string.sub(holder.line,1,-2) end
+local waiters=tonumber(call('ZCARD',queue_key)) or 0
 local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
-return {holder and 1 or 0,remaining,fence,since or '',now_text,who or '',waiters,first}
+return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,shares}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view inspect_sha = "6640f1b26aec0b372924d8e9b3bddbf0b51f1f93";
+inline constexpr std::string_view inspect_sha = "1d60ffea701ad356b73030c7eab750dc62aff7c7";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(local call=redis.pcall
-local GRANTED,BUSY,TOO_LATE,REFUSED,NO_FENCE=1,0,-1,-2,-3
-local key,meta_key=KEYS[1],KEYS[2]
-local token,ttl,not_after,floor,who=ARGV[1],ARGV[2],ARGV[3],ARGV[4],ARGV[5]
-local retention=ARGV[7]
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-if holder and holder~=token then
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local its_fence=string.match(meta or '','^%d+ ') or ''
-local its_holder=''
-if string.sub(meta or '',#its_fence+1,#its_fence+#holder+1)==holder..' ' then
-its_holder=string.match(meta,'^%d+([ -].*)$',#its_fence+#holder+2) or ''
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
 end
-return {BUSY,remaining,its_holder,string.sub(holder,1,64)}
+local finished,script_reply=pcall(function()
+local GRANTED,BUSY,TOO_LATE=1,0,-1
+local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[7]
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
+local value=must('GET',key)
+local meta=must('GET',meta_key)
+local last=parse_meta(meta,value or token)
+if value and value~=token then return {BUSY,must('PTTL',key),last.who or '',string.sub(value,1,64)} end
+local function server_time()
+local time=must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
+return time[1]*1000000+micros,time[1]..micros
 end
-if mark=='-' then return {BUSY,0,'',''} end
-if holder then
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if meta_key then
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-if since then return {GRANTED,old_fence,now_text,'0'} end
-end
-local proposed,tolerance=ARGV[6]+0,10000
-local fence_time=math.abs(proposed - now)<=tolerance and ARGV[6] or now_text
-if proposed==0 or proposed>now+tolerance then proposed=now - 1000000 end
-now=proposed
-seconds=math.floor(now/1000000)
-local clock=now+seconds*(1048576 - 1000000)
+local function next_fence(previous,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=meta and string.match(meta,'^%d+')
+local last=previous and string.match(previous,'^%d+')
 last=last and last+0
 if last and last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
 local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-if fence>2^53 - 2 then return {NO_FENCE} end
-local granted_ttl=ttl
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
 end
-local stored=call('SET',meta_key,fence_text..' '..token..' '..now_text..' '..who,'PX',remember_for)
-if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
-if not holder then
-local set=call('SET',key,token,'NX','PX',ttl)
-if not set then return {BUSY,0,'',''} end
-if set.err then return {REFUSED,'SET',set.err,key} end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
 end
-return {GRANTED,fence_text,now_text,fence_time}
-)lua";
-inline constexpr std::string_view quorum_acquire_sha = "34de60b23de0d0eb38b83a668c6f5c8cfb564df8";
-
-inline constexpr std::string_view quorum_break_script = R"lua(local REFUSED,NO_TOKEN=-2,-4
-local call=redis.pcall
-local key,meta_key,retention=KEYS[1],KEYS[2],ARGV[1]
-local token=call('GET',key)
-if type(token)=='table' then return {REFUSED,'GET',token.err,key} end
-if not token then return 0 end
-if #token==0 or #token>256 then return {NO_TOKEN,#token} end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
 end
-if mark~='-' then
-local spent=(old_fence=='' and '0' or old_fence)..' '..token..' '..(since or '0')..'-'
-if since then
-call('SET',meta_key,spent..string.sub(meta,since_at+#since+1),'KEEPTTL')
-elseif meta then
-call('SET',meta_key,spent,'KEEPTTL')
-else
-call('SET',meta_key,spent,'PX',retention)
-end
-end
-local ends_in=tonumber(call('PTTL',key)) or 0
-local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-local channel='redlease:inbox:free:'..key
-local waiting=call('PUBSUB','NUMSUB',channel)
-if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
-local record=call('GET',meta_key)
-local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
-local wall=call('TIME')
-if not wall.err then
-local last_fence=digits+0
-local fraction=last_fence % 1048576
-local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
-end
-end
-return 1
-)lua";
-inline constexpr std::string_view quorum_break_sha = "d2e5d5f911fed5819bb21498ad85da2538192a22";
-
-inline constexpr std::string_view quorum_raise_script = R"lua(local REFUSED=-2
-local call=redis.pcall
-local key,meta_key,token,wanted=KEYS[1],KEYS[2],ARGV[1],ARGV[2]
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-if holder~=token then return {holder and -1 or 0} end
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local old_fence=string.match(meta or '','^%d+')
-if not old_fence then return {0} end
-if tonumber(old_fence)>=wanted+0 then return {1,old_fence} end
-local meta_life=call('PTTL',meta_key)
-if type(meta_life)=='table' then return {REFUSED,'PTTL',meta_life.err,meta_key} end
-meta_life=string.format('%.0f',math.max(meta_life,43200000)+(wanted - old_fence)/1048.576)
-local set=call('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'PX',meta_life)
-if set.err then return {REFUSED,'SET',set.err,meta_key} end
-return {1,wanted}
-)lua";
-inline constexpr std::string_view quorum_raise_sha = "f790a9bba4e3df8deb344fe4acb517bfa6514dfd";
-
-inline constexpr std::string_view quorum_release_script = R"lua(local REFUSED=-2
-local call=redis.pcall
-local key,meta_key,token,retention,min_hold=KEYS[1],KEYS[2],ARGV[1],ARGV[4],tonumber(ARGV[5])
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-if holder and holder~=token then return -1 end
-local hold_for=0
-if holder and (min_hold or ARGV[2]=='1') then
-local meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark=='-' then return 3 end
-if min_hold then
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-hold_for=math.min(min_hold,math.ceil(min_hold - (now - (since or now))/1000))
-end
-end
-if hold_for>0 then
-local set=call('PEXPIRE',key,hold_for)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-end
-if ARGV[2]=='1' or hold_for>0 then
-local meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark~='-' then
-local spent=(old_fence=='' and '0' or old_fence)..' '..token..' '..(since or '0')..'-'
-if since then
-call('SET',meta_key,spent..string.sub(meta,since_at+#since+1),'KEEPTTL')
-elseif meta then
-call('SET',meta_key,spent,'KEEPTTL')
-else
-call('SET',meta_key,spent,'PX',retention)
-end
-end
-end
-local ends_in=hold_for>0 and hold_for or 0
-local record=call('GET',meta_key)
-local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
-local wall=call('TIME')
-if not wall.err then
-local last_fence=digits+0
-local fraction=last_fence % 1048576
-local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
-end
-end
-if not holder then return 0 end
-if hold_for>0 then return 1 end
-if ARGV[3]=='1' then
-local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-local channel='redlease:inbox:free:'..key
-local waiting=call('PUBSUB','NUMSUB',channel)
-if not waiting.err and waiting[2]>0 then call('PUBLISH',channel,waiting[2]) end
-if not waiting.err and waiting[2]>0 then return 2 end
-else
-local deleted=call('DEL',key)
-if type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-end
-return 1
-)lua";
-inline constexpr std::string_view quorum_release_sha = "52e538f5a4a16c0076894093189a229634e88c8e";
-
-inline constexpr std::string_view quorum_renew_script = R"lua(local REFUSED=-2
-local call=redis.pcall
-local key,meta_key,token,ttl,its_fence=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
-local retention=ARGV[8]
-local holder=call('GET',key)
-if holder==token then
-if ARGV[7]=='1' then
-local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark=='-' then return 0 end
-end
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if meta_key then
+local now,now_text=server_time()
+if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
+if last.spent then return {BUSY,0,'',''} end
+if value then
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
 end
-return 1
+extend_key(ttl,retention)
+if last.since then return {GRANTED,last.fence,now_text,'0'} end
 end
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-if holder then return -1 end
-if its_fence=='0' then return 0 end
+local proposed,tolerance=args[6]+0,10000
+local fence_time=math.abs(proposed - now)<=tolerance and args[6] or now_text
+if proposed==0 or proposed>now+tolerance then proposed=now - 1000000 end
+local fence,lead=next_fence(meta,floor,proposed)
+write_meta(fence,lead,token,now_text,who,ttl,retention)
+if not value and not must('SET',key,token,'NX','PX',ttl) then return {BUSY,0,'',''} end
+return {GRANTED,fence,now_text,fence_time}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
+)lua";
+inline constexpr std::string_view quorum_acquire_sha = "ebae36e1cce44f81b3596647662201a988edc253";
+
+inline constexpr std::string_view quorum_break_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,meta_key,retention=KEYS[1],KEYS[2],ARGV[1]
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function spend_token(token,retention)
 local meta=call('GET',meta_key)
-if type(meta)=='table' then return {REFUSED,'GET',meta.err,meta_key} end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
+local last=parse_meta(meta,token)
+if last.spent then return end
+local spent=last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
+if type(meta)=='string' then
+call('SET',meta_key,spent,'KEEPTTL')
+else
+call('SET',meta_key,spent,'PX',retention)
 end
-if mark=='-' then return 0 end
+end
+local function announce_free()
+local channel='redlease:inbox:free:'..key
+local numsub=call('PUBSUB','NUMSUB',channel)
+if numsub.err or numsub[2]==0 then return false end
+call('PUBLISH',channel,numsub[2])
+return true
+end
+local function expire_meta(token,ends_in,retention)
+local meta=call('GET',meta_key)
+local last=parse_meta(meta,token or '')
+if type(meta)~='string' or token and not last.since then return end
 local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local seconds=time[1]+0
+if time.err then return end
+local fence=last.fence+0
+local fraction=fence % 1048576
+local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+end
+local token=must('GET',key)
+if not token then return 0 end
+if #token==0 or #token>256 then return {-4,#token} end
+spend_token(token,retention)
+local ends_in=tonumber(call('PTTL',key)) or 0
+must('DEL',key)
+announce_free()
+expire_meta(token,ends_in,retention)
+return 1
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
+)lua";
+inline constexpr std::string_view quorum_break_sha = "9b9172e4949aefff7ebcdceaf2b89694f100bbbc";
+
+inline constexpr std::string_view quorum_raise_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,meta_key,token,wanted=KEYS[1],KEYS[2],ARGV[1],ARGV[2]
+local value=must('GET',key)
+if value~=token then return {value and -1 or 0} end
+local meta=must('GET',meta_key)
+local old_fence=string.match(meta or '','^%d+')
+if not old_fence then return {0} end
+if tonumber(old_fence)>=wanted+0 then return {1,old_fence} end
+local life=string.format('%.0f',math.max(must('PTTL',meta_key),43200000)+(wanted - old_fence)/1048.576)
+must('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'PX',life)
+return {1,wanted}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
+)lua";
+inline constexpr std::string_view quorum_raise_sha = "de1ee0e495129cf63c25542cde536e5313da57cc";
+
+inline constexpr std::string_view quorum_release_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local token,may_overtake,announces,retention,min_hold=args[1],args[2]=='1',args[3]=='1',args[4],tonumber(args[5])
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function expire_meta(token,ends_in,retention)
+local meta=call('GET',meta_key)
+local last=parse_meta(meta,token or '')
+if type(meta)~='string' or token and not last.since then return end
+local time=call('TIME')
+if time.err then return end
+local fence=last.fence+0
+local fraction=fence % 1048576
+local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+end
+local value=must('GET',key)
+if value and value~=token then return -1 end
+local ends_in
+if value and (min_hold or may_overtake) then
+local function server_time()
+local time=must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
-local now,now_text=seconds*1000000+micros,time[1]..micros
-if now>ARGV[4]+0 then return {0,now_text} end
-local fence=its_fence+0
-if (tonumber(old_fence) or 0)>fence then return {0,now_text,old_fence} end
-now_text=string.format('%.0f',now - ARGV[6]*1000)
-local clock,granted_ttl=seconds*1048576,ttl
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
+return time[1]*1000000+micros,time[1]..micros
 end
-local stored=call('SET',meta_key,its_fence..' '..token..' '..now_text..' '..ARGV[5],'PX',remember_for)
-if stored.err then return {REFUSED,'SET',stored.err,meta_key} end
-local set=call('SET',key,token,'NX','PX',ttl)
-if not set then return -1 end
-if set.err then return {REFUSED,'SET',set.err,key} end
-return 2
+local function keep_for_min_hold(since,min_hold)
+local now,minimum=server_time(),min_hold*1000
+local left=math.ceil(math.min(minimum,(since or now)+minimum - now)/1000)
+if left<=0 then return nil end
+must('PEXPIRE',key,left)
+return left
+end
+local last=parse_meta(call('GET',meta_key),token)
+if last.spent then return 3 end
+ends_in=min_hold and keep_for_min_hold(last.since,min_hold)
+end
+if may_overtake or ends_in then
+local function spend_token(token,retention)
+local meta=call('GET',meta_key)
+local last=parse_meta(meta,token)
+if last.spent then return end
+local spent=last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
+if type(meta)=='string' then
+call('SET',meta_key,spent,'KEEPTTL')
+else
+call('SET',meta_key,spent,'PX',retention)
+end
+end
+spend_token(token,retention)
+end
+expire_meta(token,ends_in or 0,retention)
+if not value then return 0 end
+if ends_in then return 1 end
+must('DEL',key)
+if not announces then return 1 end
+local function announce_free()
+local channel='redlease:inbox:free:'..key
+local numsub=call('PUBSUB','NUMSUB',channel)
+if numsub.err or numsub[2]==0 then return false end
+call('PUBLISH',channel,numsub[2])
+return true
+end
+return announce_free() and 2 or 1
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "66c0155dd6b8428af7b82c9f000f58d8bc8ba2c9";
+inline constexpr std::string_view quorum_release_sha = "0996de5f802fc5f7e88e1b7173e6d965f6c1c02d";
 
-inline constexpr std::string_view record_script = R"lua(local REFUSED=-2
-local call,key,record_key=redis.pcall,KEYS[1],KEYS[2]
+inline constexpr std::string_view quorum_renew_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local token,ttl,fence,not_after,who=args[1],args[2],args[3],args[4],args[5]
+local age,has_min_hold,retention=args[6],args[7]=='1',args[8]
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if not retention then return end
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
+local value=must('GET',key)
+if value==token then
+if has_min_hold and parse_meta(must('GET',meta_key),token).spent then return 0 end
+extend_key(ttl,retention)
+return 1
+end
+if value then return -1 end
+if fence=='0' then return 0 end
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
+end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local last=parse_meta(must('GET',meta_key),token)
+if last.spent then return 0 end
+local now,now_text=server_time()
+if now>not_after+0 then return {0,now_text} end
+if last.fence+0>fence+0 then return {0,now_text,last.fence} end
+local lead=math.max(0,fence - math.floor(now/1000000)*1048576)
+write_meta(fence,lead,token,string.format('%.0f',now - age*1000),who,ttl,retention)
+return must('SET',key,token,'NX','PX',ttl) and 2 or -1
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
+)lua";
+inline constexpr std::string_view quorum_renew_sha = "8445cfb99cfea18e37eea7b69bebb0ac45508941";
+
+inline constexpr std::string_view record_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,record_key=KEYS[1],KEYS[2]
 local expected,desired,retention,token=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
-local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local holder=call('GET',key)
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-local record=call('GET',record_key) or ''
-if type(record)=='table' then return {REFUSED,'GET',record.err,record_key} end
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
+end
+local now=server_time()
+local holder=must('GET',key)
+local record=must('GET',record_key) or ''
 if record==expected and record~=desired and (token=='' or token==holder) then
 if desired=='' then
-local removed=call('DEL',record_key)
-if type(removed)=='table' then return {REFUSED,'DEL',removed.err,record_key} end
+must('DEL',record_key)
 else
 call('PEXPIRE',record_key,retention)
-local set=call('SET',record_key,desired,'PX',retention)
-if set.err then return {REFUSED,'SET',set.err,record_key} end
+must('SET',record_key,desired,'PX',retention)
 end
 record=desired
 end
-return {record,holder==string.match(record,'^[^ ]+') and 1 or 0,time[1]*1000+math.floor(time[2]/1000)}
+return {record,holder==string.match(record,'^[^ ]+') and 1 or 0,math.floor(now/1000)}
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view record_sha = "88be6fc22b694246e11398bc3afa419796b18681";
+inline constexpr std::string_view record_sha = "783c604ea265069899c57e3dc0cae0f25d214618";
 
-inline constexpr std::string_view release_script = R"lua(local REFUSED=-2
-local call=redis.pcall
+inline constexpr std::string_view release_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
 local keys,args=KEYS,ARGV
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,retention,own_entry,min_hold=args[1],args[2],args[3],args[4]
-local holder=call('GET',key)
-local reply,stands=1,false
-local ends_in=not holder and 0
-if holder==token then
-if min_hold then
+local token,retention,entry,min_hold=args[1],args[2],args[3],args[4]
+local value=call('GET',key)
+if value==token and #token==49 and not entry and call('ZCARD',queue_key)==0 then
+local meta_life=call('PTTL',meta_key)
+if type(meta_life)=='number' and meta_life>43100000 and meta_life<=43200000 then
+must('DEL',key)
+call('PEXPIRE',meta_key,retention)
+return 1
+end
+end
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
+end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
+end
+local function expire_meta(token,ends_in,retention)
 local meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local old_fence=string.match(meta or '','^%d+') or ''
-local since_at=#old_fence+#token+3
-local since,mark
-if string.sub(meta or '',#old_fence+1,since_at - 1)==' '..token..' ' then
-since,mark=string.match(meta,'^(%d+)([ -])',since_at)
-end
-if mark=='-' then
-reply,stands=3,true
-elseif min_hold~='0' then
+local last=parse_meta(meta,token or '')
+if type(meta)~='string' or token and not last.since then return end
 local time=call('TIME')
-if time.err then return {REFUSED,'TIME',time.err,key} end
-local now,minimum=time[1]*1000000+time[2],min_hold*1000
-local left=math.ceil(math.min(minimum,(since or now)+minimum - now)/1000)
-if left>0 then
-local set=call('PEXPIRE',key,left)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if since then
-local holder_at=since_at+#since
-call('SET',meta_key,string.sub(meta,1,holder_at - 1)..'-'..string.sub(meta,holder_at+1),'KEEPTTL')
+if time.err then return end
+local fence=last.fence+0
+local fraction=fence % 1048576
+local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
+local delay=ahead>ends_in and math.ceil(ahead) or ends_in
+if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
+call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
-stands,ends_in=true,left
+local function share_of(token)
+local dot,plus,suffix
+if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
+if dot==17 and plus==50 then
+if suffix=='r' then return 1,256,'reader' end
+local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
+permits,limit=tonumber(permits or 0),tonumber(limit or 0)
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+end
+return 1,1,'exclusive'
+end
+local function first_conflict(holders,permits,limit)
+for count=1,#holders do
+local holder=holders[count]
+permits=permits+holder.permits
+if holder.limit<limit then limit=holder.limit end
+if permits>limit or count>=256 then return holder end
+end
+return nil
+end
+local function index_of(holders,field,wanted)
+for index=1,#holders do
+if holders[index][field]==wanted then return index end
+end
+return nil
+end
+local function next_fence(previous,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
+local fence=clock
+local last=previous and string.match(previous,'^%d+')
+last=last and last+0
+if last and last>=fence then fence=last+1 end
+if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
+local low=fence % 10000000
+return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function longest_ttl(holders)
+local longest=1
+for index=1,#holders do
+if holders[index].remaining>longest then longest=holders[index].remaining end
+end
+return string.format('%.0f',longest)
+end
+local function write_holders(lease,ttl)
+local value=lease.holders[1].token
+if lease.holders[1].kind~='exclusive' then
+local lines={LIST_HEADER}
+for index,holder in ipairs(lease.holders) do
+lines[index+1]=holder.line or
+holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
+holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+end
+value=table.concat(lines)
+end
+if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
+lease.exists=true
+return true
+end
+local function commit_grants(lease,first,meta)
+local holders,taken,slot=lease.holders,{},0
+for index=1,first - 1 do taken[holders[index].slot]=true end
+local fence,lead=meta,0
+if not meta and first>1 then fence=holders[first - 1].fence end
+for index=first,#holders do
+local holder=holders[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.fence,holder.slot=fence,''
+if holder.kind=='semaphore' and holder.permits==1 then
+repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
+end
+end
+local newest,ttl=holders[#holders],longest_ttl(holders)
+write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+return write_holders(lease,ttl)
+end
+local function queue_life(lifetime,retention)
+return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
+end
+local function parse_entry(entry,arrival)
+local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+if not token then return nil end
+local permits,limit,kind=share_of(token)
+return {
+token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
+entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+end
+local function is_alive(waiter,now,heartbeats)
+local age=(now - waiter.arrival)/1000
+local alive=age>=0 and age<=waiter.lifetime
+if age<0 or age>=waiter.lifetime/4 then
+local alive_until=tonumber(call('HGET',seen_key,waiter.token))
+if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
+end
+if not alive or not waiter.channel then return alive end
+local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+waiter.subscribed=subscribers and subscribers>0
+return subscribers~=0
+end
+local function requeue(waiter,retention,heartbeats)
+call('ZADD',queue_key,waiter.arrival,waiter.entry)
+call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
+heartbeats[waiter.token]=nil
+end
+local function pop_waiters(lease,caller,asks,heartbeats)
+local holders=lease.holders
+for _=1,512 do
+if first_conflict(holders,1,math.huge) then break end
+local popped=call('ZPOPMIN',queue_key)
+if not popped[1] then return true end
+local waiter=parse_entry(popped[1],popped[2])
+local is_caller=waiter and waiter.token==caller
+local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
+if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
+if first_conflict(holders,waiter.permits,waiter.limit) then
+requeue(waiter,lease.retention,heartbeats)
+return false,waiter
+end
+if is_caller then return true end
+if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
+holders[#holders+1]=waiter
+end
+end
+return false
+end
+local function publish_grants(lease,first)
+local refused,unverified=false,false
+for index=first,#lease.holders do
+local waiter=lease.holders[index]
+if waiter.subscribed then
+local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
+if type(call('PUBLISH',waiter.channel,message))~='number' then
+waiter.remaining,refused=waiter.lifetime/2,true
+end
+elseif waiter.channel then
+call('PUBLISH',waiter.channel,waiter.token)
+unverified=true
+end
+end
+if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
+return refused or unverified
+end
+local function admit(lease,caller,asks)
+local first,heartbeats=#lease.holders+1,{}
+local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
+local granted,notify_failed=false,false
+if lease.holders[first] then
+local meta=call('GET',meta_key)
+local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if ok and written then
+granted,notify_failed=true,publish_grants(lease,first)
+else
+while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+callers_turn=true
+end
+end
+for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
+return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+end
+local function hand_over(token,retention,shares)
+local lease=shares
+if not shares then
+local ok,now,now_text=pcall(server_time)
+lease={holders={},exists=true,retention=retention,now=ok and now,now_text=now_text}
+end
+local admitted=lease.now and admit(lease,token,false)
+if admitted and admitted.granted then return admitted.notify_failed and 2 or 1 end
+local function shrink_key(lease)
+if #lease.holders==0 then
+must('DEL',key)
+else
+local ttl=longest_ttl(lease.holders)
+must('PEXPIRE',key,ttl)
+write_holders(lease,ttl)
+end
+end
+shrink_key(lease)
+if #lease.holders==0 then expire_meta(not shares and token or nil,0,retention) end
+return 1
+end
+local function release_exclusive()
+if not min_hold then return hand_over(token,retention) end
+local function keep_for_min_hold(since,min_hold)
+local now,minimum=server_time(),min_hold*1000
+local left=math.ceil(math.min(minimum,(since or now)+minimum - now)/1000)
+if left<=0 then return nil end
+must('PEXPIRE',key,left)
+return left
+end
+local function spend_token(token,retention)
+local meta=call('GET',meta_key)
+local last=parse_meta(meta,token)
+if last.spent then return end
+local spent=last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
+if type(meta)=='string' then
+call('SET',meta_key,spent,'KEEPTTL')
+else
+call('SET',meta_key,spent,'PX',retention)
+end
+end
+local function hint_waiters()
 local notified=0
 for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
 local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
 local receivers=waiter and channel_id~='-' and call('PUBLISH','redlease:inbox:'..channel_id,waiter) or 0
-if type(receivers)=='table' then
-reply=2
-break
-end
+if type(receivers)=='table' then return false end
 notified=notified+receivers
 if notified>2 then break end
 end
+return true
+end
+local last=parse_meta(call('GET',meta_key),token)
+if last.spent then return 3 end
+local ends_in=min_hold~='0' and keep_for_min_hold(last.since,min_hold)
+if not ends_in then return hand_over(token,retention) end
+if last.since then spend_token(token,retention) end
+expire_meta(token,ends_in,retention)
+return hint_waiters() and 1 or 2
+end
+local reply=-1
+if value==token then
+reply=release_exclusive()
+elseif not value then
+reply=0
+expire_meta(token,0,retention)
+elseif type(value)=='string' then
+local function read_lease(value,retention)
+if not is_share_list(value) then return nil end
+local function parse_shares(value,now)
+if not is_share_list(value) then return nil end
+local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
+repeat
+local to=string.find(value,'\n',from,true)
+local token,permits,limit,expiry,fence,slot =
+string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
+if not to or not token then return nil end
+local remaining=expiry - now_ms
+if remaining>=0 then
+holders[#holders+1]={
+token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
+remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+end
+from=to+1
+until from>#value
+return holders
+end
+local now,now_text=server_time()
+local holders=parse_shares(value,now)
+return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
+end
+local lease=read_lease(value,retention)
+local index=lease and index_of(lease.holders,'token',token)
+if index then
+table.remove(lease.holders,index)
+reply=hand_over(token,retention,lease)
+elseif lease then
+admit(lease,token,false)
 end
 end
+if entry and entry~='' then
+local function without_channel(entry)
+return (string.gsub(entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -'))
 end
-if not stands then
-local meta,seconds,now,now_text
-local asker=false
-local next_holder,next_ttl,searched,notify_failed
-local seen_of,alive_until
-for _=1,512 do
-local first=call('ZPOPMIN',queue_key)
-local entry,arrival=first[1],first[2]
-if not entry then
-searched=true
-break
-end
-local waiter,granted_ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if waiter==asker then
-searched=true
-break
-end
-if not now then
-meta=call('GET',meta_key)
-if type(meta)=='table' then meta=false end
-local time=call('TIME')
-if time.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-break
-end
-seconds=time[1]+0
-now,now_text=seconds*1000000+time[2],time[1]..string.format('%06d',time[2])
-end
-if waiter and waiter~=token then
-local age=(now - arrival)/1000
-local alive=age>=0 and age<=lifetime+0
-if age<0 or age>=lifetime/4 then
-if waiter~=seen_of then
-seen_of,alive_until=waiter,tonumber(call('HGET',seen_key,waiter))
-call('HDEL',seen_key,waiter)
-end
-if alive_until then alive=alive_until>=now/1000 end
-end
-local channel='redlease:inbox:'..channel_id
-local numsub=alive and channel_id~='-' and call('PUBSUB','NUMSUB',channel)
-local subscribers=numsub and not numsub.err and numsub[2]
-if alive and subscribers~=0 then
-local clock=now+seconds*(1048576 - 1000000)
-local fence=clock
-local last=meta and string.match(meta,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-local low=fence % 10000000
-local fence_text=string.format('%d%07d',(fence - low)/10000000,low)
-local remember_for='43200000'
-if fence>clock or #granted_ttl>7 or #retention>7 then
-local lead=fence>clock and math.ceil((fence - clock)/1048.576) or 0
-remember_for=string.format('%.0f',granted_ttl+retention+43200000+lead)
-end
-local until_it_asks=string.format('%.0f',lifetime/2)
-next_ttl=subscribers and granted_ttl or until_it_asks
-local set=fence<=2^53 - 2 and
-call('SET',meta_key,fence_text..' '..waiter..' '..now_text..' '..who,'PX',remember_for)
-if set and not set.err then set=call('SET',key,waiter,asker and 'NX' or 'XX','PX',next_ttl) end
-if not set or set.err then
-local queue_life=string.format('%.0f',math.max(retention+0,tonumber(lifetime) or 0,15000))
-call('ZADD',queue_key,arrival,entry)
-call('PEXPIRE',queue_key,queue_life)
-searched=true
-break
-end
-if subscribers then
-if type(call('PUBLISH',channel,waiter..' '..fence_text..' '..now_text..' '..key))~='number' then
-next_ttl,notify_failed=until_it_asks,true
-call('PEXPIRE',key,next_ttl)
-end
-elseif channel_id~='-' then
-call('PUBLISH',channel,waiter)
-notify_failed=true
-end
-next_holder,searched=who,true
-break
-end
-end
-end
-if notify_failed then reply=2 end
-if not next_holder then
-local deleted=call('DEL',key)
-if deleted~=1 and type(deleted)=='table' then return {REFUSED,'DEL',deleted.err,key} end
-ends_in=0
-end
-end
-end
-local meta_life=holder==token and ends_in and not min_hold and call('PTTL',meta_key)
-if type(meta_life)=='number' and meta_life>43100000 and meta_life<=43200000 then
-call('PEXPIRE',meta_key,retention)
-elseif ends_in then
-local record=call('GET',meta_key)
-local digits=type(record)=='string' and string.match(record,'^%d+')
-if digits and string.find(record,' '..token..' ',1,true)==#digits+1 then
-local wall=call('TIME')
-if not wall.err then
-local last_fence=digits+0
-local fraction=last_fence % 1048576
-local ahead=((last_fence - fraction)/1048576 - wall[1])*1000+(fraction - wall[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
-end
-end
-end
-if own_entry and own_entry~='' then
-local removed=call('ZREM',queue_key,own_entry,(string.gsub(own_entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -')))
-if type(removed)=='table' and not string.find(removed.err,'^WRONGTYPE') then
-return {REFUSED,'ZREM',removed.err,queue_key}
-end
+local function leave_queue(token,entry)
+local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
+if not ok and not string.find(refusal[3],'^WRONGTYPE') then error(refusal) end
 call('HDEL',seen_key,token)
 end
-if holder==token then return reply end
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-return holder and -1 or 0
+leave_queue(token,entry)
+end
+if type(value)=='table' then must('GET',key) end
+return reply
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view release_sha = "362f701d13af89cc1e68524d3532c1d882b63841";
+inline constexpr std::string_view release_sha = "bba96080a6fed062693bdbe60f15abd70707921d";
 
-inline constexpr std::string_view renew_script = R"lua(local REFUSED=-2
-local call,key,ttl=redis.pcall,KEYS[1],ARGV[2]
-local holder=call('GET',key)
-if holder==ARGV[1] then
-local meta_key,retention=KEYS[2],ARGV[3]
-local remaining=call('PTTL',key)
-if type(remaining)=='table' then return {REFUSED,'PTTL',remaining.err,key} end
-local set=call('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if type(set)=='table' then return {REFUSED,'PEXPIRE',set.err,key} end
-if meta_key then
+inline constexpr std::string_view renew_script = R"lua(local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local keys,args=KEYS,ARGV
+local key,meta_key,token,ttl,retention=keys[1],keys[2],args[1],args[2],args[3]
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
 end
+local value=must('GET',key)
+if value==token then
+extend_key(ttl,retention)
 return 1
 end
-if type(holder)=='table' then return {REFUSED,'GET',holder.err,key} end
-return holder and -1 or 0
+local function server_time()
+local time=must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
+end
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function find_share(list,token,now)
+local _,from=string.find(list,'\n'..token..' ',1,true)
+if not from then return nil end
+local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
+local remaining=expiry and expiry - math.floor(now/1000)
+if not remaining or remaining<0 then return nil end
+return {remaining=remaining,grant=grant,from=from,to=to}
+end
+local function extend_share(list,token,ttl,retention,now)
+local share=find_share(list,token,now)
+if not share then return nil end
+local now_ms,key_ttl=math.floor(now/1000),ttl+0
+if must('PTTL',key)<0 then
+for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
+end
+extend_key(string.format('%.0f',key_ttl),retention)
+local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
+must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
+return share.grant
+end
+if is_share_list(value) and extend_share(value,token,ttl,retention,(server_time())) then return 1 end
+return value and -1 or 0
+end)
+if finished or type(script_reply)=='table' then return script_reply end
+error(script_reply,0)
 )lua";
-inline constexpr std::string_view renew_sha = "1023aaab4664e7ea42ff9b3a85c965e44a162c32";
+inline constexpr std::string_view renew_sha = "61d9d902e5780d79f7955a87ebd44ac5daca9319";
 
 inline constexpr std::string_view time_script = R"lua(return redis.pcall('TIME')
 )lua";
 inline constexpr std::string_view time_sha = "0c1e3e123ee8e410a7b7fb8a7459e5a26cd8eb85";
 
-inline constexpr std::string_view touch_script = R"lua(local key=KEYS[1]
-if redis.call('GET',key)~=ARGV[1] then return -2 end
+inline constexpr std::string_view touch_script = R"lua(local key,token=KEYS[1],ARGV[1]
+local value,share=redis.call('GET',key),nil
+if value~=token then
+local LIST_HEADER='redlease:shares:1\n'
+local function is_share_list(value)
+return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+end
+local function find_share(list,token,now)
+local _,from=string.find(list,'\n'..token..' ',1,true)
+if not from then return nil end
+local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
+local remaining=expiry and expiry - math.floor(now/1000)
+if not remaining or remaining<0 then return nil end
+return {remaining=remaining,grant=grant,from=from,to=to}
+end
+local time=redis.call('TIME')
+share=is_share_list(value) and find_share(value,token,time[1]*1000000+time[2])
+if not share then return -2 end
+end
 local left=redis.call('PTTL',key)
 if left>0 then redis.call('PEXPIRE',key,left) end
-if left<0 then redis.call('SET',key,ARGV[1]) end
-return left
+if left<0 then redis.call('SET',key,value) end
+return share and share.remaining or left
 )lua";
-inline constexpr std::string_view touch_sha = "b055e529a1ca111985e1f629b701d7ee4fe98758";
+inline constexpr std::string_view touch_sha = "17652ad4039be9da15163da53beb02149deacb83";
 
 }  // namespace redlease::inline v0::detail::lua

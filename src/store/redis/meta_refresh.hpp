@@ -1,5 +1,5 @@
 #pragma once
-// Which renewals also keep a lease's meta key alive. It has hours to spare (lua/insert/remember_for.lua), so most do
+// Which renewals also keep a lease's meta key alive. It has hours to spare (lua/lib/write_meta.lua), so most do
 // not.
 #include <chrono>
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -58,24 +59,38 @@ struct QueueEntry {
   }
 };
 
-// "fence time": the lease was granted to whoever asked, at this server time (microseconds).
-struct GrantText {
-  explicit GrantText(std::string_view encoded) noexcept
-      : fence(number_in<std::int64_t>(take_word(encoded)).value_or(0)),
-        server_time(number_in<std::int64_t>(encoded).value_or(0)) {}
-  // Both numbers are there, and nothing else.
-  bool valid() const noexcept {
-    return fence > 0 && fence <= largest_number && server_time > 0 && server_time <= largest_number;
+// "fence", or "fence/slot" for a semaphore's single permit. The fence is 0 if the text is anything else.
+struct FenceText {
+  explicit FenceText(std::string_view encoded) noexcept {
+    const std::size_t slash = encoded.find('/');
+    if (slash != std::string_view::npos) {
+      slot = number_in<std::uint8_t>(encoded.substr(slash + 1));
+      if (!slot) return;
+    }
+    const std::int64_t number = number_in<std::int64_t>(encoded.substr(0, slash)).value_or(0);
+    if (number > 0 && number <= largest_number) fence = static_cast<FencingToken>(number);
   }
 
-  std::int64_t fence, server_time;
+  FencingToken fence{};
+  std::optional<std::uint8_t> slot{};
 };
 
-// "token fence time key": the lease `key` was granted to this token at this server time (microseconds). A message of
-// only the token asks the waiter to send a request.
+// "fence[/slot] time": the lease was granted to whoever asked, at this server time (microseconds).
+struct GrantText : FenceText {
+  explicit GrantText(std::string_view encoded) noexcept
+      : FenceText(take_word(encoded)), server_time(number_in<std::int64_t>(encoded).value_or(0)) {}
+  // Both numbers are there, and nothing else.
+  bool valid() const noexcept { return fence != FencingToken{} && server_time > 0 && server_time <= largest_number; }
+
+  std::int64_t server_time;
+};
+
+// "token fence[/slot] time key": the lease `key` was granted to this token at this server time (microseconds). A
+// message of only the token asks the waiter to send a request.
 struct GrantMessage {
   FencingToken fence{};  // 0: the waiter should ask
   std::int64_t server_time{0};
+  std::uint8_t slot{0};
 
   static bool is_for(std::string_view message, std::string_view token) noexcept {
     return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');
@@ -83,9 +98,8 @@ struct GrantMessage {
   // A grant of another key counts as a message of only the token.
   static GrantMessage read(std::string_view message, std::string_view key) noexcept {
     take_word(message);
-    GrantMessage grant;
-    grant.fence = static_cast<FencingToken>(to_number(take_word(message)));
-    grant.server_time = to_number(take_word(message));
+    const FenceText granted(take_word(message));
+    const GrantMessage grant{granted.fence, to_number(take_word(message)), granted.slot.value_or(0)};
     return message == key ? grant : GrantMessage{};
   }
 };

@@ -180,8 +180,9 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits
   co_return named_result("inspect", key, decode_inspect(execution));
 }
 
-Task<Result<bool>> RedisBackend::break_lease(std::string_view key, const Limits& limits) {
-  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key); };
+Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+                                             const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, only); };
   const Command command{.key = key, .encode = encode};
   Execution execution = co_await execute(*router_, command, limits);
   co_return named_result("break", key, decode_break(execution));

@@ -23,7 +23,7 @@ class RedisBackend final : public ServerBackend {
   bool can_follow(std::string_view key, const Doubt& doubt) override { return connection_of(key, doubt) != nullptr; }
   void post_withdrawal(const AcquireRequest&, const Doubt&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
-  Task<Result<bool>> break_lease(std::string_view key, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
   std::string_view refusal_of(Share::Kind) const noexcept override { return {}; }

@@ -50,8 +50,10 @@ class ChannelMailbox final : public Mailbox {
     const GrantMessage grant = GrantMessage::read(*message, waiter_.request.key);
     if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
     waiter_.in_queue = false;  // the script that granted it also removed the entry
-    return Notification{needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant, grant.fence,
-                        grant.server_time};
+    return Notification{.kind = needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant,
+                        .fence = grant.fence,
+                        .server_time = grant.server_time,
+                        .slot = grant.slot};
   }
 
   Subscription subscription;

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "../../base/share.hpp"
 #include "queue_entry.hpp"
 
 namespace redlease::inline v0::detail {
@@ -27,10 +28,32 @@ void read_place(AcquireReply& busy, const Reply& reply, Deadline sent) {
   busy.subscribers_unknown = items[6].integer == -1;
 }
 
+// The last element of a busy reply, if the name has shares.
+void read_usage(Busy& busy, const Reply& usage) {
+  if (!has_shape(usage, "iii")) return;
+  busy.shares = static_cast<std::uint32_t>(usage.items[0].integer);
+  busy.permits_held = static_cast<std::uint32_t>(usage.items[1].integer);
+  busy.limit = static_cast<std::uint32_t>(usage.items[2].integer);
+}
+
+// A line of lua/lib/share_list.lua.
+LeaseHolder read_share(std::string_view line, std::int64_t now) {
+  LeaseHolder holder{.share = share_of(take_word(line))};
+  holder.remaining = std::max(Millis(0), Millis(to_number(take_word(line)) - now / 1'000));
+  const FenceText granted(take_word(line));
+  holder.fence = granted.fence;
+  holder.slot = granted.slot;
+  holder.held_for = elapsed(to_number(take_word(line)), now);
+  holder.holder = take_word(line);
+  holder.label = line;
+  return holder;
+}
+
 bool is_acquire_reply(const Reply& reply) noexcept {
   if (reply.kind == Reply::Kind::text) return GrantText(reply.text).valid();
   using Form = std::pair<int, std::string_view>;
-  static constexpr std::array forms{Form{0, "iit"}, Form{0, "iittiti"}, Form{-1, "it"}, Form{-3, "i"}};
+  static constexpr std::array forms{Form{0, "iit"},      Form{0, "iita"}, Form{0, "iittiti"},
+                                    Form{0, "iittitia"}, Form{-1, "it"},  Form{-3, "i"}};
   return std::ranges::any_of(
       forms, [&](const Form& form) { return has_shape(reply, form.second) && reply.items[0].integer == form.first; });
 }
@@ -99,12 +122,14 @@ AcquireReply decode_acquire(Response& response) {
   const Reply& reply = response.reply;
   if (reply.kind == Reply::Kind::text) {
     const GrantText grant(reply.text);
-    return {Granted{static_cast<FencingToken>(grant.fence), response.counted_from}, grant.server_time};
+    return {Granted{.fence = grant.fence, .counted_from = response.counted_from, .slot = grant.slot.value_or(0)},
+            grant.server_time};
   }
   switch (reply.items[0].integer) {
     case 0: {
       AcquireReply busy{busy_of(reply)};
-      if (reply.elements == 7) read_place(busy, reply, response.counted_from);
+      read_usage(std::get<Busy>(busy.outcome), reply.items[reply.elements - 1]);
+      if (reply.elements >= 7) read_place(busy, reply, response.counted_from);
       return busy;
     }
     case -1:
@@ -173,31 +198,36 @@ Result<bool> decode_break(Response& response) {
 }
 
 Result<LeaseInfo> decode_inspect(Response& response) {
-  if (!understood(response, [](const Reply& reply) { return has_shape(reply, "iittttia"); })) {
-    return failure_of(response);
-  }
+  const auto fits = [](const Reply& reply) { return has_shape(reply, "iittttia") || has_shape(reply, "iittttiaa"); };
+  if (!understood(response, fits)) return failure_of(response);
   const auto& items = response.reply.items;
   const std::int64_t now = to_number(items[4].text);
   LeaseInfo info;
-  info.held = items[0].integer == 1;
   if (items[1].integer >= 0) info.remaining = Millis(items[1].integer);
   info.fence = static_cast<FencingToken>(to_number(items[2].text));
   info.waiters = static_cast<std::size_t>(std::max(items[6].integer, 0LL));
   const Reply& entries = items[7];  // each entry is followed by its arrival
   for (std::size_t i = 0; i + 1 < entries.elements; i += 2) {
-    std::string_view who = QueueEntry::holder(entries.items[i].text);
+    std::string_view entry = entries.items[i].text, who = QueueEntry::holder(entry);
     info.queue.emplace_back(who);
     const std::string_view holder = take_word(who);
     const auto arrival = score_to_number(entries.items[i + 1].text);
-    info.waiting.push_back({std::string(holder), std::string(who), elapsed(arrival, now)});
+    info.waiting.push_back({std::string(holder), std::string(who), elapsed(arrival, now), share_of(take_word(entry))});
   }
-  if (items[3].text.empty()) return info;  // the server knows nothing about the holder
-  info.held_for = elapsed(to_number(items[3].text), now);
-  const HolderText holder(items[5].text);
-  std::string_view who = holder.who;
-  info.holder = take_word(who);
-  info.label = who;
-  info.given_back = holder.given_back;
+  if (response.reply.elements == 9) {
+    for (std::size_t i = 0; i < items[8].elements; ++i) info.holders.push_back(read_share(items[8].items[i].text, now));
+  } else if (items[0].integer == 1) {
+    LeaseHolder& holder = info.holders.emplace_back(LeaseHolder{.remaining = info.remaining});
+    HolderText text(items[5].text);
+    holder.holder = take_word(text.who);
+    holder.label = text.who;
+    info.given_back = text.given_back;
+    if (!items[3].text.empty()) {  // else the server knows nothing about the holder
+      holder.fence = info.fence;
+      holder.held_for = elapsed(to_number(items[3].text), now);
+    }
+  }
+  summarize_holders(info);
   return info;
 }
 

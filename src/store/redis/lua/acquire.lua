@@ -1,136 +1,50 @@
--- Grants a lease, or says who holds it. A waiter takes its place in the queue, or leaves it.
+-- Grants a lease or a share, or says who holds the name. A waiter takes its position in the queue, or leaves it.
 --
 -- KEYS: lease, meta, queue, seen
 -- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label", retention in ms
---   of a waiter also: how ("q": take a place, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
---   its arrival in server microseconds (0: now), for how many ms the place is good, its channel ID ("-": none)
--- Replies: "fence now"                 granted, by this request or an earlier one. A text: an array costs the server 2 µs more
---   {0, remaining ms, holder}         busy. Holder: " host:pid label"; "-host:pid label" if the lease was given back
---                                     and stands only for its min_hold; "" if it is none of ours
---   {0, remaining ms, holder, now, waiters ahead, arrival, subscribed}
---                                     busy, and queued. Subscribed: 1 its channel has a subscriber, 0 it has none,
---                                     -1 unknown, -2 PUBLISH is refused
---   {-1, now}                         too late; nothing was done
---   {-2, command, error, key}         the server refused a command
---   {-3}                              there is no higher fence
-local BUSY, TOO_LATE, REFUSED, NO_FENCE = 0, -1, -2, -3
-local call = redis.pcall
--- Each use of a global takes time.
+--   of a waiter also: how ("q": queue, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
+--   its arrival in server microseconds (0: now), the entry's lifetime in ms, its channel ID ("-": none)
+-- Replies: "fence[/slot] now"            granted, now or earlier. A text: an array costs the server 2 µs more
+--   {0, remaining ms, holder[, usage]}   busy. Holder: see parse_meta; "" if it is none of ours. Usage: see explain_busy
+--   {0, remaining ms, holder, now, waiters ahead, arrival, subscription_state[, usage]}   busy, and queued
+--   {-1, now} too late, and nothing was done; {-3} there is no higher fence
 local keys, args = KEYS, ARGV
 local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
-local token, ttl, not_after, retention, how = args[1], args[2], args[3], args[6], args[7]
+local token, ttl, not_after, floor, who, retention = args[1], args[2], args[3], args[4], args[5], args[6]
+-- import server_time, next_fence, write_meta
+local value = must('GET', key)
+local now, now_text = server_time()
+if not_after ~= '0' and now > not_after + 0 then return {-1, now_text} end
 
-local holder = call('GET', key)
-if holder and type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
-
--- Waiters alone pay for these functions.
-local leave, busy
-if how then
-  leave = function()
-    local own_entry = ARGV[8]
-    -- insert leave_queue
-  end
-
-  busy = function(remaining, who, now, now_text)
-    if how == 'l' then return leave() or {BUSY, remaining, who} end
-    local own_entry, arrival, lifetime, channel_id = ARGV[8], ARGV[9], ARGV[10], ARGV[11]
-    -- insert queue_life
-    -- A token has one place in the queue, in one of two forms: with its channel ID, or with "-" instead.
-    local other_form = string.gsub(own_entry, '^(%S+ %d+ %d+ %d+) %S+', '%1 -')
-    if channel_id == '-' then own_entry, other_form = other_form, own_entry end
-    local place = arrival
-    local moves = other_form ~= own_entry
-    if arrival == '0' then
-      -- If the reply to its first request was lost, the waiter may already be in the queue, in either form.
-      local found = moves and call('ZSCORE', queue_key, other_form)
-      moves = found ~= false
-      place = type(found) == 'string' and found or now_text
-    end
-    -- A server without memory refuses ZADD, unless the script has written something before. So a waiter that repeats its
-    -- request keeps its place.
-    if arrival ~= '0' then call('PEXPIRE', queue_key, queue_life) end
-    local added = call('ZADD', queue_key, 'NX', place, own_entry)
-    if type(added) == 'table' then return {REFUSED, 'ZADD', added.err, queue_key} end
-    if moves then
-      local removed = call('ZREM', queue_key, other_form)
-      if type(removed) == 'table' then return {REFUSED, 'ZREM', removed.err, queue_key} end
-    end
-    local set = call('PEXPIRE', queue_key, queue_life)
-    if type(set) == 'table' then
-      call('ZREM', queue_key, own_entry)
-      return {REFUSED, 'PEXPIRE', set.err, queue_key}
-    end
-    if arrival == '0' then
-      if added == 0 then place = tonumber(call('ZSCORE', queue_key, own_entry)) or now end
-      arrival = string.format('%.0f', place)
-    elseif now - arrival >= lifetime * 250 or now < arrival + 0 then
-      -- It has asked again after a heartbeat. That is a third of its lifetime, and a waiter may ask up to 10 % sooner.
-      local written = call('HSET', seen_key, token, string.format('%.0f', now / 1000 + lifetime))
-      if type(written) == 'number' then call('PEXPIRE', seen_key, queue_life) end
-    end
-    local ahead = call('ZRANK', queue_key, own_entry)
-    local subscribed = 1
-    if channel_id ~= '-' then
-      local numsub = call('PUBSUB', 'NUMSUB', 'redlease:inbox:' .. channel_id)
-      subscribed = numsub.err and -1 or numsub[2] > 0 and 1 or 0
-      if how == 'p' and subscribed ~= 0 and type(call('PUBLISH', 'redlease:inbox:probe', '')) == 'table' then subscribed = -2 end
-    end
-    return {BUSY, remaining, who, now_text, type(ahead) == 'number' and ahead or 0, arrival, subscribed}
-  end
+-- The common case: the name is free, the token is too short to have a share, and nobody waits.
+if not value and #token <= 49 and call('ZCARD', queue_key) == 0 then
+  local fence, lead = next_fence(must('GET', meta_key), floor, now)
+  write_meta(fence, lead, token, now_text, who, ttl, retention)
+  if must('SET', key, token, 'NX', 'PX', ttl) then return fence .. ' ' .. now_text end
 end
 
-if holder and holder ~= token then
-  local remaining = call('PTTL', key)
-  if type(remaining) == 'table' then return {REFUSED, 'PTTL', remaining.err, key} end
-  local meta = call('GET', meta_key)
-  local old_fence = type(meta) == 'string' and string.match(meta, '^%d+ ')
-  local who = ''
-  if old_fence and string.sub(meta, #old_fence + 1, #old_fence + #holder + 1) == holder .. ' ' then
-    who = string.match(meta, '^%d+([ -].*)$', #old_fence + #holder + 2) or ''
-  end
-  if not how then return {BUSY, remaining, who} end
-  -- insert server_time
-  -- insert in_time
-  return busy(remaining, who, now, now_text)
+-- import parse_meta, parse_shares, leave_queue, queue_life
+local request = {token = token, ttl = ttl, floor = floor, who = who,
+  how = args[7], entry = args[8], arrival = args[9], lifetime = args[10], channel_id = args[11]}
+if value and string.find(value, token, 1, true) then
+  -- import repeat_grant
+  local grant = repeat_grant(value, request, retention, now, now_text)
+  if grant then return grant .. ' ' .. now_text end
+  if value == token then return {0, 0, ''} end
 end
 
-local meta = call('GET', meta_key)
-if type(meta) == 'table' then return {REFUSED, 'GET', meta.err, meta_key} end
--- insert server_time
--- insert in_time
-if holder then
-  -- insert remembered
-  -- The lease was released with a min_hold. A late request must not take it again.
-  if mark == '-' then return {BUSY, 0, ''} end
-  -- insert lengthen
-  if since then return old_fence .. ' ' .. now_text end
+local holders = not value and {} or parse_shares(value, now)
+local grant, remaining, holder, usage
+if holders then
+  -- import request_turn
+  local lease = {holders = holders, exists = value ~= false, retention = retention, now = now, now_text = now_text}
+  grant, remaining, holder, usage = request_turn(lease, request)
+  if grant then return grant .. ' ' .. now_text end
 else
-  local waiters = call('ZCARD', queue_key)
-  if waiters ~= 0 and type(waiters) == 'number' then
-    local asker = token
-    -- insert hand_over
-    if next_holder then
-      if how then return busy(next_ttl + 0, ' ' .. next_holder, now, now_text) end
-      return {BUSY, next_ttl + 0, ' ' .. next_holder}
-    end
-    if not searched then
-      if how then return busy(0, '', now, now_text) end
-      return {BUSY, 0, ''}
-    end
-    if how then
-      local refused = leave()
-      if refused then return refused end
-    end
-  end
+  remaining, holder = must('PTTL', key), parse_meta(call('GET', meta_key), value).who or ''
+  if request.how == 'l' then leave_queue(token, request.entry) end
 end
-
-local floor, who = args[4], args[5]
--- insert next_fence
--- insert remember_fence
-if not holder then
-  local set = call('SET', key, token, 'NX', 'PX', ttl)
-  -- Only a server whose scripts are not atomic lets another client in since the GET.
-  if not set then return how and busy(0, '', now, now_text) or {BUSY, 0, ''} end
-  if set.err then return {REFUSED, 'SET', set.err, key} end
-end
-return fence_text .. ' ' .. now_text
+if not request.how or request.how == 'l' then return {0, remaining, holder, usage} end
+-- import join_queue
+local ahead, arrival = join_queue(request, retention, now, now_text)
+return {0, remaining, holder, now_text, ahead, arrival, subscription_state(request), usage}

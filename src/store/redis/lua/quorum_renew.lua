@@ -7,43 +7,27 @@
 -- ARGV: token, ttl in ms, fence (0: do not put it back), not-after in server microseconds, "host:pid label",
 --   ms since the grant, "1" if the lease may have a min_hold, retention in ms
 -- Replies: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
---   {0, now, fence} gone, and another was granted it since, with this fence; {-2, command, error, key} the server
---   refused a command
-local REFUSED = -2
-local call = redis.pcall
-local key, meta_key, token, ttl, its_fence = KEYS[1], KEYS[2], ARGV[1], ARGV[2], ARGV[3]
-local retention = ARGV[8]
-
-local holder = call('GET', key)
-if holder == token then
-  if ARGV[7] == '1' then
-    local meta = call('GET', meta_key)
-    if type(meta) == 'table' then return {REFUSED, 'GET', meta.err, meta_key} end
-    -- insert remembered
-    -- It was released, and stands only for its min_hold.
-    if mark == '-' then return 0 end
-  end
-  -- insert lengthen
+--   {0, now, fence} gone, and another was granted it since, with this fence
+local key, meta_key, args = KEYS[1], KEYS[2], ARGV
+local token, ttl, fence, not_after, who = args[1], args[2], args[3], args[4], args[5]
+local age, has_min_hold, retention = args[6], args[7] == '1', args[8]
+-- import parse_meta, extend_key
+local value = must('GET', key)
+if value == token then
+  if has_min_hold and parse_meta(must('GET', meta_key), token).spent then return 0 end
+  extend_key(ttl, retention)
   return 1
 end
-if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
-if holder then return -1 end
-if its_fence == '0' then return 0 end
-local meta = call('GET', meta_key)
-if type(meta) == 'table' then return {REFUSED, 'GET', meta.err, meta_key} end
--- insert remembered
-if mark == '-' then return 0 end
--- insert server_time
-if now > ARGV[4] + 0 then return {0, now_text} end
-local fence = its_fence + 0
-if (tonumber(old_fence) or 0) > fence then return {0, now_text, old_fence} end
+if value then return -1 end
+if fence == '0' then return 0 end
+
+-- import server_time, write_meta
+local last = parse_meta(must('GET', meta_key), token)
+if last.spent then return 0 end
+local now, now_text = server_time()
+if now > not_after + 0 then return {0, now_text} end
+if last.fence + 0 > fence + 0 then return {0, now_text, last.fence} end
+local lead = math.max(0, fence - math.floor(now / 1000000) * 1048576)
 -- A min_hold counts from the grant, not from now.
-now_text = string.format('%.0f', now - ARGV[6] * 1000)
-local clock, granted_ttl = seconds * 1048576, ttl
--- insert remember_for
-local stored = call('SET', meta_key, its_fence .. ' ' .. token .. ' ' .. now_text .. ' ' .. ARGV[5], 'PX', remember_for)
-if stored.err then return {REFUSED, 'SET', stored.err, meta_key} end
-local set = call('SET', key, token, 'NX', 'PX', ttl)
-if not set then return -1 end
-if set.err then return {REFUSED, 'SET', set.err, key} end
-return 2
+write_meta(fence, lead, token, string.format('%.0f', now - age * 1000), who, ttl, retention)
+return must('SET', key, token, 'NX', 'PX', ttl) and 2 or -1

@@ -1,15 +1,16 @@
--- Lengthens a lease that is still the caller's.
+-- Extends a lease or a share that is still the caller's.
 --
 -- KEYS: lease. ARGV: token, ttl in ms
 --   to keep meta alive also: the key meta, and the retention in ms
--- Replies: 1 renewed; 0 gone; -1 taken; {-2, command, error, key} the server refused a command
-local REFUSED = -2
-local call, key, ttl = redis.pcall, KEYS[1], ARGV[2]
-local holder = call('GET', key)
-if holder == ARGV[1] then
-  local meta_key, retention = KEYS[2], ARGV[3]
-  -- insert lengthen
+-- Replies: 1 renewed; 0 gone; -1 taken
+local keys, args = KEYS, ARGV
+local key, meta_key, token, ttl, retention = keys[1], keys[2], args[1], args[2], args[3]
+-- import extend_key
+local value = must('GET', key)
+if value == token then
+  extend_key(ttl, retention)
   return 1
 end
-if type(holder) == 'table' then return {REFUSED, 'GET', holder.err, key} end
-return holder and -1 or 0
+-- import server_time, share_list, extend_share
+if is_share_list(value) and extend_share(value, token, ttl, retention, (server_time())) then return 1 end
+return value and -1 or 0
