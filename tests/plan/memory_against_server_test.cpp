@@ -1,4 +1,6 @@
 // A MemoryStore keeps the rules of a server: each call has the same outcome, and leaves the same behind.
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <memory>
@@ -46,9 +48,13 @@ class MemoryModel {
     for (std::size_t i = 0; i < askers_.size(); ++i) {
       Asker& asker = askers_[i];
       asker.label = "asker" + std::to_string(i);
-      asker.name = i / 3;
+      asker.name = seed % 2 == 0 ? i / 3 : 0;
       asker.ttl = odd(dice, 30);
-      if (dice.chance(30)) asker.min_hold = odd(dice, 30);
+      if (seed % 2 == 1 && dice.chance(80)) {
+        asker.share = random_share(dice);
+      } else if (dice.chance(30)) {
+        asker.min_hold = odd(dice, 30);
+      }
       begin(asker);
     }
   }
@@ -63,7 +69,7 @@ class MemoryModel {
     // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this store also does so at
     // other calls.
     const Result<LeaseInfo> info = store_->inspect(names[asker->name], ample());
-    if (info.has_value() && !info.value().held && info.value().waiters > 0) {
+    if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
       asker = &*std::ranges::find(askers_, first, &Asker::label);
       what = 30;
@@ -82,6 +88,7 @@ class MemoryModel {
   struct Asker {
     std::string label, token, entry;
     std::size_t name{};
+    Share share{};
     Millis ttl{}, min_hold{};
     std::int64_t arrival{};
     bool served{false};  // its wait is over
@@ -93,6 +100,21 @@ class MemoryModel {
   // Everything happens at multiples of 10 ms, and no time ends there, because a server keeps what expires for up to a
   // millisecond longer.
   static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
+  static Share random_share(Dice& dice) {
+    if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_holders};
+    return {Share::Kind::semaphore, dice.chance(25) ? 2U : 1U, static_cast<std::uint32_t>(2 + dice.one_of(3))};
+  }
+
+  static bool first_waiter_fits(const LeaseInfo& info) {
+    if (info.waiting.empty()) return false;
+    Share all = info.waiting.front().share;
+    for (const LeaseHolder& each : info.holders) {
+      all.permits += each.share.permits;
+      all.limit = std::min(all.limit, each.share.limit);
+    }
+    return all.permits <= all.limit;
+  }
+
   void pass(Millis time) {
     clock_->advance(time);
     now_ += time.count() * 1'000;
@@ -107,7 +129,7 @@ class MemoryModel {
   }
   // It waits again, with another token.
   void begin(Asker& asker) {
-    asker.waits = std::make_unique<BlockingWaiter>(*store_, request_of(asker));
+    asker.waits = std::make_unique<BlockingWaiter>(*store_, request_of(asker), asker.share);
     asker.token = asker.waits->token().str();
     asker.arrival = 0;
     asker.served = false;
@@ -115,8 +137,14 @@ class MemoryModel {
   }
 
   static std::string text_of(const Acquisition& reply) {
-    if (std::holds_alternative<Granted>(reply)) return "granted";
+    if (const auto* granted = std::get_if<Granted>(&reply)) return fmt::format("granted, slot {}", granted->slot);
     return std::holds_alternative<Busy>(reply) ? "busy" : "refused";
+  }
+  static std::string explained(const Acquisition& reply) {
+    const auto* busy = std::get_if<Busy>(&reply);
+    if (busy == nullptr || busy->shares == 0) return text_of(reply);
+    return fmt::format("busy, {} hold {} of {} by {}, for {}", busy->shares, busy->permits_held, busy->limit,
+                       busy->holder, ms(busy->remaining));
   }
   static std::string text_of(const WaitReply& reply) {
     return reply.position ? text_of(*reply.position) : text_of(reply.outcome);
@@ -131,8 +159,8 @@ class MemoryModel {
 
   Compared acquire(StillServer& server, Asker& asker) {
     add_acquire(server, asker, nullptr);
-    return {asker.label + " tries", text_of(store_->acquire(request_of(asker), ample())),
-            [](StillServer& at) { return text_of(decode_acquire(at.response()).outcome); }};
+    return {asker.label + " tries", explained(store_->acquire(request_of(asker), ample())),
+            [](StillServer& at) { return explained(decode_acquire(at.response()).outcome); }};
   }
 
   Compared ask(StillServer& server, Asker& asker, QueueMode how) {
@@ -213,6 +241,11 @@ class MemoryModel {
     std::string text = info.held ? "\n    held by " + info.label + " for " + ms(info.remaining) + ", since " +
                                        ms(info.held_for) + (info.given_back ? ", given back" : "")
                                  : "\n    free";
+    for (const LeaseHolder& each : info.holders) {
+      text += fmt::format(" [{}: {} of {}, slot {}, for {}, since {}{}]", each.label, each.share.permits,
+                          each.share.limit, each.slot ? std::to_string(*each.slot) : "none", ms(each.remaining),
+                          ms(each.held_for), each.fence == info.fence ? ", last grant" : "");
+    }
     text += ", " + fences.text_of(info.fence) + ", waiting:";
     for (const QueuedWaiter& waiter : info.waiting) text += " " + waiter.label + " for " + ms(waiter.waited);
     return text;

@@ -224,6 +224,14 @@ TEST_F(ScriptRules, OnlyTheHolderReleases) {
   EXPECT_FALSE(truth.exists(key));
 }
 
+TEST_F(ScriptRules, ReleaseOfAForeignTokenKeepsAFenceThatIsAhead) {
+  truth.command(
+      {"SET", meta, std::to_string(fence_at(server_now() + 42'000'000'000)) + " old 1 host:0 ", "PX", "43200000"});
+  truth.set(key, "foreign");
+  ASSERT_EQ(release("foreign"), ReleaseOutcome::released);
+  EXPECT_GT(Millis(truth.pttl(meta)), 11h);
+}
+
 TEST_F(ScriptRules, OnlyTheHolderFrees) {
   EXPECT_EQ(reply_of(Scripts::free, {"holder"}), "0");
   hold();
