@@ -23,5 +23,4 @@ target_compile_options(simulation_test PRIVATE -O2)
 # The precompiled header is for programs without the optimiser.
 set_target_properties(simulation_test PROPERTIES UNITY_BUILD OFF DISABLE_PRECOMPILE_HEADERS ON)
 
-redlease_test(against_server_test queue_against_server_test.cpp queue_server.cpp quorum_against_server_test.cpp quorum_server.cpp
-  memory_against_server_test.cpp)
+redlease_test(against_server_test memory_against_server_test.cpp)

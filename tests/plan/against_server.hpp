@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <cstdlib>
 #include <functional>
@@ -15,22 +14,12 @@
 #include <string>
 #include <vector>
 
-#include "simulation.hpp"
+#include "support/dice.hpp"
 #include "support/still_server.hpp"
 
 namespace redlease::testing_support {
 
 constexpr std::int64_t beginning{1'800'000'000'000'000};  // of the simulated time, in microseconds
-
-// How many microseconds pass: often as many as until something ends, and a little less or more. Now and then, the
-// server's clock is set back.
-inline std::int64_t some_time(Dice& dice, std::span<const std::int64_t> until_ends) {
-  constexpr std::array<std::int64_t, 7> nearly{-1'000, -1, 0, 1, 999, 1'000, 1'001};
-  std::int64_t passes =
-      dice.chance(60) ? static_cast<std::int64_t>(dice.one_of(5'000)) : until_ends[dice.one_of(until_ends.size())];
-  if (dice.chance(50)) passes += nearly[dice.one_of(nearly.size())];
-  return dice.chance(3) ? -passes : std::max<std::int64_t>(passes, 0);
-}
 
 inline std::string ms(std::optional<Millis> time) { return time ? std::to_string(time->count()) + " ms" : "ever"; }
 

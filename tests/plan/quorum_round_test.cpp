@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "plan/quorum_round.hpp"
-#include "simulation.hpp"
+#include "support/dice.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "store/redis/script_reply.hpp"
-#include "store/redis/scripts.hpp"
+#include "support/all_scripts.hpp"
 #include "support/preload.hpp"
 
 namespace redlease::inline v0 {
@@ -47,11 +47,7 @@ StillServer::StillServer(const std::vector<std::string>& channels)
   for (const std::string& channel : channels) append_command(subscribe, {"SUBSCRIBE", channel});
   send_all(listener_.fd, subscribe);
   for (std::size_t i = 0; i <= channels.size(); ++i) listener_.receive();
-  for (const Script* script : {&Scripts::acquire, &Scripts::renew, &Scripts::adopt, &Scripts::release,
-                               &Scripts::inspect, &Scripts::break_lease, &Scripts::fenced_set, &Scripts::quorum_acquire,
-                               &Scripts::quorum_raise, &Scripts::quorum_renew, &Scripts::quorum_release}) {
-    add({"SCRIPT", "LOAD", script->source()});
-  }
+  for (const Script& script : all_scripts) add({"SCRIPT", "LOAD", script.source()});
   add({"DEBUG", "SET-ACTIVE-EXPIRE", "0"});  // what has expired goes when it is next looked at, and at no other time
 }
 
@@ -81,14 +77,13 @@ void StillServer::add(std::initializer_list<std::string_view> command) {
   scripts_.push_back(false);
 }
 
-Encoder& StillServer::script(std::int64_t not_after) {
-  // The encoder adds a tolerance, which is measured and taken off.
-  state_.clock.on_sample(deadline, deadline, 0);
-  state_.clock.on_sample(deadline, deadline, not_after - to_number(encoder_.not_after(deadline)));
+Encoder& StillServer::script() {
   encoder_.by_text = false;
   scripts_.push_back(true);
   return encoder_;
 }
+
+void StillServer::forward(std::string_view request) { script().output += request; }
 
 void StillServer::mark() { add({"PUBLISH", marks, ""}); }
 
@@ -97,14 +92,18 @@ void StillServer::send() {
   frame_.clear();
 }
 
-Response& StillServer::response() {
+Reply& StillServer::reply() {
   for (; !scripts_.front(); scripts_.pop_front()) {
     if (const Reply& reply = connection_.receive(); reply.is_error()) throw std::runtime_error(reply.text);
   }
   scripts_.pop_front();
+  return connection_.receive();
+}
+
+Response& StillServer::response() {
   response_.delivery = Delivery::replied;
   response_.error = {};
-  std::swap(response_.reply, connection_.receive());
+  std::swap(response_.reply, reply());
   interpret_error(response_);
   return response_;
 }

@@ -18,7 +18,7 @@ namespace redlease::inline v0 {
 /// at exactly its time, however busy the machine is. Every failure throws std::runtime_error. Not thread-safe.
 class StillServer {
  public:
-  static constexpr Deadline deadline{};  ///< see script()
+  static constexpr Deadline deadline{};  ///< for encoders: the server refuses nothing as too late
 
   /// `channels`: somebody listens there.
   explicit StillServer(const std::vector<std::string>& channels = {});
@@ -26,12 +26,13 @@ class StillServer {
   // What send() sends.
   void move_clock(std::int64_t micros);                       ///< to this time, forward or back
   void add(std::initializer_list<std::string_view> command);  ///< must succeed; its reply is skipped
-  /// Write one script to it. `not_after`: the server time that `deadline` stands for; 0: none.
-  detail::Encoder& script(std::int64_t not_after = 0);
+  detail::Encoder& script();  ///< write one script to it
+  void forward(std::string_view request);  ///< one command in RESP, which counts as a script
   void mark();  ///< ends a group of published messages: see published()
   void send();
 
   detail::Response& response();          ///< of the next script; valid until the next call
+  detail::Reply& reply();  ///< the same, as it came
   std::vector<std::string> published();  ///< what was published up to the next mark
 
  private:

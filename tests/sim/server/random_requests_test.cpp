@@ -1,0 +1,201 @@
+// The simulated Redis and a real one get the same bytes at the same times. Replies, messages and data must agree.
+#include <fmt/core.h>
+
+#include "plan/against_server.hpp"
+#include "standalone.hpp"
+#include "store/quorum/quorum_commands.hpp"
+#include "store/redis/commands.hpp"
+#include "store/redis/key_names.hpp"
+#include "store/redis/queue_entry.hpp"
+#include "store/redis/script_reply.hpp"
+#include "support/all_scripts.hpp"
+#include "wire/server_errors.hpp"
+
+namespace redlease::sim {
+namespace {
+
+using namespace detail;
+using namespace testing_support;
+
+// The wording of errors differs between versions, so only their meaning to the library is compared.
+std::string describe(const Reply& reply) {
+  switch (reply.kind) {
+    case Reply::Kind::nil: return "nil";
+    case Reply::Kind::integer: return std::to_string(reply.integer);
+    case Reply::Kind::text: return fmt::format("'{}'", reply.text);
+    case Reply::Kind::status: return reply.text;
+    case Reply::Kind::error: return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
+    case Reply::Kind::array: break;
+  }
+  if (has_shape(reply, "ittt") && reply.items[0].integer == -2) {
+    return fmt::format("refused, {} {}", reply.items[1].text, static_cast<int>(classify_refusal(reply.items[2].text)));
+  }
+  std::string text = "[";
+  for (std::size_t i = 0; i < reply.elements; ++i) text += (i > 0 ? ", " : "") + describe(reply.items[i]);
+  return text + "]";
+}
+
+template <class Value>
+Value pick(Dice& dice, std::initializer_list<Value> values) {
+  return values.begin()[dice.one_of(values.size())];
+}
+
+class RedisModel {
+ public:
+  explicit RedisModel(std::uint64_t seed) : seed_(seed) {
+    simulated_.now = beginning;
+    for (const Script& script : all_scripts) simulated_.redis.command({"SCRIPT", "LOAD", std::string(script.source())});
+    for (const std::string& channel : channels()) out_.command({"SUBSCRIBE", channel});
+    simulated_.request(listener, std::exchange(frame_, {}));
+  }
+
+  static std::vector<std::string> channels() {
+    return {"redlease:inbox:0", "redlease:inbox:1", "redlease:inbox:2", "redlease:inbox:free:lease"};
+  }
+
+  Compared step(StillServer& server, Dice dice) {
+    pass_time(dice);
+    server.move_clock(simulated_.now);
+    const auto at_both = [&](std::initializer_list<std::string_view> words) {
+      server.add(words);
+      out_.command(words);
+      simulated_.request(caller, std::exchange(frame_, {}));
+    };
+    const bool plain = seed_ % 4 == 0 && dice.chance(70), denied = dice.chance(10), full = dice.chance(4);
+    const char* const rule = pick(dice, {"-publish", "-pubsub", "-set", "-pexpire", "-zadd", "-zrem", "-del"});
+    if (denied) at_both({"ACL", "SETUSER", "default", rule});
+    if (full) at_both({"CONFIG", "SET", "maxmemory", "1"});
+
+    out_.by_text = dice.chance(2);
+    if (plain) {
+      encode_command(dice);
+    } else {
+      encode_script(dice);
+    }
+    Compared compared;
+    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - beginning, denied ? rule : "", full ? "OOM" : "", parse(frame_));
+    compared.expected = forward(server);
+
+    if (denied) at_both({"ACL", "SETUSER", "default", "+@all"});
+    if (full) at_both({"CONFIG", "SET", "maxmemory", "0"});
+    out_.command({"EVAL", dump_script, "4", key, names_.meta(), names_.queue(), names_.seen()});
+    compared.expected += "\n    " + forward(server);
+    server.mark();
+    reader_.feed(simulated_.request(listener, ""));
+    while (reader_.next() == ReplyReader::State::ready) compared.expected += "\n    " + reader_.reply().items[2].text;
+    compared.answered = [](StillServer& real) {
+      std::string text = describe(real.reply());
+      text += "\n    " + describe(real.reply());
+      for (const std::string& message : real.published()) text += "\n    " + message;
+      return text;
+    };
+    return compared;
+  }
+
+ private:
+  static constexpr ClientId caller = 1, listener = 2;
+  static constexpr std::string_view key = "lease", dump_script = R"lua(
+    local all = {}
+    for i, key in ipairs(KEYS) do
+      local value = redis.pcall('GET', key)
+      if type(value) == 'table' then value = redis.pcall('ZRANGE', key, 0, -1, 'WITHSCORES') end
+      if value and value.err then
+        value = {}
+        for k, field in ipairs{'0', '1', '2', '3', 'fence', 'value'} do value[k] = redis.call('HGET', key, field) end
+      end
+      all[i] = {redis.call('PTTL', key), value}
+    end
+    return all)lua";
+  static constexpr Millis ttl{50}, lifetime{200}, retention{100};
+
+  std::string parse(std::string_view bytes) {
+    reader_.feed(bytes);
+    return reader_.next() == ReplyReader::State::ready ? describe(reader_.reply()) : "nothing";
+  }
+
+  std::string forward(StillServer& server) {
+    server.forward(frame_);
+    const std::string request = std::exchange(frame_, {});
+    const std::size_t cut = seed_ % request.size();  // a command may arrive in pieces
+    simulated_.request(caller, request.substr(0, cut));
+    return parse(simulated_.request(caller, request.substr(cut)));
+  }
+
+  // Often to the moment when something ends, or nearly. Now and then backwards.
+  void pass_time(Dice& dice) {
+    int micros = dice.chance(70) ? static_cast<int>(dice.one_of(5'000)) : pick(dice, {0, 50'000, 100'000, 200'000});
+    if (dice.chance(50)) micros += pick(dice, {-1'000, -1, 1, 999, 1'000, 1'001});
+    simulated_.now += dice.chance(3) ? -micros : micros;
+  }
+
+  void encode_script(Dice& dice) {
+    const std::string token = std::to_string(dice.one_of(4));
+    const Deadline deadline{};
+    connection_.clock.on_sample(deadline, deadline, simulated_.now - (dice.chance(8) ? 10'000'000 : 0));
+    const FencingToken fence{pick<std::uint64_t>(dice, {0, 5, 1'887'436'800'100'000, 1'887'436'900'000'001})};
+    const auto min_hold = dice.chance(25) ? std::optional(ttl) : std::nullopt;
+    const bool flag = dice.chance(50);
+    AcquireRequest request{.key = key, .token = token, .ttl = ttl, .holder = "host:1"};
+    std::string entry;
+    QueueEntry::write(entry, token, request, lifetime, token);
+    if (dice.chance(5)) request.floor = fence;
+    const WaiterWords waiter{pick(dice, {"q", "q", "p", "l"}), entry, flag ? 0 : beginning, lifetime,
+                             dice.chance(80) ? std::string_view(token) : "-"};
+
+    if (seed_ % 4 == 1) {
+      switch (dice.one_of(6)) {
+        case 0: return encode_quorum_raise(out_, key, token, fence);
+        case 1: return encode_quorum_renew(out_, retention, {key, token, ttl, flag}, {}, {fence, deadline}, deadline);
+        case 2: return encode_quorum_release(out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
+        case 3: return encode_quorum_break(out_, retention, key);
+        default: return encode_quorum_acquire(out_, retention, request, deadline, simulated_.now + pick(dice, {-10'001, 0, 10'001}));
+      }
+    }
+    switch (dice.one_of(20)) {
+      case 0: return encode_renew(out_, retention, {key, token, ttl}, flag);
+      case 1: return encode_adopt(out_, retention, {key, token, ttl});
+      case 2: return encode_break(out_, retention, key);
+      case 3: return encode_inspect(out_, key);
+      case 4: return encode_fenced_set(out_, seed_ % 4 == 0 ? key : "resource", token, fence);
+      case 5: return out_.script(pick(dice, {Scripts::free, Scripts::time}), 1, {key, token});
+      case 6: return out_.script(Scripts::touch, 1, {seed_ % 4 == 0 ? "missing" : key, token});
+      case 7:
+      case 8:
+      case 9: return encode_release(out_, retention, {key, token, ReleaseKind::release, min_hold, entry});
+      default: return encode_acquire(out_, retention, request, deadline, dice.chance(80) ? &waiter : nullptr);
+    }
+  }
+
+  // On the lease's own keys, so that the scripts also meet foreign values and wrong types.
+  void encode_command(Dice& dice) {
+    const std::string_view name = pick(dice, {key, names_.queue(), names_.seen()});
+    const std::string_view word = pick(dice, {"0", "1", "2"}), number = pick(dice, {"-1", "0", "1", "50", "x"});
+    switch (dice.one_of(12)) {
+      case 0: return out_.command({"SET", name, word, pick(dice, {"NX", "XX"}), "PX", number});
+      case 1: return out_.command({"SET", name, word, pick(dice, {"XX", "KEEPTTL"})});
+      case 2: return out_.command({"PEXPIRE", name, number});
+      case 3: return out_.command({"HSET", name, word, number});
+      case 4: return out_.command({"ZADD", name, number, word});
+      case 5: return out_.command({"ZRANGE", name, pick(dice, {"-5", "-1", "0", "1"}), pick(dice, {"-2", "0", "9"})});
+      case 6: return out_.command({"KEYS", "l?a*se"});
+      case 7:
+      case 8: return out_.command({pick(dice, {"HGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
+      default: return out_.command({pick(dice, {"GET", "DEL", "EXISTS", "INCR", "PERSIST", "ZCARD", "ZPOPMIN"}), name});
+    }
+  }
+
+  const std::uint64_t seed_;  // a quarter of the sequences have plain commands, and a quarter are a quorum's
+  const HelperNames names_{key};
+  Standalone simulated_;
+  std::string frame_;
+  ConnectionState connection_;
+  Encoder out_{frame_, connection_};
+  ReplyReader reader_;
+};
+
+TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
+  AgainstServer<RedisModel>().run(600, {"-1", "1", "2", "[-1", "[0", "[1", "OK", "error", "nil", "refused"});
+}
+
+}  // namespace
+}  // namespace redlease::sim
