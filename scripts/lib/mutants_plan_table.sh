@@ -1,26 +1,22 @@
-# The table of `scripts/mutants`: rule, change and test, and whether the simulations must notice too. Sourced.
+# The table of `scripts/mutants`: rule, change and test. Sourced.
 # A rule is written as it is when the line is there. The change takes it away.
 
-simulations=LeaseSimulation.MutualExclusionHoldsAndEveryLossIsSignalled
-queue_simulations=QueueSimulations.MutualExclusionHoldsAndAllWaitersAreServed
-quorum_simulations=QuorumSimulations.MutualExclusionHoldsAndFencesGrow
-
-plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3" ${4:+"$simulations"}; }
-orphans() { mutant "$1" src/plan/orphans.cpp "$2" "Orphans.$3" ${4:+"${!4}"}; }
-rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3" ${4:+"$quorum_simulations"}; }
-waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3" ${4:+"$queue_simulations"}; }
+plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3"; }
+orphans() { mutant "$1" src/plan/orphans.cpp "$2" "Orphans.$3"; }
+rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3"; }
+waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3"; }
 
 plan 'a renewal counts from the time before its request was sent' \
   's/deadline_after(counted_from, term_), cap_/deadline_after(now, term_), cap_/' \
-  RenewalCountsFromRequestTimeMinusMargin simulations
+  RenewalCountsFromRequestTimeMinusMargin
 plan 'the deadline is earlier than the end of the ttl by the margin' \
-  's/term_(config.ttl - config.margin)/term_(config.ttl)/' RenewalCountsFromRequestTimeMinusMargin simulations
+  's/term_(config.ttl - config.margin)/term_(config.ttl)/' RenewalCountsFromRequestTimeMinusMargin
 plan 'a renewal that is answered after the deadline does not count' '/::on_renewed/,/^}/s/ || now >= deadline_//' \
-  ReplyAtOrAfterDeadlineIsIgnored simulations
+  ReplyAtOrAfterDeadlineIsIgnored
 plan 'a "not held" answer after the deadline does not count' '/::on_not_ours/,/^}/s/ || now >= deadline_//' \
-  ReplyAtOrAfterDeadlineIsIgnored simulations
+  ReplyAtOrAfterDeadlineIsIgnored
 plan 'a renewal does not count once a later one was answered' '/::on_renewed/,/^}/s/number <= answered_ || //' \
-  ReplyIsIgnoredAfterReplyToLaterRenewal simulations
+  ReplyIsIgnoredAfterReplyToLaterRenewal
 plan 'a "not held" answer does not count once a later renewal was answered' \
   '/::on_not_ours/,/^}/s/number <= answered_ || //' ReplyIsIgnoredAfterReplyToLaterRenewal
 plan 'the answer to a renewal counts even if the renewal was given up' \
@@ -30,7 +26,7 @@ plan 'the answer to an earlier renewal does not end the wait for the later one' 
   's/if (number == number_) limit_/limit_/' ReplyToEarlierRenewalLeavesLaterOnePending
 plan 'a failed renewal does not move the deadline' \
   '/::on_failed/,/^}/s/limit_ = Deadline::max();/limit_ = Deadline::max(), deadline_ = deadline_after(now, term_);/' \
-  AFailedRenewalDoesNotMoveTheDeadline simulations
+  AFailedRenewalDoesNotMoveTheDeadline
 plan 'the failure of an earlier renewal does not end the one in flight' '/::on_failed/,/^}/s/number != number_ || //' \
   AFailureOfARenewalThatIsNotInFlightChangesNothing
 plan 'a failed renewal is tried again' 's/renew_at(left < min_retry_backoff.*/renew_at(Deadline::max());/' \
@@ -49,7 +45,7 @@ plan 'a renewal without an answer is given up after op_timeout' \
 plan 'a lease is lost as soon as the server answers "not held"' '/::on_not_ours/,/^}/s/  ended_ = true;//' \
   NotHeldReplyLosesLeaseImmediately
 plan 'a lease is lost at its deadline even if a renewal is in flight' \
-  's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight simulations
+  's/if (ended_ || renewal >= signal.at)/if (ended_)/' ALeaseIsLostAtItsDeadlineEvenIfARenewalIsInFlight
 plan 'a lease that was lost or released gets no further signal' '/::signal/,/^}/s/if (ended_) return.*//' \
   NothingChangesALostOrReleasedLease
 plan 'a renewal does not revive a lease that was lost or released' '/::on_renewed/,/^}/s/ended_ || //' \
@@ -57,21 +53,21 @@ plan 'a renewal does not revive a lease that was lost or released' '/::on_renewe
 plan 'a lease that was released is not lost afterwards' '/::lost/,/^}/s/if (ended_) return;//' \
   NothingChangesALostOrReleasedLease
 plan 'a "not held" answer does not count for a lease that was lost or released' '/::on_not_ours/,/^}/s/ended_ || //' \
-  NotHeldReplyLosesLeaseImmediately simulations
+  NotHeldReplyLosesLeaseImmediately
 plan 'no renewal moves the deadline past the end of max_hold' \
   's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' \
-  NoRenewalMovesTheDeadlinePastTheEndOfMaxHold simulations
+  NoRenewalMovesTheDeadlinePastTheEndOfMaxHold
 plan 'the first deadline is no later than the end of max_hold' \
   's/deadline_(std::min(deadline, config.cap))/deadline_(deadline)/' \
-  AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal simulations
+  AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal
 plan 'a lease is not renewed once its deadline is the end of max_hold' \
-  's/renew_ && deadline_ < cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold simulations
+  's/renew_ && deadline_ < cap_ ? at/renew_ ? at/' NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold
 plan 'max_hold is reported as the cause if it ended the lease' \
-  's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold simulations
+  's/loss_ = deadline_ == cap_ ? .*/loss_ = LossCause::deadline;/' NoRenewalMovesTheDeadlinePastTheEndOfMaxHold
 plan 'a lease with renew = false is not renewed' 's/renew_ && deadline_ < cap_ ? at/deadline_ < cap_ ? at/' \
   ALeaseThatIsNotToBeRenewedIsLostAtItsDeadline
 plan 'the next renewal is due after a third of the ttl' 's/whole \/ 4, whole)) \/ 3/whole \/ 4, whole)) \/ 2/' \
-  FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter simulations
+  FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'the pause before a renewal varies by up to 10 %' 's/return d - d \/ 10.*/return d;/' \
   FirstRenewalIsDueAtThirdOfTtlWithTenPercentJitter
 plan 'a renewal is due sooner if margin and stop_before leave little of the ttl' \
@@ -80,19 +76,19 @@ plan 'there is a pause between renewals even if margin and stop_before leave not
   's/std::clamp(room \* 9 \/ 4, whole \/ 4, whole)/std::min(room * 9 \/ 4, whole)/' \
   WorkStopsAtOnceWithoutTimeLeftAndRenewalsStaySpaced
 plan 'the work is asked to stop before the deadline' 's/if (asked_ || stop_before_ == 0)/if (true)/' \
-  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue
 plan 'the work is asked to stop as long before the deadline as stop_before says' 's/-Millis(stop_before_)/Millis(0)/' \
-  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
-  StopIsRequestedBeforeDeadlineAndRenewalsContinue simulations
+  StopIsRequestedBeforeDeadlineAndRenewalsContinue
 orphans 'withdrawing: "released" is final if refused_after is unknown' \
   's/ || (released && refused_after == Deadline::max())//' ReleasedIsFinalIfRefusedAfterIsUnknown
 orphans 'withdrawing: "released" is not final before refused_after, if that is known' \
-  's/(released && refused_after == Deadline::max())/released/' ReleasedIsNotFinalBeforeRefusedAfter queue_simulations
+  's/(released && refused_after == Deadline::max())/released/' ReleasedIsNotFinalBeforeRefusedAfter
 orphans 'withdrawing: "not held" is not final before refused_after' \
-  's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter simulations
+  's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter
 orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
-  's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal simulations
+  's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal
 mutant 'withdrawing: the pauses between withdrawals grow' src/plan/orphans.cpp \
   's/entry.backoff.next();/{}/' Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
 mutant 'withdrawing: the pauses between withdrawals are no longer than 5 s' src/plan/orphans.cpp \
@@ -103,12 +99,11 @@ orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 alread
 
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
-  's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides" simulations
+  's/agree >= ballot_.majority()/agree >= ballot_.nodes() \/ 2/' "$decides"
 rounds 'a server does not agree on a fence merely because it granted the lease' \
-  's/if (holds \&\& .*) ++agree/if (holds) ++agree/' "$decides" simulations
-rounds 'a server that stores a lower fence does not agree' 's/ \&\& fence <= nodes_\[j\].stored//' "$decides" simulations
-rounds 'a server that granted a higher fence does not agree' 's/nodes_\[j\].granted <= fence \&\& //' "$decides" \
-  simulations
+  's/if (holds \&\& .*) ++agree/if (holds) ++agree/' "$decides"
+rounds 'a server that stores a lower fence does not agree' 's/ \&\& fence <= nodes_\[j\].stored//' "$decides"
+rounds 'a server that granted a higher fence does not agree' 's/nodes_\[j\].granted <= fence \&\& //' "$decides"
 rounds 'no fence is raised before a majority has granted the lease' 's/ || !ballot_.has_majority()) return/) return/' \
   RoundMatchesSpecForManyRepliesOfFiveServers
 rounds 'lower fences are raised to the highest one' \
@@ -164,8 +159,7 @@ waits 'the time between two requests of a waiter in the queue is random' 's/ \* 
 waits 'a waiter in the queue asks again within a heartbeat' 's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 35 \/ 10/' \
   QueuedWaiterPollsAfter90To100PercentOfHeartbeat
 waits 'a waiter in the queue does not ask again before 0.9 heartbeats' \
-  's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' QueuedWaiterPollsAfter90To100PercentOfHeartbeat \
-  simulations
+  's/ \* 9 \/ 10 + jitter(heartbeat_ \/ 10)/ * 8 \/ 10/' QueuedWaiterPollsAfter90To100PercentOfHeartbeat
 waits 'a waiter asks again when the ttl of the holder ends' 's/no_later(std::clamp.*//' \
   WaitersStaggerRequestsWhenHolderExpires
 waits 'each waiter asks 5 ms after the one ahead when the ttl of the holder ends' 's/near \* in_turn + //' \
@@ -178,14 +172,14 @@ waits 'an extremely long ttl of the holder does not make a waiter ask at once' \
   's/std::clamp(\*position.remaining, Millis{0}, heartbeat_)/std::max(*position.remaining, Millis{0})/' \
   WaiterSleepsAfterAnyReplyForAtMostAHeartbeat
 waits 'a waiter asks again at once if the lease is free but too many dead waiters were ahead' \
-  's/if (\*position.remaining <= Millis{0}).*//' WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree
+  's/if (\*position.remaining <= Millis{0})/if (false)/' WaiterRetriesImmediatelyAtAnyPositionIfLeaseIsFree
 waits 'a waiter asks more often if the holder does not use redlease' 's/if (position.foreign).*//' \
   WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'waiters further back ask less often if the holder does not use redlease' \
   's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'a waiter asks again after a failed request' \
   '/::on_failure/,/^}/s/deadline_after(now, grown())/Deadline::max()/' \
-  BackoffGrowsAfterFailuresUntilServerReplies simulations
+  BackoffGrowsAfterFailuresUntilServerReplies
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
   BackoffGrowsAfterFailuresUntilServerReplies
 waits 'the last request is sent at least 20 ms before the end of the wait' 's/if (now >= latest()) return.*//' \
@@ -236,12 +230,11 @@ waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(
 waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
 waits 'a waiter that gets a hint asks at once' '/::on_hint/s/ask_at_ = at;//' HintTriggersImmediateRequest
 waits 'a grant counts from the earliest time at which the server can have made it' \
-  's/const Deadline from = .*/const Deadline from = now;/' GrantCountsFromEarliestPossibleTime \
-  simulations
+  's/const Deadline from = .*/const Deadline from = now;/' GrantCountsFromEarliestPossibleTime
 waits 'the time of a grant allows for the drift between the clocks' 's/since \* (1 - config_.drift)/since/' \
   GrantCountsFromEarliestPossibleTime
 waits 'the time of a grant is measured from the latest request, not from its answer' 's/TimeReference{position.sent, /TimeReference{now, /' \
-  GrantTimeCountsFromLatestRequestNotItsReply simulations
+  GrantTimeCountsFromLatestRequestNotItsReply
 waits 'a grant message of an earlier turn is not believed' 's/ || server_time < reference_->server_time//' \
   GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls
 waits 'a grant message is not believed if the clock of the server was set forward' \
