@@ -26,13 +26,13 @@ class StillServer {
   // What send() sends.
   void move_clock(std::int64_t micros);                       ///< to this time, forward or back
   void add(std::initializer_list<std::string_view> command);  ///< must succeed; its reply is skipped
-  detail::Encoder& script();  ///< write one script to it
-  void forward(std::string_view request);  ///< one command in RESP, which counts as a script
-  void mark();  ///< ends a group of published messages: see published()
+  detail::Encoder& script();                                  ///< write one script to it
+  void forward(std::string_view request);                     ///< one command in RESP, which counts as a script
+  void mark();                                                ///< ends a group of published messages: see published()
   void send();
 
   detail::Response& response();          ///< of the next script; valid until the next call
-  detail::Reply& reply();  ///< the same, as it came
+  detail::Reply& reply();                ///< the same, as it came
   std::vector<std::string> published();  ///< what was published up to the next mark
 
  private:

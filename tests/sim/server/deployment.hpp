@@ -19,6 +19,8 @@ class Deployment {
     std::string subnet{"10.0.1."};      ///< the hosts are numbered from 1
   };
   explicit Deployment(const Options&);
+  Deployment(const Deployment&) = delete;
+  Deployment& operator=(const Deployment&) = delete;
 
   /// One URL, or one for each server of a quorum. `login`: "user:password@".
   std::vector<std::string> urls(std::string_view login = "") const;
@@ -42,15 +44,29 @@ class Deployment {
   /// they are, which can give two holders, as in Redis.
   void begin_migration(std::string_view key, std::size_t target_shard);
   bool is_migrating() const { return cluster_.migration.has_value(); }
-  /// Moves one of the slot's keys, which `choice` selects. False: none is left, or one of the primaries is down.
+  /// Moves one of the slot's keys, which `choice` selects. False: none is left, or one of the primaries is not serving.
   bool migrate_key(std::uint64_t choice = 0);
-  /// Moves the rest, and informs the two primaries. False: one of them is down, so try again.
+  /// Moves the rest, and informs the two primaries. False: one of them is not serving, so try again.
   bool finish_migration();
 
  private:
-  std::deque<Node> nodes_, sentinels_;
+  struct Belief {
+    std::string id{random_id()};
+    ClusterView cluster{};
+    Node* primary{nullptr};  // of a sentinel
+    std::uint64_t epoch{0};
+    std::string run_id{};
+  };
+  std::size_t shard_with(const Node&) const;
+  bool can_migrate() const;
+  void install_view(Node&);
+
+  const Topology topology_;
   std::vector<std::vector<Node*>> shards_;
   ClusterView cluster_;
+  std::uint64_t epoch_{0};
+  std::map<const Node*, Belief> beliefs_;
+  std::deque<Node> nodes_, sentinels_;
 };
 
 }  // namespace redlease::sim

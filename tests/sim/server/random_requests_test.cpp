@@ -73,7 +73,8 @@ class RedisModel {
       encode_script(dice);
     }
     Compared compared;
-    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - beginning, denied ? rule : "", full ? "OOM" : "", parse(frame_));
+    compared.asked = fmt::format("{} us {} {}: {}", simulated_.now - beginning, denied ? rule : "", full ? "OOM" : "",
+                                 parse(frame_));
     compared.expected = forward(server);
 
     if (denied) at_both({"ACL", "SETUSER", "default", "+@all"});
@@ -146,9 +147,13 @@ class RedisModel {
       switch (dice.one_of(6)) {
         case 0: return encode_quorum_raise(out_, key, token, fence);
         case 1: return encode_quorum_renew(out_, retention, {key, token, ttl, flag}, {}, {fence, deadline}, deadline);
-        case 2: return encode_quorum_release(out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
+        case 2:
+          return encode_quorum_release(
+              out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
         case 3: return encode_quorum_break(out_, retention, key);
-        default: return encode_quorum_acquire(out_, retention, request, deadline, simulated_.now + pick(dice, {-10'001, 0, 10'001}));
+        default:
+          return encode_quorum_acquire(out_, retention, request, deadline,
+                                       simulated_.now + pick(dice, {-10'001, 0, 10'001}));
       }
     }
     switch (dice.one_of(20)) {

@@ -100,7 +100,7 @@ void Redis::apply(const Changes& changes) {
     } else {
       state_->keys.erase(key);
     }
-    if (!state_->primary) state_->mark_changed(key);
+    state_->mark_changed(key);
   }
   for (const auto& [channel, message] : changes.messages) state_->deliver(channel, message);
   state_->commit();

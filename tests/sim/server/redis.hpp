@@ -60,7 +60,7 @@ class Redis {
     virtual void close(ClientId) = 0;
     /// The timer must not fire after the server is destroyed.
     virtual void set_timer(std::chrono::milliseconds, std::function<void()>) = 0;
-    /// For the replicas; in a cluster, the messages are for all nodes.
+    /// For the replicas.
     virtual void propagate(Changes) = 0;
     /// REPLICAOF. Empty: NO ONE.
     virtual void on_replicaof(const std::optional<Peer>&) = 0;

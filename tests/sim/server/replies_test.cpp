@@ -57,9 +57,13 @@ constexpr const char* writing_script = "EVAL return(redis.pcall('SET',KEYS[1],2^
 TEST(SimulatedReplies, ScriptCacheAndSubscriptions) {
   const char* const by_sha = "EVALSHA 8a953cdfa534649582859ab3c3909d0537a6a646 0";
   ServerPair pair;
-  pair.expect_same({by_sha, "EVAL return{1.5,true,false} 0", by_sha, "SCRIPT FLUSH", by_sha, "SCRIPT LOAD return{1.5,true,false}", by_sha, "EVAL x=1 0", writing_script, "GET key", "GET", "NONE"});
-  pair.expect_same({"CLUSTER SLOTS", "ASKING", "SENTINEL MYID", "CLIENT SETNAME a", "CLIENT KILL TYPE pubsub", "CLIENT PAUSE 1", "ECHO a", "PING", "PUBSUB CHANNELS"});
-  pair.expect_same({"SUBSCRIBE a", "SUBSCRIBE b", "PING", "GET a", "UNSUBSCRIBE c", "UNSUBSCRIBE a", "UNSUBSCRIBE b", "PING"});
+  pair.expect_same({by_sha, "EVAL return{1.5,true,false} 0", by_sha, "SCRIPT FLUSH", by_sha,
+                    "SCRIPT LOAD return{1.5,true,false}", by_sha, "EVAL x=1 0", writing_script, "GET key", "GET",
+                    "NONE"});
+  pair.expect_same({"CLUSTER SLOTS", "ASKING", "SENTINEL MYID", "CLIENT SETNAME a", "CLIENT KILL TYPE pubsub",
+                    "CLIENT PAUSE 1", "ECHO a", "PING", "PUBSUB CHANNELS"});
+  pair.expect_same(
+      {"SUBSCRIBE a", "SUBSCRIBE b", "PING", "GET a", "UNSUBSCRIBE c", "UNSUBSCRIBE a", "UNSUBSCRIBE b", "PING"});
 }
 
 TEST(SimulatedReplies, Logins) {
@@ -68,26 +72,30 @@ TEST(SimulatedReplies, Logins) {
   pair.reconnect();
   pair.expect_same({"PING", "NONE", "DEL 1 2 3 4 5 6 7 8 9 10"});
   pair.reconnect();
-  pair.expect_same({"AUTH b", "AUTH app b", "GET key", "SUBSCRIBE a", "ACL SETUSER app resetpass >c", "AUTH app b", "PING", "AUTH a", "ACL DELUSER app", "AUTH app c"});
+  pair.expect_same({"AUTH b", "AUTH app b", "GET key", "SUBSCRIBE a", "ACL SETUSER app resetpass >c", "AUTH app b",
+                    "PING", "AUTH a", "ACL DELUSER app", "AUTH app c"});
 }
 
 TEST(SimulatedReplies, Replication) {
   ServerPair pair;
-  pair.expect_same({"WAIT 1 1", "CONFIG SET min-replicas-to-write 1", writing_script, "DEL key", "GET key", "REPLICAOF 127.0.0.1 1", writing_script, "DEL key", "GET key", "PUBLISH a b", "WAIT 1 1"});
+  pair.expect_same({"WAIT 1 1", "CONFIG SET min-replicas-to-write 1", writing_script, "DEL key", "GET key",
+                    "REPLICAOF 127.0.0.1 1", writing_script, "DEL key", "GET key", "PUBLISH a b", "WAIT 1 1"});
   pair.expect_same_info({"role", "master_host", "master_port", "master_link_status"});
   EXPECT_EQ(pair.simulated("ROLE").elements.at(0).text, pair.real("ROLE").elements.at(0).text);
   pair.expect_same({"REPLICAOF NO ONE", "CONFIG SET min-replicas-to-write 0", writing_script});
 }
 
 TEST(SimulatedReplies, Loading) {
-  ServerPair pair({.config = {"key-load-delay 10000", "loading-process-events-interval-bytes 1024", "rdbcompression no"}});
+  ServerPair pair(
+      {.config = {"key-load-delay 10000", "loading-process-events-interval-bytes 1024", "rdbcompression no"}});
   pair.client.command({"EVAL", "for i = 1, 10000 do redis.call('SET', i, string.rep('x', 1024)) end", "0"});
   pair.server.restart_with_data(RedisServer::Await::answer);
   pair.standalone.redis.set_loading(true);
   pair.reconnect();
   pair.expect_same_info({"loading"});
   for (const char* const line : {"TIME", "ROLE"}) EXPECT_EQ(pair.simulated(line).kind, pair.real(line).kind) << line;
-  pair.expect_same({"PING", "CLIENT SETNAME a", "AUTH a b", "CONFIG GET appendfsync", writing_script, "EVALSHA 0 0", "WAIT 0 1", "SUBSCRIBE a"});
+  pair.expect_same({"PING", "CLIENT SETNAME a", "AUTH a b", "CONFIG GET appendfsync", writing_script, "EVALSHA 0 0",
+                    "WAIT 0 1", "SUBSCRIBE a"});
 }
 
 TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
@@ -101,7 +109,8 @@ TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
     for (ServerPair* const node : {&source, &target}) {
       view.my_id = node == &source ? from.id : to.id;
       node->standalone.redis.set_view(view);
-      for (const char* const line : {"GET {a}1", "GET b", "EVAL return 0", "EVAL return 1 {a}2", "EVAL return 2 {a}1 {a}2", "EVALSHA 0 2 {a}1 {a}3"}) {
+      for (const char* const line : {"GET {a}1", "GET b", "EVAL return 0", "EVAL return 1 {a}2",
+                                     "EVAL return 2 {a}1 {a}2", "EVALSHA 0 2 {a}1 {a}3"}) {
         node->expect_same({"ASKING", line, line, "ASKING", "PING", line});
       }
     }
@@ -136,8 +145,10 @@ TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
 
 TEST(SimulatedReplies, SentinelReportsPrimaryAndFailover) {
   const RedisServer primary;
-  ServerPair pair({.config = {"sentinel monitor mymaster 127.0.0.1 " + std::to_string(primary.port()) + " 2"}, .arguments = {"--sentinel"}});
-  SentinelView view{.my_id = pair.real("SENTINEL MYID").text, .primary = {"127.0.0.1", primary.port(), RawClient(primary.url()).info("run_id")}};
+  ServerPair pair({.config = {"sentinel monitor mymaster 127.0.0.1 " + std::to_string(primary.port()) + " 2"},
+                   .arguments = {"--sentinel"}});
+  SentinelView view{.my_id = pair.real("SENTINEL MYID").text,
+                    .primary = {"127.0.0.1", primary.port(), RawClient(primary.url()).info("run_id")}};
   pair.standalone.redis.set_view(view);
   const std::vector<RawReply> fields = pair.simulated("SENTINEL MASTER mymaster").elements;
   for (std::size_t i = 0; i < fields.size(); i += 2) {
@@ -145,7 +156,9 @@ TEST(SimulatedReplies, SentinelReportsPrimaryAndFailover) {
     const auto agrees = [&] { return to_string(pair.real("SENTINEL MASTER mymaster")).find(field) != field.npos; };
     EXPECT_TRUE(eventually(agrees, Millis(60'000))) << field;
   }
-  pair.expect_same({"SENTINEL MYID", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster", "SENTINEL GET-MASTER-ADDR-BY-NAME other", "SENTINEL MASTER other", "TIME", "PING", "CLIENT SETNAME a", writing_script, "SUBSCRIBE +switch-master"});
+  pair.expect_same({"SENTINEL MYID", "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster",
+                    "SENTINEL GET-MASTER-ADDR-BY-NAME other", "SENTINEL MASTER other", "TIME", "PING",
+                    "CLIENT SETNAME a", writing_script, "SUBSCRIBE +switch-master"});
 
   // This is how another sentinel announces the primary of a later epoch.
   const std::string hello = "127.0.0.1,1," + std::string(40, 'a') + ",1,mymaster,127.0.0.1,2,1";

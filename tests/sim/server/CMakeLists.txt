@@ -1,0 +1,17 @@
+# The state machine alone, which also links beside real sockets.
+add_library(redlease_sim_redis STATIC
+  connection_commands.cpp data_commands.cpp dispatch.cpp redis.cpp script_commands.cpp server_commands.cpp)
+target_compile_options(redlease_sim_redis PRIVATE -O1)
+target_include_directories(redlease_sim_redis PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
+target_include_directories(redlease_sim_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
+target_link_libraries(redlease_sim_redis PUBLIC redlease::under_test fmt::fmt PRIVATE ${LUA_LIBRARIES} OpenSSL::Crypto)
+
+add_library(redlease_sim_server STATIC deployment.cpp node.cpp)
+target_link_libraries(redlease_sim_server PUBLIC redlease_sim_redis redlease_sim_kernel)
+set_target_properties(redlease_sim_redis redlease_sim_server PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+
+if(REDLEASE_TEST_ALL)
+  set(test_properties LABELS long)
+  redlease_test(sim_server_test random_requests_test.cpp replies_test.cpp)
+  target_link_libraries(sim_server_test PRIVATE redlease_sim_redis)
+endif()

@@ -1,0 +1,160 @@
+#include "node.hpp"
+
+#include <fmt/core.h>
+
+#include <deque>
+
+namespace redlease::sim {
+namespace {
+
+constexpr std::chrono::milliseconds stalled_link_retry{20};
+
+// For REPLICAOF. Never destroyed, since nodes may be static.
+std::vector<Node*>& all_nodes() {
+  static auto& nodes = *new std::vector<Node*>;
+  return nodes;
+}
+
+}  // namespace
+
+struct Node::Link {
+  bool streaming{false};                             // the snapshot has been sent
+  std::deque<std::pair<Duration, Changes>> backlog;  // with the time of arrival
+  std::optional<std::uint64_t> acknowledged;
+};
+
+std::string random_id() { return fmt::format("{:040x}", dice().roll()); }
+
+Node::Node(Host& host, std::uint16_t port, std::vector<std::string> lines, std::string unix_path)
+    : config(std::move(lines)), host_(host), port_(port), unix_path_(std::move(unix_path)) {
+  restart(Data::lost);
+  all_nodes().push_back(this);
+}
+
+Node::~Node() {
+  on_up_or_down = nullptr;
+  kill();
+  reset_link(nullptr);
+  for (Node* const replica : replicas_) replica->primary_ = nullptr;
+  std::erase(all_nodes(), this);
+}
+
+std::string Node::address() const { return fmt::format("{}:{}", host_.ip, port_); }
+
+void Node::kill(Host::Peers peers) {
+  if (!redis_) return;
+  disk_ = redis_->snapshot();
+  host_.kill(peers);
+  redis_.reset();
+  sockets_.clear();
+  notify_up_or_down();
+}
+
+void Node::restart(Data data, Duration loading) {
+  kill();
+  const OnAccept accept = [this](const std::shared_ptr<Socket>& socket) { on_accept(socket); };
+  listen(host_, port_, accept);
+  if (!unix_path_.empty()) listen(host_, unix_path_, accept);
+  redis_.emplace(static_cast<Environment&>(*this), random_id(), config);
+  redis_->observe([this](auto... arguments) {
+    if (observer) observer(arguments...);
+  });
+  if (data == Data::kept) redis_->apply(disk_);
+  redis_->set_loading(loading_ = loading > Duration(0));
+  if (loading_) host_.after(loading, [this] { redis_->set_loading(loading_ = false); });
+  if (primary_ != nullptr) follow(primary_);
+  notify_up_or_down();
+}
+
+void Node::notify_up_or_down() {
+  reset_link(primary_);
+  for (Node* const replica : std::vector(replicas_)) replica->reset_link(this);
+  if (on_up_or_down) on_up_or_down();
+}
+
+void Node::on_accept(const std::shared_ptr<Socket>& socket) {
+  const ClientId id = ++last_client_;
+  sockets_[id] = socket;
+  socket->on_bytes = [this, id](std::string_view bytes) { redis_->on_bytes(id, bytes); };
+  socket->on_close = [this, id] { redis_->on_disconnect(id); };
+  redis_->on_connect(id, socket->peer_address());
+}
+
+std::chrono::microseconds Node::wall_time() { return std::chrono::floor<std::chrono::microseconds>(host_.wall_time()); }
+void Node::send(ClientId id, std::string_view bytes) { sockets_.at(id)->send(bytes); }
+void Node::close(ClientId id) { sockets_.extract(id).mapped()->close(); }
+void Node::set_timer(std::chrono::milliseconds delay, std::function<void()> action) {
+  host_.after(delay, std::move(action));
+}
+
+void Node::follow(Node* primary) {
+  if (redis_ && primary == nullptr) redis_->command({"REPLICAOF", "NO", "ONE"});
+  if (redis_ && primary != nullptr) redis_->command({"REPLICAOF", primary->host_.ip, std::to_string(primary->port_)});
+  reset_link(primary);  // this one, even if another node has its address
+}
+
+void Node::on_replicaof(const std::optional<Peer>& primary) {
+  for (Node* const node : all_nodes()) {
+    if (primary && node->host_.ip == primary->ip && node->port_ == primary->port) return reset_link(node);
+  }
+  reset_link(nullptr);
+}
+
+bool Node::is_synced() const { return link_ && link_->streaming && link_->backlog.empty(); }
+
+// What was on its way is lost.
+void Node::reset_link(Node* primary) {
+  link_.reset();
+  for (Node* const node : {this, primary_}) {
+    if (node != nullptr && node->is_up()) node->host_.after({}, [node] { node->update_replication_state(); });
+  }
+  if (primary_ != nullptr) std::erase(primary_->replicas_, this);
+  primary_ = primary;
+  if (primary == nullptr) return;
+  primary->replicas_.push_back(this);
+  if (!is_up() || !primary->is_up()) return;
+  link_ = std::make_shared<Link>();
+  replicate_after({});
+}
+
+void Node::propagate(Changes changes) {
+  for (Node* const replica : replicas_) {
+    if (!replica->link_ || !replica->link_->streaming) continue;
+    if (replica->link_->backlog.empty()) replica->replicate_after(replica->replication_lag);
+    replica->link_->backlog.emplace_back(now() + replica->replication_lag, changes);
+  }
+}
+
+void Node::replicate_after(Duration delay) {
+  after(delay, [this, link = std::weak_ptr(link_)] {
+    if (!link.expired()) replicate();
+  });
+}
+
+void Node::replicate() {
+  if (!is_serving() || !primary_->is_serving() || is_blocked(host_, primary_->host_) ||
+      is_blocked(primary_->host_, host_)) {
+    return replicate_after(stalled_link_retry);
+  }
+  auto& backlog = link_->backlog;
+  if (!std::exchange(link_->streaming, true))
+    backlog.emplace_back(now() + replication_lag, primary_->redis_->snapshot());
+  for (; !backlog.empty() && backlog.front().first <= now(); backlog.pop_front()) {
+    redis_->apply(backlog.front().second);
+    redis_->set_link_up(true);
+    link_->acknowledged = backlog.front().second.offset;
+  }
+  if (!backlog.empty()) replicate_after(backlog.front().first - now());
+  primary_->update_replication_state();
+}
+
+void Node::update_replication_state() {
+  std::vector<std::uint64_t> offsets;
+  for (const Node* const replica : replicas_) {
+    if (replica->link_ && replica->link_->acknowledged) offsets.push_back(*replica->link_->acknowledged);
+  }
+  redis_->set_link_up(link_ && link_->acknowledged);
+  redis_->set_replica_offsets(std::move(offsets));
+}
+
+}  // namespace redlease::sim
