@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 #include <thread>
-#include <vector>
+#include <deque>
 
 #include "support/dice.hpp"
 
@@ -76,11 +76,11 @@ class Host {
 
  private:
   explicit Host(std::string address);
-  void run_or_defer(int pid, std::function<void()>);
+  void run_deferred();
 
   int pid_;
   bool paused_{false};
-  std::vector<std::function<void()>> deferred_;
+  std::deque<std::function<void()>> deferred_;
   double rate_{1};
   Duration rate_since_{0}, monotonic_base_{std::chrono::hours(1'000)};
   Duration wall_offset_{std::chrono::seconds(1'800'000'000) - monotonic_base_};

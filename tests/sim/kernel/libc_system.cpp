@@ -1,0 +1,97 @@
+// libc's clocks, sleeps, random numbers and names.
+#include <netdb.h>
+#include <sched.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <random>
+
+#include "libc.hpp"
+#include "network.hpp"
+
+namespace redlease::sim::kernel {
+namespace {
+
+constexpr long nanos_per_second = 1'000'000'000;
+constexpr time_t max_seconds = 4'000'000'000;  // more could overflow
+
+Duration to_duration(const timespec& time) { return Duration(time.tv_sec * nanos_per_second + time.tv_nsec); }
+
+Duration read_clock(clockid_t clock) {
+  if (clock == CLOCK_PROCESS_CPUTIME_ID || clock == CLOCK_THREAD_CPUTIME_ID) return scheduler->cpu_time;
+  const bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
+  return is_wall ? Host::current().wall_time() : Host::current().monotonic_time();
+}
+
+}  // namespace
+
+Duration deadline_after(const timespec* timeout) noexcept {
+  if (timeout == nullptr || timeout->tv_sec > max_seconds) return never;
+  return Host::current().true_time(Host::current().monotonic_time() + to_duration(*timeout));
+}
+
+Duration deadline_at(clockid_t clock, const timespec* time) noexcept {
+  if (time == nullptr || time->tv_sec > max_seconds) return never;
+  if (time->tv_sec < 0) return now();
+  return Host::current().true_time(to_duration(*time) - read_clock(clock) + Host::current().monotonic_time());
+}
+
+extern "C" {
+
+int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  if (scheduler == nullptr) return REDLEASE_REAL(clock_gettime)(clock, time);
+  scheduler->step();
+  const auto nanos = read_clock(clock).count();
+  *time = {nanos / nanos_per_second, nanos % nanos_per_second};
+  return 0;
+}
+
+int nanosleep(const timespec* duration, timespec* remaining) {
+  if (scheduler == nullptr) return REDLEASE_REAL(nanosleep)(duration, remaining);
+  scheduler->sleep_until(deadline_after(duration));
+  return 0;
+}
+
+int usleep(useconds_t micros) {
+  std::this_thread::sleep_for(std::chrono::microseconds(micros));
+  return 0;
+}
+
+int sched_yield() noexcept { return usleep(10); }
+
+int getentropy(void* buffer, std::size_t size) {
+  if (scheduler == nullptr) return REDLEASE_REAL(getentropy)(buffer, size);
+  for (char& byte : std::span(static_cast<char*>(buffer), size)) byte = static_cast<char>(dice().roll());
+  return 0;
+}
+
+pid_t getpid() noexcept { return scheduler == nullptr ? REDLEASE_REAL(getpid)() : Host::current().pid(); }
+
+int gethostname(char* name, std::size_t size) noexcept {
+  if (scheduler == nullptr) return REDLEASE_REAL(gethostname)(name, size);
+  std::snprintf(name, size, "host-%s", Host::current().ip.c_str());
+  return 0;
+}
+
+int getaddrinfo(const char* name, const char* service, const addrinfo* hints, addrinfo** found) {
+  const auto real_lookup = REDLEASE_REAL(getaddrinfo);
+  if (scheduler == nullptr) return real_lookup(name, service, hints, found);
+  addrinfo numeric = hints != nullptr ? *hints : addrinfo{};
+  const bool only_numeric = (numeric.ai_flags & AI_NUMERICHOST) != 0;
+  numeric.ai_flags = AI_NUMERICHOST;
+  if (const int code = real_lookup(name, service, &numeric, found); code == 0 || only_numeric) return code;
+  const DnsRecord record = dns(name);
+  scheduler->sleep_until(now() + record.delay);
+  if (record.fails) return EAI_AGAIN;
+  return record.ip.empty() ? EAI_NONAME : real_lookup(record.ip.c_str(), service, &numeric, found);
+}
+
+}  // extern "C"
+}  // namespace redlease::sim::kernel
+
+// libstdc++ would ask the processor.
+std::random_device::result_type std::random_device::_M_getval() {
+  result_type value = 0;
+  (void)!::getentropy(&value, sizeof value);
+  return value;
+}
