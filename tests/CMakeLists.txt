@@ -63,14 +63,45 @@ function(find_timing_suites out)
 endfunction()
 
 # redlease_test(name source...): one GoogleTest program.
+# redlease_test(name VIRTUAL_TIME source... [REAL_TIME pattern...]): it runs on the simulated kernel, where RedisServer is
+# simulated too (see sim/). The tests that match a pattern run in real time instead, in name_real, which links the same objects.
 function(redlease_test name)
-  add_executable(${name} ${ARGN})
-  target_precompile_headers(${name} REUSE_FROM redlease_test_main)
-  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
-  target_link_libraries(${name} PRIVATE
-    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto
-    GTest::gtest redlease_test_main)
-  find_timing_suites(timing ${ARGN})
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "VIRTUAL_TIME;REAL_TIME")
+  if(NOT arg_VIRTUAL_TIME)
+    add_executable(${name} ${ARGN})
+    compile_as_test(${name})
+    find_timing_suites(timing ${ARGN})
+    register_tests(${name} "${timing}")
+    return()
+  endif()
+  add_library(${name}_objects OBJECT EXCLUDE_FROM_ALL ${arg_VIRTUAL_TIME})
+  compile_as_test(${name}_objects)
+  list(JOIN arg_REAL_TIME ":" real)
+  if(TARGET redlease_virtual_time)
+    link_tests(${name} "*-${real}" ${name}_objects redlease_virtual_time)
+  endif()
+  if(real)
+    link_tests(${name}_real "${real}" ${name}_objects)
+  endif()
+endfunction()
+
+function(compile_as_test target)
+  target_precompile_headers(${target} REUSE_FROM redlease_test_main)
+  target_link_libraries(${target} PUBLIC
+    redlease_test_support redlease::under_test fmt::fmt hiredis::hiredis OpenSSL::SSL OpenSSL::Crypto GTest::gtest)
+endfunction()
+
+# link_tests(name filter library...): a program that runs the tests which match the filter, unless it is given another.
+function(link_tests name filter)
+  set(source ${CMAKE_CURRENT_BINARY_DIR}/${name}_filter.cpp)
+  file(CONFIGURE OUTPUT ${source} CONTENT "const char* default_test_filter() { return \"${filter}\"; }\n")
+  add_executable(${name} ${source})
+  target_link_libraries(${name} PRIVATE ${ARGN})
+  register_tests(${name} "")
+endfunction()
+
+function(register_tests name timing)
+  target_link_libraries(${name} PRIVATE redlease_test_main)
   # A sanitizer's report counts also if it comes from a forked child, whose exit status the test may not see.
   set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer" ${test_properties})
   if(test_in_one_process)  # for tests that share something which takes long to start
@@ -87,9 +118,12 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease safety process deployment fuzz CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
+add_subdirectory(sim)  # the other folders link its libraries
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
-  add_subdirectory(${folder})
+  if(NOT folder STREQUAL "sim")
+    add_subdirectory(${folder})
+  endif()
 endforeach()
 if(REDLEASE_TEST_ASAN)
   include(asan.cmake)

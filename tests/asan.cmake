@@ -17,5 +17,9 @@ target_link_options(redlease_asan INTERFACE
   -fsanitize=address LINKER:--whole-archive $<TARGET_FILE:redlease_asan> LINKER:--no-whole-archive)
 
 foreach(program IN LISTS asan_programs)
-  target_link_libraries(${program} PRIVATE redlease_asan)
+  foreach(target ${program} ${program}_real)
+    if(TARGET ${target})
+      target_link_libraries(${target} PRIVATE redlease_asan)
+    endif()
+  endforeach()
 endforeach()

@@ -19,8 +19,12 @@ struct FailureKinds : testing::EmptyTestEventListener {
 
 }  // namespace
 
+// tests/CMakeLists.txt replaces it in programs that run only some of the tests that they contain.
+[[gnu::weak]] const char* default_test_filter() { return "*"; }
+
 int main(int argc, char** argv) {
   testing::InitGoogleTest(&argc, argv);
+  if (testing::GTEST_FLAG(filter) == "*") testing::GTEST_FLAG(filter) = default_test_filter();
   auto* const failures = new FailureKinds;
   testing::UnitTest::GetInstance()->listeners().Append(failures);  // takes ownership
   const int status = RUN_ALL_TESTS();

@@ -1,10 +1,10 @@
 #pragma once
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <string>
 #include <thread>
-#include <deque>
 
 #include "support/dice.hpp"
 

@@ -7,10 +7,10 @@
 #include "scheduler.hpp"
 
 /// The function of libc that this program's function of the same name hides.
-#define REDLEASE_REAL(name) \
-  [] { \
+#define REDLEASE_REAL(name)                              \
+  [] {                                                   \
     static void* const real = ::dlsym(RTLD_NEXT, #name); \
-    return reinterpret_cast<decltype(&::name)>(real); \
+    return reinterpret_cast<decltype(&::name)>(real);    \
   }()
 
 namespace redlease::sim::kernel {

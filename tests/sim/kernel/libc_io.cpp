@@ -99,7 +99,8 @@ Channel poll_one(pollfd& entry) {
     return &real_descriptors;
   }
   const File* const file = file_of(entry.fd).get();
-  entry.revents = static_cast<short>(file != nullptr ? file->poll_events() & (entry.events | POLLERR | POLLHUP) : POLLNVAL);
+  entry.revents =
+      static_cast<short>(file != nullptr ? file->poll_events() & (entry.events | POLLERR | POLLHUP) : POLLNVAL);
   return file != nullptr ? file->channel() : nullptr;
 }
 
@@ -258,7 +259,9 @@ int poll(pollfd* entries, nfds_t count, int millis) {
 // What _FORTIFY_SOURCE makes of these calls.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
 ssize_t __read_chk(int fd, void* buffer, std::size_t size, std::size_t) { return ::read(fd, buffer, size); }
-ssize_t __recv_chk(int fd, void* buffer, std::size_t size, std::size_t, int flags) { return ::recv(fd, buffer, size, flags); }
+ssize_t __recv_chk(int fd, void* buffer, std::size_t size, std::size_t, int flags) {
+  return ::recv(fd, buffer, size, flags);
+}
 int __poll_chk(pollfd* entries, nfds_t count, int millis, std::size_t) { return ::poll(entries, count, millis); }
 int __ppoll_chk(pollfd* entries, nfds_t count, const timespec* timeout, const sigset_t* signals, std::size_t) {
   return ::ppoll(entries, count, timeout, signals);

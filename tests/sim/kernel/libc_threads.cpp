@@ -65,7 +65,8 @@ int futex(const int* word, int operation, int expected, const timespec* time) {
   return scheduler->wait("futex", word, deadline) ? 0 : -ETIMEDOUT;
 }
 
-// For initialisation that happens once. The first byte of the guard says that it is done, the second that it is running.
+// For initialisation that happens once. The first byte of the guard says that it is done, the second that it is
+// running.
 bool begin_once(void* guard) {
   char* const flags = static_cast<char*>(guard);
   while (flags[1] != 0) scheduler->wait("the initialisation of a static", guard);
@@ -93,7 +94,8 @@ int pthread_create(pthread_t* id, const pthread_attr_t*, void* (*body)(void*), v
 int pthread_join(pthread_t id, void**) {
   const Thread& thread = scheduler->thread(id);
   if (&thread == &scheduler->current()) return EDEADLK;
-  while (thread.fiber && !thread.is_killed()) scheduler->wait("pthread_join", std::array<Channel, 2>{&thread, thread.host});
+  while (thread.fiber && !thread.is_killed())
+    scheduler->wait("pthread_join", std::array<Channel, 2>{&thread, thread.host});
   return 0;
 }
 
@@ -142,7 +144,9 @@ int pthread_mutex_unlock(pthread_mutex_t* mutex) noexcept {
   return 0;
 }
 
-int pthread_cond_wait(pthread_cond_t* condition, pthread_mutex_t* mutex) { return wait_for_condition(condition, mutex, never); }
+int pthread_cond_wait(pthread_cond_t* condition, pthread_mutex_t* mutex) {
+  return wait_for_condition(condition, mutex, never);
+}
 int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex, const timespec* time) {
   return wait_for_condition(condition, mutex, deadline_at(CLOCK_REALTIME, time));
 }
@@ -169,7 +173,9 @@ int sem_trywait(sem_t* semaphore) noexcept {
   return 0;
 }
 int sem_wait(sem_t* semaphore) { return wait_for_semaphore(semaphore, never); }
-int sem_timedwait(sem_t* semaphore, const timespec* time) { return wait_for_semaphore(semaphore, deadline_at(CLOCK_REALTIME, time)); }
+int sem_timedwait(sem_t* semaphore, const timespec* time) {
+  return wait_for_semaphore(semaphore, deadline_at(CLOCK_REALTIME, time));
+}
 
 // libstdc++ calls it for futures, latches and atomic waits. As libc's, it reads six arguments, however many there are.
 [[gnu::no_sanitize_address]] long syscall(long number, ...) noexcept {
@@ -182,7 +188,8 @@ int sem_timedwait(sem_t* semaphore, const timespec* time) { return wait_for_sema
     return REDLEASE_REAL(syscall)(number, words[0], words[1], words[2], words[3], words[4], words[5]);
   }
   const auto to_int = [](void* word) { return static_cast<int>(reinterpret_cast<std::intptr_t>(word)); };
-  return with_errno(futex(static_cast<int*>(words[0]), to_int(words[1]), to_int(words[2]), static_cast<timespec*>(words[3])));
+  return with_errno(
+      futex(static_cast<int*>(words[0]), to_int(words[1]), to_int(words[2]), static_cast<timespec*>(words[3])));
 }
 
 int pthread_once(pthread_once_t* guard, void (*initialise)()) {

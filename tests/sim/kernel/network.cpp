@@ -27,7 +27,9 @@ Network& network() {
   return *instance;
 }
 
-std::uint16_t ephemeral_port(std::uint64_t socket_id) { return static_cast<std::uint16_t>(32'768 + socket_id % 28'000); }
+std::uint16_t ephemeral_port(std::uint64_t socket_id) {
+  return static_cast<std::uint16_t>(32'768 + socket_id % 28'000);
+}
 
 const Host* host_at(const kernel::Address& address) {
   if (address.is_unix || kernel::is_loopback(address.name)) return kernel::hosts().front();
@@ -129,7 +131,8 @@ void StreamSocket::send_syn(int attempt) {
   const StreamSocket* const listener = bound_to(remote_);
   peer_host_ = listener != nullptr ? &listener->host_ : host_at(remote_);
   if (peer_host_ == nullptr || is_blocked(host_, *peer_host_) || is_blocked(*peer_host_, host_)) {
-    return after(std::chrono::seconds(1 << attempt), [self = shared_from_this(), attempt] { self->send_syn(attempt + 1); });
+    return after(std::chrono::seconds(1 << attempt),
+                 [self = shared_from_this(), attempt] { self->send_syn(attempt + 1); });
   }
   const Duration delay = latency();
   if (delay == Duration::zero()) return on_syn_arrived();

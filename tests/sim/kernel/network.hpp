@@ -1,7 +1,7 @@
 #pragma once
 #include <memory>
-#include <vector>
 #include <string_view>
+#include <vector>
 
 #include "kernel.hpp"
 

@@ -122,7 +122,8 @@ Thread& Scheduler::pick_next() {
 }
 
 void Scheduler::report_stuck(const char* why) {
-  std::string report = fmt::format("simulation with seed {}, after {} ms: {}\n", options_.seed, now.count() / 1'000'000, why);
+  std::string report =
+      fmt::format("simulation with seed {}, after {} ms: {}\n", options_.seed, now.count() / 1'000'000, why);
   for (const Thread& one : threads_) {
     if (!one.fiber || one.is_killed()) continue;
     report += fmt::format("  thread {} ({}) at {} is in {}\n", one.id, one.name, one.host->ip,
@@ -143,6 +144,8 @@ void start(KernelOptions options) {
 
 Duration now() noexcept { return kernel::scheduler->now; }
 Dice& dice() noexcept { return kernel::scheduler->dice; }
-void after(Duration delay, std::function<void()> callback) { kernel::scheduler->at(now() + delay, std::move(callback)); }
+void after(Duration delay, std::function<void()> callback) {
+  kernel::scheduler->at(now() + delay, std::move(callback));
+}
 
 }  // namespace redlease::sim

@@ -2,9 +2,9 @@
 #include <deque>
 #include <map>
 #include <memory>
-#include <vector>
 #include <optional>
 #include <span>
+#include <vector>
 
 #include "fiber.hpp"
 #include "kernel.hpp"

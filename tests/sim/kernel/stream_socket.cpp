@@ -67,7 +67,8 @@ long StreamSocket::read(std::span<char> buffer, bool peek) {
     if (read_closed_) return 0;
     return is_connected() || state_ == State::connecting ? -EAGAIN : -take_error();
   }
-  const std::size_t size = received_.copy(buffer.data(), transfer_size(host_, std::min(buffer.size(), received_.size())));
+  const std::size_t size =
+      received_.copy(buffer.data(), transfer_size(host_, std::min(buffer.size(), received_.size())));
   if (!peek) take_received(size);
   return static_cast<long>(size);
 }
