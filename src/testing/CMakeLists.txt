@@ -10,6 +10,8 @@ add_library(redlease_testing STATIC
   server_launch.cpp
   sockets.cpp
   temp_dir.cpp)
+# An object file of its own, so that tests in virtual time can link another RedisServer.
+set_source_files_properties(redis_server.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 add_library(redlease::testing ALIAS redlease_testing)
 target_sources(redlease_testing PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}/include FILES
   ${PROJECT_SOURCE_DIR}/include/redlease/testing/fault_proxy.hpp

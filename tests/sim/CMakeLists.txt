@@ -11,4 +11,5 @@ if(NOT REDLEASE_HAS_GNU_RUNTIME OR NOT LUA51_FOUND)
 endif()
 
 add_subdirectory(kernel EXCLUDE_FROM_ALL)
+add_subdirectory(server)
 add_subdirectory(virtual_time)

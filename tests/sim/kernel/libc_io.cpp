@@ -144,9 +144,9 @@ int bind(int fd, const sockaddr* address, socklen_t) noexcept {
   return on_socket(fd, [&](StreamSocket& self) { return self.bind(to_address(address)); });
 }
 
-int listen(int fd, int) noexcept {
-  return on_socket(fd, [](StreamSocket& self) {
-    self.listen();
+int listen(int fd, int max_backlog) noexcept {
+  return on_socket(fd, [&](StreamSocket& self) {
+    self.listen(max_backlog);
     return 0;
   });
 }

@@ -42,7 +42,7 @@ const Host* host_at(const kernel::Address& address) {
 std::shared_ptr<Socket> listen_on(Host& host, const kernel::Address& address, OnAccept on_accept) {
   auto listener = kernel::StreamSocket::open(host);
   if (listener->bind(address) != 0) throw std::runtime_error(fmt::format("{} is in use", listener->address()));
-  listener->listen(std::move(on_accept));
+  listener->listen(SOMAXCONN, std::move(on_accept));
   return listener;
 }
 
@@ -103,7 +103,8 @@ int StreamSocket::bind(const Address& address) {
   return bound_ ? 0 : -EADDRINUSE;
 }
 
-void StreamSocket::listen(OnAccept on_accept) {
+void StreamSocket::listen(int max_backlog, OnAccept on_accept) {
+  max_backlog_ = max_backlog;
   state_ = State::listening;
   uses_callbacks_ = on_accept != nullptr;
   on_accept_ = std::move(on_accept);
@@ -130,7 +131,9 @@ void StreamSocket::send_syn(int attempt) {
   if (attempt == max_attempts) return fail(ETIMEDOUT);
   const StreamSocket* const listener = bound_to(remote_);
   peer_host_ = listener != nullptr ? &listener->host_ : host_at(remote_);
-  if (peer_host_ == nullptr || is_blocked(host_, *peer_host_) || is_blocked(*peer_host_, host_)) {
+  const bool full = listener != nullptr && std::ssize(listener->backlog_) > listener->max_backlog_;
+  if (full && remote_.is_unix) return fail(EAGAIN);
+  if (full || peer_host_ == nullptr || is_blocked(host_, *peer_host_) || is_blocked(*peer_host_, host_)) {
     return after(std::chrono::seconds(1 << attempt),
                  [self = shared_from_this(), attempt] { self->send_syn(attempt + 1); });
   }

@@ -37,7 +37,7 @@ class StreamSocket final : public Socket, public std::enable_shared_from_this<St
   const Address& remote() const { return remote_; }
   bool is_connected() const { return state_ == State::connected; }
   int bind(const Address&);
-  void listen(OnAccept = {});
+  void listen(int max_backlog, OnAccept = {});
   std::shared_ptr<StreamSocket> accept();  ///< null if nobody waits
   void connect(const Address&);            ///< the outcome is in poll_events() and take_error()
   long write(std::string_view);
@@ -80,6 +80,7 @@ class StreamSocket final : public Socket, public std::enable_shared_from_this<St
   Address local_, remote_;
   bool bound_{false};
   std::deque<std::shared_ptr<StreamSocket>> backlog_;
+  int max_backlog_{0};
   OnAccept on_accept_;
   bool uses_callbacks_{false}, callbacks_due_{false};
 

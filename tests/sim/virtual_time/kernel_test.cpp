@@ -7,7 +7,6 @@
 #include <latch>
 #include <mutex>
 #include <redlease/redlease.hpp>
-#include <redlease/store/memory_store.hpp>
 #include <redlease/testing/fault_proxy.hpp>
 #include <redlease/testing/redis_server.hpp>
 
@@ -24,11 +23,12 @@ using std::this_thread::sleep_for;
 
 // Run by the next test, in new processes: there the addresses of objects differ too.
 TEST(SimKernel, DISABLED_PrintsHistory) {
-  const auto store = std::make_shared<MemoryStore>();
+  const RedisServer server;
+  const FaultProxy proxy(server.url());
   std::vector<std::jthread> workers;
   for (int worker = 0; worker < 4; ++worker) {
     workers.emplace_back([&, worker] {
-      Client client(store);
+      Client client(proxy.url());
       for (int round = 0; round < 5; ++round) {
         const LeaseGuard guard(client, "key", {.ttl = 1s, .wait = forever});
         fmt::print("grant {} {} {}\n", worker, sim::now().count(), guard.token().str());
