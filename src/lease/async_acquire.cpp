@@ -84,8 +84,8 @@ class AcquireOperation final : public Dispatcher::Operation {
         on_cancel_(cancelled, [this] { stop_.request_stop(); }),
         on_close_(core->dispatcher.get().closed(), [this] { close(); }),
         on_abort_(aborted, [this] {
-          close();
           complete_unknown("its AsyncClient or AsioClient was destroyed");
+          close();
         }) {}
 
   Task<void> run(Dispatcher& dispatcher) override {

@@ -68,8 +68,9 @@ concept MayBeMiscompiled =
 /// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
-/// async_release as unknown; an async_run goes on. Destroying the execution context or the Client cancels all of them.
-/// A grant that a stopped context has not taken within one ttl is released.
+/// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
+/// Destroying the execution context or the Client cancels all of them. A grant that a stopped context has not taken
+/// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
 class AsioClient {
  public:
   using executor_type = asio_detail::net::any_io_executor;  ///< as Asio asks of an I/O object

@@ -100,20 +100,20 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
     std::unique_lock lock(mutex_);
     if (!work_) return;
     Handler handler = *std::move(handler_);
-    const Work<net::any_io_executor> io_work = *std::move(io_work_);  // the handler may start the next operation
-    detach();
+    handler_.reset();
+    work_.reset();
     lock.unlock();
+    // The work on the I/O executor ends after the handler, which may start the next operation, or with its context.
+    struct Finally {
+      ~Finally() { pending.detach(); }
+      PendingHandler& pending;
+    } const finally{*this};
     std::move(handler)(Results(std::move(results))...);
   }
 
   void abandon() noexcept override {
     stop.request_stop();
-    std::unique_lock lock(mutex_);
-    if (!work_) return;
-    [[maybe_unused]] const Handler handler =
-        *std::move(handler_);  // it may own the client, whose destructor waits for post()
     detach();
-    lock.unlock();
   }
 
  private:
@@ -121,12 +121,16 @@ class PendingHandler final : public Pending, public detail::Receiver<Results...>
   using Work = net::executor_work_guard<Executor>;
 
   void detach() noexcept {
+    std::unique_lock lock(mutex_);
+    if (!io_work_) return;
+    [[maybe_unused]] const std::optional<Handler> handler = std::move(handler_);
     handler_.reset();
     work_.reset();
     io_work_.reset();
     for (Service* const service : services_) {
       if (service != nullptr) service->remove(shared_from_this());
     }
+    lock.unlock();  // the handler may own the client, whose destructor waits for post()
   }
 
   std::mutex mutex_;

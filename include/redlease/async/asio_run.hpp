@@ -7,6 +7,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "redlease/async.hpp"
 
@@ -33,7 +34,7 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
   Run(const detail::AsyncScope& scope, const net::any_io_executor& executor, Work work)
       : scope_(scope), strand_(net::make_strand(executor)), work_(std::move(work)) {}
   ~Run() {
-    if (interrupt_) interrupt_->abandon();
+    end_work();
     if (caller_) caller_->abandon();
   }
 
@@ -44,6 +45,8 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
       caller_ = pending;
       receiver_ = pending;
     });
+    // At a shutdown the destructor abandons the caller, after the work, which may refer to the caller's variables.
+    service_of(strand_)->remove(caller_);
     auto next = [self = this->shared_from_this()](AsyncResult result) { self->on_acquire(std::move(result)); };
     launch<AsyncResult>(std::move(next), strand_, [&](const auto& pending) {
       scope_.acquire(std::move(request), pending->stop, caller_->stop.get_token(), {pending, pending});
@@ -57,7 +60,9 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
       return complete();
     }
     guard_ = std::move(result).guard();
-    watch_stop_tokens();
+    cancel_work_on(guard_->stop_token());
+    cancel_work_on(caller_->stop.get_token());
+    cancel_work_on(scope_.client_closed());
     auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {
       self->error_ = std::move(error);
       self->value_ = std::make_shared<std::tuple<Value...>>(std::move(value)...);
@@ -68,21 +73,24 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
         net::bind_cancellation_slot(cancellation_.slot(), std::move(next)));
   }
 
-  void watch_stop_tokens() {
+  // Once for each token: work that cleans up after a cancellation must still learn of a loss.
+  void cancel_work_on(const std::stop_token& token) {
     auto cancel_work = [weak = this->weak_from_this()] {
       if (const auto self = weak.lock()) self->cancellation_.emit(net::cancellation_type::terminal);
     };
-    launch<>(std::move(cancel_work), strand_, [this](const auto& pending) {
-      interrupt_ = pending;
-      for (const std::stop_token& token : {guard_->stop_token(), caller_->stop.get_token(), scope_.client_closed()}) {
-        watchers_.emplace_back(token, [pending] { pending->post([pending] { pending->complete(); }); });
-      }
+    launch<>(std::move(cancel_work), strand_, [&](const auto& pending) {
+      interrupts_.push_back(pending);
+      watchers_.emplace_back(token, [pending] { pending->post([pending] { pending->complete(); }); });
     });
   }
 
-  void release() {
-    interrupt_->abandon();
+  void end_work() noexcept {
+    for (const auto& interrupt : std::exchange(interrupts_, {})) interrupt->abandon();
     work_.reset();  // what it has captured may still use the resource
+  }
+
+  void release() {
+    end_work();
     try {
       guard_->ensure_held();
       if (guard_->stop_token().stop_requested()) report_loss("was about to end, so the work was cancelled");
@@ -128,7 +136,8 @@ class Run : public std::enable_shared_from_this<Run<Work, Value...>> {
   const detail::AsyncScope scope_;
   const net::any_io_executor strand_;
   std::string name_;
-  std::shared_ptr<Pending> caller_, interrupt_;
+  std::shared_ptr<Pending> caller_;
+  std::vector<std::shared_ptr<Pending>> interrupts_;
   std::shared_ptr<detail::Receiver<std::exception_ptr, Value...>> receiver_;
   std::optional<AsyncGuard> guard_;
   std::optional<Work> work_;

@@ -66,7 +66,8 @@ class [[nodiscard]] Awaitable {
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<> coroutine) {
     state_->coroutine = coroutine;
-    Start start = std::move(start_);  // another thread of the loop may resume the coroutine before it returns
+    Start start = *std::move(start_);  // another thread of the loop may resume the coroutine before it returns
+    start_.reset();                    // its copy of the AsyncClient would keep the last one from cancelling
     start(state_, state_->stop);
   }
   Result await_resume() { return *std::move(state_->result); }
@@ -84,7 +85,7 @@ class [[nodiscard]] Awaitable {
     std::stop_source stop;
   };
 
-  Start start_;
+  std::optional<Start> start_;
   std::shared_ptr<State> state_{std::make_shared<State>()};
 };
 
