@@ -389,15 +389,15 @@ mutant 'a queued renewal is not sent once its lease is lost' service/renewer_ste
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.cpp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
-  late_reply_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
+  lease_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
 mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.cpp 's/if (answered >= deadline) {/if (false) {/' \
-  late_reply_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
+  lease_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
 mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.cpp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
-  late_reply_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
+  lease_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
 mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.cpp \
   's/const bool late_comers = .*/const bool late_comers = false;/' \
-  late_reply_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
+  lease_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
 
 # --- Fork ---
 mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \

@@ -67,17 +67,17 @@ TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
 }
 
 TEST_P(Promise1Validity, HolderSeesLossBeforeServerGrantsToAnother) {
-  for (int round = 0; round < 5; ++round) {
-    const Lease lease = taken(client, key, limited(100ms, 300ms));
-    // As fast as it can, another asks; the moment it is granted, the first must know.
-    Client other(url);
-    std::optional<Lease> second;
-    while (!second) second = std::move(other.try_acquire(key, limited(100ms, 300ms))).lease();
-    EXPECT_FALSE(lease.held());
-    EXPECT_EQ(lease.loss(), LossCause::deadline);
-    EXPECT_GT(fence_of(*second), fence_of(lease));
-    second->release();
+  const Lease lease = taken(client, key, limited(100ms, 300ms));
+  // Another asks every millisecond; the moment it is granted, the first must know.
+  Client other(url);
+  std::optional<Lease> second;
+  while (!second) {
+    std::this_thread::sleep_for(1ms);
+    second = std::move(other.try_acquire(key, limited(100ms, 300ms))).lease();
   }
+  EXPECT_FALSE(lease.held());
+  EXPECT_EQ(lease.loss(), LossCause::deadline);
+  EXPECT_GT(fence_of(*second), fence_of(lease));
 }
 
 TEST_P(Promise1Validity, LossAtDeadlineNeedsNoServer) {

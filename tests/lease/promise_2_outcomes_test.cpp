@@ -46,7 +46,7 @@ TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
 }
 
 TEST_P(Promise2Outcomes, ARefusalIsUnavailableAndNothingIsOnTheServer) {
-  truth.command({"LPUSH", key, "no lease"});
+  truth.command({"HSET", key, "field", "no lease"});
   const Error error = error_of(client.try_acquire(key));
   EXPECT_EQ(error.code, Errc::not_a_lease);
   expect_for_people(error, key, place_of(url));

@@ -19,19 +19,15 @@ class Promise6UnknownOutcomes : public OverBothWays {
 INSTANTIATE_TEST_SUITE_P(Over, Promise6UnknownOutcomes, both_ways, name_of);
 
 TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan) {
-  const Millis took = best_of_three(350ms, [&] {
-    EXPECT_TRUE(reachable(client));
-    Stopped stopped(server);
-    const Stopwatch watch;
-    std::optional<Claim> claim = claim_of(client.try_acquire(key, limited(300ms)));
-    const Millis elapsed = watch.elapsed_ms();
-    EXPECT_GE(elapsed, 299ms);
-    claim.reset();
-    stopped.go_on();
-    expect_gone_within_a_second(key);
-    return elapsed;
-  });
-  EXPECT_IN_TIME(took, 350ms);
+  EXPECT_TRUE(reachable(client));
+  Stopped stopped(server);
+  const Stopwatch watch;
+  std::optional<Claim> claim = claim_of(client.try_acquire(key, limited(300ms)));
+  EXPECT_IN_TIME(watch.elapsed_ms(), 350ms);
+  EXPECT_GE(watch.elapsed_ms(), 299ms);
+  claim.reset();
+  stopped.go_on();
+  expect_gone_within_a_second(key);
   // By token: whoever comes next is left alone by whatever is still on its way.
   const Lease next = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
   std::this_thread::sleep_for(500ms);
@@ -174,33 +170,25 @@ TEST_P(Promise6UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
 }
 
 TEST_P(Promise6UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
-  const Millis took = best_of_three(250ms, [&] {
-    Lease lease = taken(client, key, limited(200ms));
-    Stopped stopped(server);
-    const Stopwatch watch;
-    EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
-    const Millis elapsed = watch.elapsed_ms();
-    EXPECT_FALSE(lease.held());
-    expect_for_people(lease.last_error(), key, "");
-    stopped.go_on();
-    expect_gone_within_a_second(key);
-    return elapsed;
-  });
-  EXPECT_IN_TIME(took, 250ms);
+  Lease lease = taken(client, key, limited(200ms));
+  Stopped stopped(server);
+  const Stopwatch watch;
+  EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 250ms);
+  EXPECT_FALSE(lease.held());
+  expect_for_people(lease.last_error(), key, "");
+  stopped.go_on();
+  expect_gone_within_a_second(key);
 }
 
 TEST_P(Promise6UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
   const Stopped stopped(server);
-  const Millis took = best_of_three(250ms, [&] {
-    Client fresh(url);
-    const Stopwatch watch;
-    const Error error = error_of(fresh.try_acquire(key, limited(200ms)));
-    const Millis elapsed = watch.elapsed_ms();
-    EXPECT_EQ(error.code, Errc::timed_out);
-    expect_for_people(error, key, place_of(url));
-    return elapsed;
-  });
-  EXPECT_IN_TIME(took, 250ms);
+  Client fresh(url);
+  const Stopwatch watch;
+  const Error error = error_of(fresh.try_acquire(key, limited(200ms)));
+  EXPECT_IN_TIME(watch.elapsed_ms(), 250ms);
+  EXPECT_EQ(error.code, Errc::timed_out);
+  expect_for_people(error, key, place_of(url));
 }
 
 }  // namespace

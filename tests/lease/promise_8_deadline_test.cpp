@@ -19,17 +19,12 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
   void expect_each_call_within(Millis maximum, Harm harm) {
     const LeaseOptions options = limited(100ms);
     const auto time = [&](const char* what, auto call) {
-      const Millis best = best_of_three(maximum, [&] {
-        proxy.heal();
-        Lease lease = taken(proxied, fresh_key(), options);
-        harm();
-        const Stopwatch watch;
-        call(lease);
-        const Millis elapsed = watch.elapsed_ms();
-        proxy.heal();
-        return elapsed;
-      });
-      EXPECT_IN_TIME(best, maximum) << what;
+      Lease lease = taken(proxied, fresh_key(), options);
+      harm();
+      const Stopwatch watch;
+      call(lease);
+      EXPECT_IN_TIME(watch.elapsed_ms(), maximum) << what;
+      proxy.cut_all();  // a stalled connection that recovers would be used, although its replacement is the newest
     };
     const std::string free = key + "free";
     time("try_acquire",
@@ -66,16 +61,12 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   dribbling.down.dribble = 1;
   dribbling.down.every = 25ms;
   proxy.on_new(dribbling);
-  const Millis took = best_of_three(500ms, [&] {
-    Client fresh(proxy.url());
-    const Stopwatch watch;
-    const Error error = error_of(fresh.try_acquire(key, limited(100ms)));
-    const Millis elapsed = watch.elapsed_ms();
-    EXPECT_EQ(error.code, Errc::timed_out);
-    expect_for_people(error, key, place_of(proxy.url()));
-    return elapsed;
-  });
-  EXPECT_IN_TIME(took, 500ms);
+  Client fresh(proxy.url());
+  const Stopwatch watch;
+  const Error error = error_of(fresh.try_acquire(key, limited(100ms)));
+  EXPECT_IN_TIME(watch.elapsed_ms(), 150ms);
+  EXPECT_EQ(error.code, Errc::timed_out);
+  expect_for_people(error, key, place_of(proxy.url()));
 }
 
 TEST_P(Promise8OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
@@ -129,7 +120,7 @@ TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond
       const Stopwatch watch;
       const Error error = call();
       EXPECT_GE(watch.elapsed_ms(), 900ms) << what;
-      EXPECT_IN_TIME(watch.elapsed_ms(), 3s) << what;
+      EXPECT_IN_TIME(watch.elapsed_ms(), 1'010ms) << what;
       EXPECT_TRUE(contains(error.detail, where)) << error.detail;
     });
   };
@@ -159,17 +150,9 @@ TEST_P(Promise8OneDeadlinePerCall, SlowReplyWithinTimeoutSucceeds) {
 }
 
 TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
-  const auto time = [](auto take) {
-    const Stopwatch watch;
-    for (int i = 0; i < 50; ++i) lease_of(take()).release();
-    return watch.elapsed_ms();
-  };
-  const Millis trying = time([&] { return client.try_acquire(key, limited(10s)); });
-  const Millis enough = trying + 400ms;
-  LeaseOptions long_timeout = limited(10s);
-  long_timeout.wait = 10s;
-  const Millis waiting = best_of_three(enough, [&] { return time([&] { return client.acquire(key, long_timeout); }); });
-  EXPECT_IN_TIME(waiting, enough) << "to sleep for the plan's first interval alone would take 500 ms more";
+  const Stopwatch watch;
+  const Lease lease = lease_of(client.acquire(key, {.wait = 10s}));
+  EXPECT_IN_TIME(watch.elapsed(), 2ms);
 }
 
 }  // namespace

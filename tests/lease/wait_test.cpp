@@ -21,20 +21,17 @@ class BlockingAcquire : public OverBothWays {
     return {.ttl = 30s, .wait = wait, .op_timeout = op_timeout};
   }
 
-  // Asks to stop a little later; how long the call went on from there.
+  // Asks to stop while the call is under way.
   template <class Call>
-  static Millis after_stop(Call call) {
+  static void expect_prompt_stop(Call call) {
     std::stop_source source;
-    Deadline asked{};
-    std::jthread stopper([&] {
+    const Stopwatch watch;
+    const std::jthread stopper([&] {
       std::this_thread::sleep_for(500ms);
-      asked = LeaseClock::now();
       source.request_stop();
     });
     call(source.get_token());
-    const Deadline back = LeaseClock::now();
-    stopper.join();
-    return std::chrono::duration_cast<Millis>(back - asked);
+    EXPECT_IN_TIME(watch.elapsed_ms(), 550ms);
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
@@ -54,32 +51,33 @@ TEST_P(BlockingAcquire, WaiterAcquiresReleasedLease) {
 }
 
 TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
-  // The best of three: that is the plan's doing, the rest is the machine's.
-  Millis best = 1h;
-  for (int run = 0; run < 3 && best > 60ms; ++run) {
-    const Deadline held_from = LeaseClock::now();
-    hold(300ms);
-    Lease lease = lease_of(client.acquire(key, long_wait(10s)));
-    best = std::min(best, std::chrono::duration_cast<Millis>(LeaseClock::now() - held_from) - 300ms);
-    lease.release();
-  }
-  EXPECT_GE(best, -5ms);
-  EXPECT_IN_TIME(best, 60ms);
+  const Stopwatch watch;
+  hold(300ms);
+  const Lease lease = lease_of(client.acquire(key, long_wait(10s)));
+  EXPECT_GE(watch.elapsed_ms(), 299ms);
+  EXPECT_IN_TIME(watch.elapsed_ms(), 360ms);
 }
 
 TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   hold(60s);
-  Millis best = 1h;
-  for (int run = 0; run < 3 && best > 360ms; ++run) {
-    const Stopwatch watch;
-    const AcquireResult result = client.acquire(key, long_wait(300ms));
-    EXPECT_GE(watch.elapsed_ms(), 200ms);                       // it ends 20 ms and two round trips early
-    if (result.outcome() == AcquireOutcome::unknown) continue;  // the last try was too slow for this machine
-    best = std::min(best, watch.elapsed_ms());
-    EXPECT_GT(busy_of(result).remaining.value_or(0ms), 30s);
-  }
-  EXPECT_IN_TIME(best, 360ms);
+  const Stopwatch watch;
+  EXPECT_GT(busy_of(client.acquire(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
+  EXPECT_GE(watch.elapsed_ms(), 270ms);  // it ends 20 ms and two round trips early
+  EXPECT_IN_TIME(watch.elapsed_ms(), 300ms);
   EXPECT_EQ(truth.get(key), "another");
+}
+
+TEST_P(BlockingAcquire, KeyWithoutExpiryIsBusyWithoutTtlAndNeverStolen) {
+  truth.set(key, "for ever");
+  EXPECT_EQ(busy_of(client.try_acquire(key)).remaining, std::nullopt);
+  const AcquireResult result = client.acquire(key, {.ttl = 1'200ms, .wait = 1'400ms});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
+  EXPECT_EQ(truth.get(key), "for ever");
+  EXPECT_EQ(truth.pttl(key), -1);
+  const LeaseInfo info = client.inspect(key).value();
+  EXPECT_TRUE(info.held);
+  EXPECT_EQ(info.remaining, std::nullopt);
+  EXPECT_EQ(info.holder, "");
 }
 
 TEST_P(BlockingAcquire, ZeroWaitTriesOnceImmediately) {
@@ -104,53 +102,36 @@ TEST_P(BlockingAcquire, EachCallHasItsOwnWait) {
     const Stopwatch watch;
     EXPECT_NE(client.acquire(key, long_wait(wait)).outcome(), AcquireOutcome::acquired);
     EXPECT_GE(watch.elapsed_ms(), wait - 100ms);
-    EXPECT_IN_TIME(watch.elapsed_ms(), wait + 400ms);
+    EXPECT_IN_TIME(watch.elapsed_ms(), wait);
   }
 }
 
 TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
   hold(60s);
-  Millis best = 1h;
-  for (int run = 0; run < 6 && best > 500ms; ++run) {
-    std::optional<AcquireResult> result;
-    const Millis took =
-        after_stop([&](const std::stop_token& stop) { result = client.acquire(key, long_wait(forever), stop); });
-    if (result->outcome() == AcquireOutcome::unknown) continue;  // the stop met a request, or leaving took too long
-    best = std::min(best, took);
-    const Error error = error_of(*result);
+  expect_prompt_stop([&](const std::stop_token& stop) {
+    const Error error = error_of(client.acquire(key, long_wait(forever), stop));
     EXPECT_EQ(error.code, Errc::cancelled);
     expect_for_people(error, key, place_of(url));
-  }
-  EXPECT_IN_TIME(best, 500ms);
+  });
 }
 
 TEST_P(BlockingAcquire, StopWithPendingRequestIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
-  Millis best = 1h;
-  for (int run = 0; run < 3 && best > 500ms; ++run) {
-    ASSERT_TRUE(eventually([&] { return client.ping().has_value(); }));
-    Stopped stopped(server);
-    std::optional<Claim> claim;
-    best = std::min(best, after_stop([&](const std::stop_token& stop) {
-                      claim = claim_of(client.acquire(key, long_wait(forever, 9s), stop));
-                    }));
-    claim.reset();
-    stopped.go_on();
-    EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
-  }
-  EXPECT_IN_TIME(best, 500ms);
+  Stopped stopped(server);
+  std::optional<Claim> claim;
+  expect_prompt_stop(
+      [&](const std::stop_token& stop) { claim = claim_of(client.acquire(key, long_wait(forever, 9s), stop)); });
+  claim.reset();
+  stopped.go_on();
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
 }
 
 TEST_P(BlockingAcquire, AStopWhileConnectingIsUnavailable) {
   const BlackHole hole;
   Client lost(hole.listener().url());
-  Millis best = 1h;
-  for (int run = 0; run < 3 && best > 500ms; ++run) {
-    best = std::min(best, after_stop([&](const std::stop_token& stop) {
-                      EXPECT_EQ(error_of(lost.acquire(key, long_wait(forever, 9s), stop)).code, Errc::cancelled);
-                    }));
-  }
-  EXPECT_IN_TIME(best, 500ms);
+  expect_prompt_stop([&](const std::stop_token& stop) {
+    EXPECT_EQ(error_of(lost.acquire(key, long_wait(forever, 9s), stop)).code, Errc::cancelled);
+  });
 }
 
 TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
@@ -186,7 +167,7 @@ TEST_P(BlockingAcquire, StoppedWaiterNeverAcquiresLater) {
 }
 
 TEST_P(BlockingAcquire, PermanentErrorEndsWaitImmediately) {
-  truth.command({"RPUSH", key, "v"});
+  truth.command({"HSET", key, "f", "v"});
   const Stopwatch watch;
   EXPECT_EQ(error_of(client.acquire(key, long_wait(forever))).code, Errc::not_a_lease);
   EXPECT_IN_TIME(watch.elapsed_ms(), 1s);

@@ -26,12 +26,22 @@ std::uint16_t unused_port() {
   return port;
 }
 
+// Ends the program: a test that ignores the error reply could pass for the wrong reason.
+void reject_if_not_simulated(std::string_view, std::span<const std::string_view> words, std::string_view reply) {
+  if (words[0] == "WAITAOF" || words[0] == "SENTINEL") return;  // unknown to a real Redis 7.0 too
+  if (reply.starts_with("-ERR unknown command") || reply.starts_with("-ERR not simulated")) {
+    throw std::logic_error(fmt::format("add it to the simulated server, or run the test in real time: {}", reply));
+  }
+}
+
 }  // namespace
 
 class RedisServer::Process {
  public:
   explicit Process(const std::vector<std::string>& config)
-      : node(sim::Host::add("127.0.0.1"), unused_port(), config, socket_path) {}
+      : node(sim::Host::add("127.0.0.1"), unused_port(), config, socket_path) {
+    node.observer = reject_if_not_simulated;
+  }
 
   void restart(sim::Duration loading) {
     std::this_thread::sleep_for(start_time);
