@@ -1,0 +1,153 @@
+// A worker on libuv that polls feeds. Each feed is polled by the one replica that holds its lease, and the others wait
+// for it. On SIGTERM the worker leaves the queues and hands its feeds over. Usage: libuv_worker FEED...
+#include <uv.h>
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <exception>
+#include <functional>
+#include <iostream>
+#include <mutex>
+#include <optional>
+#include <redlease/async.hpp>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <utility>
+#include <vector>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+void check(int status) {
+  if (status < 0) throw std::runtime_error(uv_strerror(status));
+}
+
+// Runs functions from any thread on the loop. It needs a queue, because libuv merges wake-ups.
+class Mailbox {
+ public:
+  explicit Mailbox(uv_loop_t* loop) {
+    check(uv_async_init(loop, &wakeup_, [](uv_async_t* handle) { static_cast<Mailbox*>(handle->data)->drain(); }));
+    wakeup_.data = this;
+  }
+
+  void post(std::function<void()> function) {
+    const std::scoped_lock lock{mutex_};
+    queue_.push_back(std::move(function));
+    uv_async_send(&wakeup_);
+  }
+
+ private:
+  void drain() {
+    std::unique_lock lock{mutex_};
+    const auto functions = std::exchange(queue_, {});
+    lock.unlock();  // they may post
+    for (const auto& function : functions) function();
+  }
+
+  uv_async_t wakeup_{};
+  std::mutex mutex_;
+  std::vector<std::function<void()>> queue_;
+};
+
+// Only the loop's thread uses it, so it needs no lock.
+class Worker {
+ public:
+  Worker(redlease::Client& redis, Mailbox& mailbox, const std::vector<std::string>& names)
+      : leases_{redis, [&mailbox](std::function<void()> function) { mailbox.post(std::move(function)); }} {
+    for (const std::string& name : names) feeds_.push_back({.name = name});
+    for (Feed& feed : feeds_) acquire(feed);  // a bad name throws here, and not in a callback of libuv
+  }
+
+  void tick() {
+    if (shutdown_.stop_requested()) return;
+    for (Feed& feed : feeds_) {
+      if (feed.lease && feed.lease->held()) {
+        // One short step of your work goes here. Pass the fence to whatever it writes to.
+        std::cout << "polls " << feed.name << ", fence " << feed.lease->fencing_token() << std::endl;
+      } else if (feed.lease) {
+        std::cout << "lost " << feed.name << std::endl;
+        feed.lease.reset();
+      } else if (!feed.pending) {
+        acquire(feed);
+      }
+    }
+  }
+
+  void shut_down() {
+    shutdown_.request_stop();
+    for (Feed& feed : feeds_) release(feed);
+  }
+
+  bool finished() const { return shutdown_.stop_requested() && std::ranges::none_of(feeds_, &Feed::pending); }
+
+ private:
+  struct Feed {
+    std::string name;
+    std::optional<redlease::AsyncGuard> lease{};
+    bool pending{false};  // a callback is still to come
+  };
+
+  void acquire(Feed& feed) {
+    const auto on_result = [this, &feed](redlease::AsyncResult result) {
+      feed.pending = false;
+      if (shutdown_.stop_requested()) return;  // if a grant crossed the stop, dropping the result releases it
+      if (result.outcome() != redlease::AcquireOutcome::acquired) std::cerr << result.error().detail << '\n';
+      feed.lease = std::move(result).guard();
+    };
+    leases_.acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
+    feed.pending = true;
+  }
+
+  void release(Feed& feed) {
+    if (!feed.lease) return;
+    leases_.release(*std::exchange(feed.lease, std::nullopt), [&feed](redlease::ReleaseOutcome outcome) {
+      feed.pending = false;
+      const bool released = outcome == redlease::ReleaseOutcome::released;
+      std::cout << (released ? "released " : "could not release ") << feed.name << std::endl;
+    });
+    feed.pending = true;
+  }
+
+  redlease::AsyncClient leases_;
+  std::stop_source shutdown_;
+  std::vector<Feed> feeds_;
+};
+
+void on_timer(uv_timer_t* timer) { static_cast<Worker*>(timer->loop->data)->tick(); }
+void on_signal(uv_signal_t* signal, int) { static_cast<Worker*>(signal->loop->data)->shut_down(); }
+void close_handle(uv_handle_t* handle, void*) { uv_close(handle, nullptr); }
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const char* url = std::getenv("REDLEASE_URL");
+  // First, so that it is destroyed last: it waits for the releases that are still queued.
+  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  uv_loop_t loop{};
+  check(uv_loop_init(&loop));
+  Mailbox mailbox{&loop};
+
+  uv_timer_t timer{};
+  check(uv_timer_init(&loop, &timer));
+  check(uv_timer_start(&timer, on_timer, 0, 250));
+  uv_signal_t sigterm{};
+  check(uv_signal_init(&loop, &sigterm));
+  check(uv_signal_start(&sigterm, on_signal, SIGTERM));
+  {
+    Worker worker{redis, mailbox, {argv + 1, argv + argc}};
+    loop.data = &worker;
+    while (!worker.finished()) uv_run(&loop, UV_RUN_ONCE);
+  }
+  // The AsyncClient is gone, so nothing is posted any more. Only now may the mailbox's handle close.
+  uv_walk(&loop, close_handle, nullptr);
+  uv_run(&loop, UV_RUN_DEFAULT);
+  check(uv_loop_close(&loop));
+  return EXIT_SUCCESS;
+} catch (const std::exception& error) {  // a bad URL or name
+  std::cerr << error.what() << '\n';
+  return EXIT_FAILURE;
+}
