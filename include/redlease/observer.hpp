@@ -37,6 +37,9 @@ struct Event {
 /// may wait. missed() reports how many found no room. A Client's destructor reports the waiting events for up to one
 /// op_timeout, and the number of the others by missed().
 ///
+/// The calls of AsyncClient and AsioClient, and the releases of AsyncGuards, share one thread of the Client. Their
+/// events are reported there and not on the program's loop, so a slow method delays all of these calls.
+///
 /// A method may destroy guards and the Client, but not the lease whose call it reports. It may hold the last reference
 /// to a Client: it is never destroyed on the thread that renews.
 class REDLEASE_EXPORT Observer {

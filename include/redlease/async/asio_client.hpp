@@ -62,7 +62,8 @@ concept MayBeMiscompiled =
 
 }  // namespace asio_detail
 
-/// Acquires a Client's leases for a program that uses Asio. No call waits for the server.
+/// Acquires a Client's leases for a program that uses Asio. No call waits for the server. Include
+/// `<redlease/asio.hpp>` for standalone Asio, or `<redlease/boost_asio.hpp>`.
 ///
 /// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
 /// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.

@@ -84,6 +84,7 @@ struct Released {
 ///
 /// Its waiters poll, in no order. Calls run on the caller's thread, but guards' renewals and background withdrawals run
 /// one by one on a thread of the Client: a slow one delays those behind it, but no loss is signalled late.
+/// Asynchronous acquires and releases run one by one on another.
 ///
 /// Every store keeps these rules:
 /// - acquire is idempotent: the same token gets the same lease and the same fence again;
