@@ -8,7 +8,7 @@ peer_packages="python3-redis:- php-cli:php php-redis:- php-symfony-lock:-"
 packaging_packages="dpkg-dev:dpkg-shlibdeps file:file git:git lowdown:lowdown"
 test_packages="libgtest-dev:- liblua5.1-0-dev:- openssl:openssl"
 example_packages="libsqlite3-dev:-"
-cookbook_packages="libpq-dev:- postgresql:-"
+cookbook_packages="libpq-dev:- libuv1-dev:- postgresql:-"
 optional_test_packages="$peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
   libbenchmark-dev:- libspdlog-dev:- prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 docs_packages="doxygen:doxygen"
