@@ -3,11 +3,11 @@
 
 complain() { echo "scripts/mutants: $1" >>"$dir/complaints"; }
 
-# Writes SOURCE with its CHANGE, a command of sed, to TARGET. False if the change does not fit exactly one line.
+# Writes SOURCE with its CHANGE, a command of sed, to TARGET. False unless it changes exactly $lines lines (default: one).
 change_line() { # RULE SOURCE CHANGE TARGET
   sed "$3" "$2" >"$4"
-  [ "$(diff "$2" "$4" | grep -c '^<')" = 1 ] && return
-  complain "$1: the change does not fit exactly one line of $2 any more"
+  [ "$(diff "$2" "$4" | grep -c '^<')" = "${lines:-1}" ] && return
+  complain "$1: the change does not fit $2 any more"
   return 1
 }
 

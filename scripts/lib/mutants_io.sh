@@ -3,7 +3,7 @@
 #
 #   scripts/mutants --io [--sample N] [--seed S] [TEXT]
 #
-# --sample: only N rules, chosen by the seed. TEXT: only the rules whose text or source contains it.
+# --sample: only N rules, chosen by the seed. TEXT: only the rules whose text, source or program contains it.
 set -euo pipefail
 if [[ $PWD == *" "* ]]; then
   echo "scripts/mutants --io changes the commands of the build, and cannot do that if a path has a space: $PWD" >&2
@@ -27,8 +27,9 @@ done
 
 rules=()
 # SOURCE: below src. CHANGE: a command of sed that takes the rule away. The TEST of the PROGRAM must notice.
-mutant() { # RULE SOURCE CHANGE PROGRAM TEST
-  if [[ "$1 $2" == *"$only"* ]]; then rules+=("$(printf '%s\t' "$@")"); fi
+# For the program `simulate`, TEST is a topology, and seeds from --seed on have five minutes.
+mutant() { # RULE SOURCE CHANGE PROGRAM TEST [LINES]
+  if [[ "$1 $2 $4" == *"$only"* ]]; then rules+=("$(printf '%s\t' "$@")"); fi
 }
 . scripts/lib/mutants_io_table.sh
 if [ -n "$sample" ]; then
@@ -95,8 +96,18 @@ change_source() { # RULE SOURCE CHANGE
   [ -n "$name" ] && (cd "$build" && sh -c "$link")
 }
 
-one() { # DIR RULE SOURCE CHANGE PROGRAM TEST
-  local dir=$1 rule=$2 source=$3 program test=$6 rc=0
+# Prints the first violation, and how long it took to find.
+search() { # PROGRAM TOPOLOGY
+  local began=$SECONDS check found
+  LD_LIBRARY_PATH="$dir" timeout 300 "$1" --topology "$2" --seed "$seed" --runs 1000000 >"$dir/log" 2>&1 || true
+  check=$(sed -n '/VIOLATION/ { s/.*VIOLATION *//p; q }' "$dir/log")
+  found=$(sed -n '/^seed .* failed/ { s/^seed \([0-9]*\).*/\1/p; q }' "$dir/log")
+  [ -n "$check" ] && echo "${check:0:80}: seed $found, after $((SECONDS - began)) s" &&
+    "$(program simulate)" --topology "$2" --seed "$found" --runs 1 >/dev/null
+}
+
+one() { # DIR RULE SOURCE CHANGE PROGRAM TEST [LINES]
+  local dir=$1 rule=$2 source=$3 program test=$6 lines=${7:-1} rc=0
   mkdir "$dir"
   program=$(program "$5")
   case $source in
@@ -106,8 +117,10 @@ one() { # DIR RULE SOURCE CHANGE PROGRAM TEST
     [ -e "$dir/complaints" ] || complain "$rule: cannot be built: $(grep -m 1 -i error "$dir/log")"
     return 0
   }
-  run "$dir" "$program" "$test" || rc=$?
-  if [ "$rc" = 0 ] || ! grep -qF "[ RUN      ] $test" "$dir/log"; then
+  [ "$5" = simulate ] || run "$dir" "$program" "$test" || rc=$?
+  if [ "$5" = simulate ]; then
+    test=$(search "$program" "$test") || complain "$rule: no seed fails only with the mutant"
+  elif [ "$rc" = 0 ] || ! grep -qF "[ RUN      ] $test" "$dir/log"; then
     complain "$rule: $test does not notice"
   elif [ "$rc" = 124 ] || [ "$rc" = 137 ]; then
     complain "$rule: $test hangs, so it has not noticed"
@@ -118,6 +131,7 @@ one() { # DIR RULE SOURCE CHANGE PROGRAM TEST
 
 # Without a mutant all of them pass.
 for name in $programs; do
+  if [ "$name" = simulate ]; then continue; fi
   filter=$(printf '%s\n' "${rules[@]}" | awk -F '\t' -v name="$name" '$4 == name { print $5 }' | sort -u | paste -sd :)
   limit=600 run "$work" "$(program "$name")" "$filter" || {
     failed_tests "$work/log"

@@ -491,3 +491,22 @@ mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirec
 mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
   cluster_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
+
+# --- Former bugs, which random seeds of the simulation must find ---
+mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \
+  simulate cluster
+mutant 'one host name may stand for all sentinels' wire/sentinel_query.cpp \
+  's/if (std::ranges::count(sentinels, .* == 0)/if (sentinels.empty())/' simulate sentinel
+script "a quorum's fence does not come from the client's guess of the time" quorum_acquire 's/ or proposed > now + tolerance//' \
+  simulate quorum
+mutant 'hand-overs are fast again after an outage' plan/wait_plan.cpp 's/asked_ = outage_ = true/asked_ = true/' simulate single
+mutant 'a durable server is not quarantined for loading' store/quorum/quorum_dialer.cpp 's/if (who.loading)/if (false)/' \
+  simulate quorum
+# The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
+resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
+resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'
+resend+=' auto cold = state_; cold.missing_scripts = ~0U; Encoder again{text, cold}; if (encoder.scripts == 1) request.encode_(again);/'
+resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 4096][(completed_ - 1) % 16];'
+resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
+resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
+mutant 'no resend after NOSCRIPT lands behind its own withdrawal' wire/connection.cpp "$resend" simulate single 3

@@ -1,0 +1,52 @@
+#pragma once
+#include <array>
+#include <cmath>
+#include <iterator>
+#include <string_view>
+
+#include "redlease/clock.hpp"
+#include "sim/kernel/kernel.hpp"
+#include "sim/server/deployment.hpp"
+
+namespace redlease::sim {
+
+using namespace std::chrono_literals;
+using std::this_thread::sleep_for;
+
+inline constexpr std::array<std::string_view, 4> topology_names{"single", "sentinel", "cluster", "quorum"};
+
+inline bool one_in(std::uint64_t n) noexcept { return dice().one_in(n); }
+decltype(auto) pick(auto&& range) { return range[dice().one_of(std::size(range))]; }
+
+/// Each order of magnitude is equally likely, so that both races and long outages occur.
+inline Duration between(Duration min, Duration max) noexcept {
+  const double ratio = static_cast<double>(max.count()) / static_cast<double>(min.count());
+  return std::chrono::duration_cast<Duration>(min *
+                                              std::pow(ratio, static_cast<double>(dice().one_of(10'000)) / 10'000));
+}
+inline Millis millis_between(Duration min, Duration max) noexcept {
+  return std::chrono::floor<Millis>(between(min, max));
+}
+
+/// What stays the same throughout a run.
+struct Scenario {
+  bool is(Topology other) const noexcept { return topology == other; }
+  bool is_replicated() const noexcept { return is(Topology::sentinel) || is(Topology::cluster); }
+
+  Topology topology;
+  std::size_t size{is(Topology::quorum) && one_in(4) ? 5U : 3U};
+  unsigned replicas{one_in(2) ? 1U : 2U};
+  unsigned acks{is_replicated() && one_in(2) ? replicas : 0};
+  bool durable{!is(Topology::quorum) || one_in(2)};
+  bool lossy{one_in(3)};  ///< it may have faults that break exclusion
+  bool host_names{one_in(3)};
+  bool passwords{one_in(3)};
+  bool drift{one_in(2)};
+  Millis max_ttl{durable ? 5min : 15s};  ///< also a quorum's quarantine
+  Millis fence_retention{one_in(4) && !is(Topology::quorum) ? 1s : 10min};
+  std::size_t clients{2 + dice().one_of(3)}, keys{1 + dice().one_of(6)};
+  Duration latency{between(20us, 2ms)};
+  Duration fault_phase{between(2s, 12s)};
+};
+
+}  // namespace redlease::sim

@@ -1,0 +1,119 @@
+#include "world.hpp"
+
+#include "history.hpp"
+#include "sim/kernel/network.hpp"
+
+namespace redlease::sim {
+namespace {
+
+Deployment::Options deployment_of(const Scenario& scenario) {
+  Deployment::Options options{scenario.topology, scenario.size, scenario.replicas};
+  if (scenario.durable) options.config = {"appendonly yes", "appendfsync always"};
+  if (scenario.passwords) options.config.emplace_back("requirepass secret");
+  return options;
+}
+
+// Returns its slowest hand-over.
+Duration run_convoy(World& world) {
+  Convoy& convoy = world.convoy;
+  convoy.moving = true;
+  for (const Duration limit = now() + 10s; !convoy.waiting.empty(); sleep_for(10ms)) {
+    if (now() > limit) report_violation("recovery", "convoy", "never reached " + convoy.waiting.begin()->first);
+  }
+  return std::exchange(convoy, {.round = convoy.round + 1}).slowest_hand_over;
+}
+
+void run_phases(World& world) {
+  if (!world.scenario.durable) sleep_for(world.scenario.max_ttl + 2s);  // the quarantine
+  for (Process& process : world.processes) start_process(world, process);
+  sleep_for(600ms);
+  const Duration before = run_convoy(world);
+
+  record_milestone(fmt::format("faults begin; the slowest hand-over took {}", in_millis(before)));
+  world.phase = World::Phase::faults;
+  inject_faults(world);
+  record_milestone("all faults are healed");
+  world.phase = World::Phase::settling;
+  while (world.checker.availability.applies_since(now())) sleep_for(100ms);
+
+  record_milestone("service must be as before");
+  world.phase = World::Phase::recovery;
+  // At a quorum, rivals may split the votes and back off.
+  const Duration tolerance = world.scenario.is(Topology::quorum) ? 400ms : 5ms + 40 * world.scenario.latency;
+  if (const Duration after = run_convoy(world); after > before + tolerance)
+    report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
+
+  sleep_for(8s);  // for the last calls, and the backoff of withdrawals
+  world.checker.check_leftovers();
+  for (Process& process : world.processes) process.exiting = true;
+  for (Process& process : world.processes) {
+    process.thread.join();
+    if (!connections(process.host).empty())
+      report_violation("leftover", process.name, "has a connection after its Client");
+  }
+}
+
+}  // namespace
+
+World::World(Topology topology) : scenario{topology}, servers(deployment_of(scenario)) {
+  const Scenario& s = scenario;
+  record_milestone(fmt::format(
+      "{}: {} servers, {} clients, latency {}, acks {}, durable {}, lossy {}, host names {}, passwords {}, drift {}",
+      topology_names[static_cast<std::size_t>(topology)], servers.nodes().size(), s.clients, in_millis(s.latency),
+      s.acks, s.durable, s.lossy, s.host_names, s.passwords, s.drift));
+  // Any two rates differ by less than ClientOptions::drift.
+  const auto random_rate = [] { return 0.996 + 0.001 * static_cast<double>(dice().one_of(9)); };
+  for (Node& node : servers.nodes()) nodes.push_back(&node);
+  for (Node& node : servers.sentinels()) nodes.push_back(&node);
+  for (Node* const node : nodes) {
+    observe(*node);
+    if (s.drift && (s.lossy || !s.is_replicated())) node->host().set_clock_rate(random_rate());
+  }
+  for (std::size_t i = 1; i <= s.clients; ++i) {
+    Host& host = Host::add(fmt::format("10.0.2.{}", i));
+    host.latency = host.jitter = s.latency / 2;
+    if (one_in(4)) host.short_io_percent = 30;
+    if (s.drift) host.set_clock_rate(random_rate());
+    processes.push_back({{host}, fmt::format("client{}", i)});
+  }
+}
+
+void World::observe(Node& node) {
+  node.observer = [&node](auto... command) { record_command(node.host().ip, command...); };
+}
+
+// Each process has its own host names, since all share the library's cache.
+std::string World::url(const Process& process) {
+  const auto host_of = [&](const Node& node) {
+    if (!scenario.host_names) return node.host().ip;
+    host_names.push_back(fmt::format("host{}.{}", host_names.size(), process.name));
+    dns(host_names.back()).ip = node.host().ip;
+    return host_names.back();
+  };
+  if (scenario.is(Topology::sentinel)) {
+    if (!scenario.host_names) return servers.urls().front();
+    const std::string name = host_of(servers.sentinels().front());
+    for (std::size_t i = 1; i < scenario.size; ++i) dns(name).more_ips.push_back(servers.sentinels()[i].host().ip);
+    return fmt::format("redis+sentinel://{}/mymaster", name);
+  }
+  const bool cluster = scenario.is(Topology::cluster);
+  std::string text = cluster ? "redis+cluster://" : scenario.is(Topology::quorum) ? "quorum:" : "";
+  for (std::size_t shard = 0; shard < servers.shards(); ++shard)
+    text += fmt::format("{}{}{}", shard == 0 ? "" : ",", cluster ? "" : "redis://", host_of(servers.primary(shard)));
+  return text;
+}
+
+std::string World::shared_key() const { return fmt::format("job:{}", dice().one_of(scenario.keys)); }
+std::string World::order_key() { return fmt::format("order:{:04}", now() / 200ms); }
+
+void simulate(Topology topology, std::uint64_t seed) {
+  start({.seed = seed * topology_names.size() + static_cast<std::size_t>(topology),
+         .preempt_one_in = seed % 3 == 0 ? 4U : 64U,
+         .max_preemption = seed % 2 == 0 ? 0us : 30us,
+         .time_limit = 5min,
+         .on_stuck = [](const std::string& report) { report_violation("progress", "", report); }});
+  static World& world = *new World(topology);  // detached threads of the library outlive the run
+  run_phases(world);
+}
+
+}  // namespace redlease::sim
