@@ -53,7 +53,8 @@ bool is_blocked(const Host& from, const Host& to);
 struct DnsRecord {
   std::string ip{};  ///< empty: no such name
   Duration delay{0};
-  bool fails{false};  ///< EAI_AGAIN
+  bool fails{false};                    ///< EAI_AGAIN
+  std::vector<std::string> more_ips{};  ///< each lookup gets all addresses, in a random rotation
 };
 /// What lookups of that name get if they begin from now on. Only localhost is known at first.
 DnsRecord& dns(const std::string& name);
