@@ -12,8 +12,9 @@ constexpr Millis spread{10};    // jitter, so that waiters for the same expiry d
 constexpr Millis in_turn{5};    // per waiter ahead: it asks before us, unless it is dead
 constexpr Millis far_back{20};  // the same for each waiter beyond the first in_front
 constexpr LeaseClock::rep in_front{16};
-constexpr int once_more{
-    6};  // heartbeats between attempts to get a subscription, once it could not be had for one heartbeat
+// Heartbeats between a polling waiter's attempts to subscribe. No refusal is final: broken connections can look like
+// one.
+constexpr int once_more{6};
 constexpr Millis poll_per_position{25};  // where nobody is woken, so that a long queue does not flood the server
 constexpr Millis slack{20};              // for delays in threads and the server, besides the round trip
 constexpr Millis longest_trip{60'000};
@@ -95,7 +96,7 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
     // The server has no subscriber for our channel. Either its connection broke and we have not noticed yet, or it
     // leads to another server. In that case a new subscription would not help.
     subscription_ = ++no_subscriber_count_ < 2 ? SubscriptionState::none : SubscriptionState::refused;
-    subscribe_at_ = subscription_ == SubscriptionState::none ? now : Deadline::max();
+    subscribe_at_ = subscription_ == SubscriptionState::none ? now : deadline_after(now, heartbeat_ * once_more);
     ask_at_ = now;
     reference_.reset();
     return;
@@ -142,7 +143,7 @@ void WaitPlan::on_subscribed(Deadline now) noexcept {
 void WaitPlan::on_unsubscribed(Deadline now) noexcept {
   reference_.reset();
   const bool polling = subscription_ == SubscriptionState::refused;
-  if (polling && subscribe_at_ == Deadline::max()) return;
+  if (polling && now < subscribe_at_) return;
   if (subscription_ == SubscriptionState::up) {
     subscription_ = SubscriptionState::none;
     subscribe_at_ = now;
@@ -158,7 +159,7 @@ void WaitPlan::on_unsubscribed(Deadline now) noexcept {
 void WaitPlan::on_subscription_refused(Deadline now) noexcept {
   reference_.reset();
   subscription_ = SubscriptionState::refused;
-  subscribe_at_ = Deadline::max();
+  subscribe_at_ = deadline_after(now, heartbeat_ * once_more);
   ask_at_ = now;
 }
 

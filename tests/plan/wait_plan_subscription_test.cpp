@@ -153,9 +153,18 @@ TEST(WaitPlan, WaiterDeniedSubscriptionRequestsReservation) {
   plan.on_subscription_refused(start);
   EXPECT_EQ(wants(plan, start), "to ask for its turn to be kept");
   plan.on_queued(start, position_at({}, 1h, 5));
-  for (Deadline now = start; now < start + 1min; now += pause_of(plan, now)) {
+  for (Deadline now = start; now < start + 12s; now += pause_of(plan, now)) {
     ASSERT_NE(wants(plan, now), "a subscription");
     plan.on_queued(now, position_at(now - start, 1h, 5));
+  }
+}
+
+TEST(WaitPlan, PollingWaiterSubscribesAgainAfterSixHeartbeats) {
+  WaitPlan refused = in_line(long_wait());
+  refused.on_subscription_refused(start);
+  for (const WaitPlan& plan : {refused, reserving(long_wait())}) {
+    EXPECT_EQ(wants(plan, start + 11s), "to ask for its turn to be kept");
+    EXPECT_EQ(wants(plan, start + 12s), "a subscription");
   }
 }
 
@@ -199,7 +208,7 @@ TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
   WaitPlan plan = reserving(long_wait());
   LeaseClock::duration shortest = 1h, longest{}, last{};
   Deadline now = start;
-  for (int i = 0; i < 200; ++i, now += last) {
+  for (int i = 0; i < 50; ++i, now += last) {
     ASSERT_EQ(wants(plan, now), "to ask for its turn to be kept");
     plan.on_queued(now, position_at(now - start));
     last = pause_of(plan, now);
@@ -207,7 +216,7 @@ TEST(WaitPlan, UnsubscribedFirstWaiterPollsWithBackoff) {
     longest = std::max(longest, last);
   }
   EXPECT_LE(shortest, 13ms);
-  EXPECT_GT(longest, 240ms);
+  EXPECT_GT(longest, 230ms);
   EXPECT_LE(longest, 250ms);
   EXPECT_GE(last, 150ms);
 }

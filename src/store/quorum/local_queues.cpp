@@ -18,6 +18,8 @@ constexpr std::chrono::microseconds spread_per_rival{300};
 constexpr std::int64_t max_rivals = 1'000;
 // For a rival's thread to be scheduled, besides the network.
 constexpr Millis min_yield{2};
+// No refusal of SUBSCRIBE is final: broken connections can look like one.
+constexpr Millis refusal_backoff{5'000};
 
 }  // namespace
 
@@ -123,7 +125,7 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   for (Backoff backoff(Millis(50), Millis(1'000));;) {
     const Limits limits{loop.now() + queue.subscribe_timeout, {}};
     const Subscribed subscribed = co_await subscription.open(servers_[server].node.subscriber, limits);
-    if (subscribed == Subscribed::refused) co_await changed.wait();  // for as long as the queue exists
+    if (subscribed == Subscribed::refused) co_await loop.sleep_until(loop.now() + refusal_backoff);
     if (subscribed == Subscribed::yes) {
       backoff.reset();
       if (queue.subscriptions++ == 0) queue.tickets.front()->notify({});  // a release until now was not announced
