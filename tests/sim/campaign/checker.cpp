@@ -82,7 +82,9 @@ void Checker::check_leftovers() const {
       const auto lease = keys_.find(name.substr(0, name.find(":{")));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
-      if (!name.ends_with(":meta") && !cleanup.applies_since(lease->second.first_request))
+      // A withdrawal is given up after the ttl, so only a long one leaves no dead entry in a queue.
+      const bool may_stay = name.ends_with(":meta") || (name != lease->first && !name.starts_with("order:"));
+      if (!may_stay && !cleanup.applies_since(lease->second.first_request))
         report(lease->first,
                fmt::format("{} = {}", name, entry->members.empty() ? entry->text : entry->members[0].second));
     }

@@ -42,8 +42,9 @@ class Fault {
   Deployment& servers{world.servers};
   Checker& checker{world.checker};
   const Duration duration{between(one_in(2) ? 1ms : 300ms, 5s)};
-  /// How soon after its end the service must be as before. A crashed waiter counts for three heartbeats.
-  Duration recovery{4s};
+  /// How soon after its end the service must be as before. A waiter that could send requests, but could not subscribe,
+  /// polls for six heartbeats.
+  Duration recovery{8s};
 
  private:
   std::string description_;

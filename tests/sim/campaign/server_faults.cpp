@@ -36,7 +36,8 @@ void restart_server(Fault& fault) {
   fault.last();
   node.restart(empty ? Node::Data::lost : Node::Data::kept, loading);
   sleep_for(loading);
-  if (!durable) fault.recovery += fault.scenario.max_ttl;  // the quarantine
+  if (fault.scenario.is(Topology::single)) fault.recovery = 2s;  // waiters subscribe at its first reply
+  if (!durable) fault.recovery += fault.scenario.max_ttl;        // the quarantine
 }
 
 void flush_data(Fault& fault) {
@@ -71,6 +72,24 @@ void refuse_commands(Fault& fault) {
   send(node, {"CONFIG", "SET", setting.name, setting.bad});
   fault.last();
   send(node, {"CONFIG", "SET", setting.name, setting.good});
+}
+
+void deny_command(Fault& fault) {
+  const std::string commands[]{"publish", "subscribe", "unsubscribe", "pubsub", "time",
+                               "evalsha", "wait",      "set",         "ping"};
+  const std::string& command = pick(commands);
+  fault.strike("an ACL denies " + command);
+  fault.waive(fault.checker.cleanup);
+  for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '-' + command});
+  fault.last();
+  for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '+' + command});
+}
+
+void send_garbage(Fault& fault) {
+  const Host& host = pick(fault.world.nodes)->host();
+  const std::string_view garbage[]{"HTTP/1.1 400\r\n", "*99999999\r\n", "$-x\r\n"};
+  fault.strike_network(host.ip + " sends something that is not RESP");
+  for (const auto& socket : connections(host)) socket->send(pick(garbage));
 }
 
 void change_password(Fault& fault) {
@@ -238,8 +257,8 @@ void move_slot(Fault& fault) {
 }  // namespace
 
 std::vector<FaultKind> server_faults(const Scenario& scenario) {
-  std::vector<FaultKind> kinds{pause_servers, restart_server, restart_server,
-                               flush_scripts, kill_clients,   refuse_commands};
+  std::vector<FaultKind> kinds{pause_servers, restart_server,  restart_server, flush_scripts,
+                               kill_clients,  refuse_commands, deny_command,   send_garbage};
   if (scenario.passwords) kinds.insert(kinds.end(), 2, change_password);
   if (scenario.lossy) kinds.insert(kinds.end(), 2, flush_data);
   if (scenario.lossy || !scenario.is_replicated()) kinds.push_back(step_clock);

@@ -39,7 +39,7 @@ void run_phases(World& world) {
   record_milestone("service must be as before");
   world.phase = World::Phase::recovery;
   // At a quorum, rivals may split the votes and back off.
-  const Duration tolerance = world.scenario.is(Topology::quorum) ? 400ms : 5ms + 40 * world.scenario.latency;
+  const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 5ms) + 40 * world.scenario.latency;
   if (const Duration after = run_convoy(world); after > before + tolerance)
     report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
 
