@@ -70,7 +70,7 @@ TEST(SimulatedReplies, Logins) {
   ServerPair pair;
   pair.expect_same({"AUTH a", "CONFIG SET requirepass a", "PING", "ACL SETUSER app on >b ~* resetchannels +@all -get"});
   pair.reconnect();
-  pair.expect_same({"PING", "NONE", "DEL 1 2 3 4 5 6 7 8 9 10"});
+  pair.expect_same({"PING", "DEL 1 2 3 4 5 6 7 8 9 10"});
   pair.reconnect();
   pair.expect_same({"AUTH b", "AUTH app b", "GET key", "SUBSCRIBE a", "ACL SETUSER app resetpass >c", "AUTH app b",
                     "PING", "AUTH a", "ACL DELUSER app", "AUTH app c"});
