@@ -62,7 +62,8 @@ concept MayBeMiscompiled =
 
 }  // namespace asio_detail
 
-/// Acquires a Client's leases for a program that uses Asio. No call waits for the server.
+/// Acquires a Client's leases for a program that uses Asio. No call waits for the server. Include
+/// `<redlease/asio.hpp>` for standalone Asio, or `<redlease/boost_asio.hpp>`.
 ///
 /// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
 /// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
@@ -70,8 +71,9 @@ concept MayBeMiscompiled =
 /// A `key` is a LeaseKey. For the other kinds of guard it is what semaphore(), shared_lease() or multi_lease() return.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
-/// async_release as unknown; an async_run goes on. Destroying the execution context or the Client cancels all of them.
-/// A grant that a stopped context has not taken within one ttl is released.
+/// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
+/// Destroying the execution context or the Client cancels all of them. A grant that a stopped context has not taken
+/// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
 class AsioClient {
  public:
   using executor_type = asio_detail::net::any_io_executor;  ///< as Asio asks of an I/O object
