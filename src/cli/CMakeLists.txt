@@ -15,6 +15,7 @@ add_library(redlease_tool_parts OBJECT
   commands/acquire.cpp
   commands/bench.cpp
   commands/command_line.cpp
+  commands/kinds.cpp
   commands/ls.cpp
   commands/once.cpp
   commands/run.cpp
@@ -55,6 +56,7 @@ add_library(redlease_tool_parts OBJECT
   input/usage_error.cpp
   leases/changes.cpp
   leases/follower.cpp
+  leases/holders.cpp
   leases/latencies.cpp
   leases/lease_json.cpp
   leases/lease_scan.cpp

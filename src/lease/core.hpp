@@ -88,7 +88,7 @@ const Options& checked(const Options& options) {
 std::string full_name(const Core&, std::string_view name);
 
 // Who holds the lease, in words.
-Error busy_error(const Busy&, Core&, const LeaseKey&);
+Error busy_error(const Busy&, Core&, const LeaseKey&, const Share& wanted = {});
 
 // Each call keeps a copy of `core`, since an Observer method may destroy the Client during the call.
 struct Client::State {
@@ -148,7 +148,6 @@ struct Lease::State {
   bool contended : 1 {false};        // we waited for it, so others may be waiting too
   bool partial : 1 {false};          // see Granted::partial
   bool unexplained : 1 {false};      // the last operation failed, and there was no memory for its error
-  bool unused : 1 {false};           // its owner says that no work has begun
   bool taken_over : 1 {false};       // by a guard, after work may have begun
   std::optional<LossCause> cause{};  // while held: the cause to report if the deadline passes
   std::chrono::duration<std::int32_t, std::milli> min_hold{0};

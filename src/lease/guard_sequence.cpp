@@ -20,7 +20,7 @@ std::string_view share_refusal(Core& core, const Share& share, const LeaseOption
   if (share.limit < 1 || share.limit > Share::max_limit) return "the limit must be between 1 and 1,000,000";
   if (share.permits < 1) return "permits must be at least 1";
   if (share.permits > share.limit) return "more permits than the limit could never be granted";
-  if (options.min_hold) return "min_hold is for exclusive leases only";
+  if (options.min_hold) return "LeaseOptions::min_hold is for exclusive leases only";
   return core.backend().refusal_of(share.kind);
 }
 
@@ -45,6 +45,10 @@ void prepare_request(Core& core, Wanted& wanted, const LeaseOptions& options) {
     const std::string_view kind = wanted.share.kind == Share::Kind::reader ? "shared lease" : "semaphore";
     throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(wanted.keys.front().str()), why));
   }
+}
+
+void waive_min_hold(GuardSet<LeaseGuard>& guards) noexcept {
+  for (const LeaseGuard& guard : GuardAccess::list(guards)) LeaseMaker::state(guard)->min_hold = {};
 }
 
 template <class Guard>
@@ -88,21 +92,22 @@ std::shared_ptr<Notice> GuardSequence<Guard>::make_notice() const {
 template <class Guard>
 auto GuardSequence<Guard>::advance() -> std::optional<Outcome> {
   using Next = std::optional<Outcome>;
-  Next failure =
-      wait_->result(BlockingGuard<Guard> ? LateGrant::withdraw : LateGrant::keep)
-          .match(
-              [this](Lease lease) -> Next {
-                guards_.push_back(LeaseMaker::as<Guard>(LeaseMaker::guard(lease, options_, make_notice())));
-                return std::nullopt;
-              },
-              [this](const Busy& busy) -> Next { return Outcome(busy, busy_error(busy, *core_, wait_->spec().key)); },
-              [](Claim claim) -> Next {  // dropping the claim withdraws it
-                return Unknown{{Errc::unknown_outcome, claim.error().detail}};
-              },
-              [this](Unavailable unavailable) -> Next {
-                if (Next loss = earlier_loss()) return loss;
-                return Outcome(std::move(unavailable));
-              });
+  Next failure = wait_->result(BlockingGuard<Guard> ? LateGrant::withdraw : LateGrant::keep)
+                     .match(
+                         [this](Lease lease) -> Next {
+                           guards_.push_back(LeaseMaker::as<Guard>(LeaseMaker::guard(lease, options_, make_notice())));
+                           return std::nullopt;
+                         },
+                         [this](const Busy& busy) -> Next {
+                           return Outcome(busy, busy_error(busy, *core_, wait_->spec().key, wanted_.share));
+                         },
+                         [](Claim claim) -> Next {  // dropping the claim withdraws it
+                           return Unknown{{Errc::unknown_outcome, claim.error().detail}};
+                         },
+                         [this](Unavailable unavailable) -> Next {
+                           if (Next loss = earlier_loss()) return loss;
+                           return Outcome(std::move(unavailable));
+                         });
   wait_.reset();
   if (failure) return failure;
   if (guards_.size() < wanted_.keys.size()) {
@@ -131,13 +136,15 @@ auto GuardSequence<Guard>::earlier_loss() const -> std::optional<Outcome> {
 template class GuardSequence<AsyncGuard>;
 
 BasicAsyncResult<GuardSet<LeaseGuard>> acquire_guard_set(Client& client, Wanted wanted, const LeaseOptions& options,
-                                                         const std::stop_token& stop) {
+                                                         const std::stop_token& stop,
+                                                         const std::function<void(const LeaseKey&)>& on_wait) {
   const std::shared_ptr<Core> core = LeaseMaker::core(client);
   prepare_request(*core, wanted, checked(options));
   std::stop_source cancel;
   const std::stop_callback on_stop(stop, [&] { cancel.request_stop(); });
   GuardSequence<LeaseGuard> sequence(core, wanted, options, cancel);
   for (;;) {
+    if (on_wait) on_wait(sequence.wait().spec().key);
     sequence.wait().block();
     if (auto outcome = sequence.advance()) return *std::move(outcome);
   }

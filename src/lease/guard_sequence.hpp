@@ -14,7 +14,10 @@ namespace redlease::inline v0::detail {
 using StopCallback = std::stop_callback<std::function<void()>>;
 
 // Sorts the names. Throws std::invalid_argument for a request that is invalid, or unsound at this store.
-void prepare_request(Core&, Wanted&, const LeaseOptions&);
+REDLEASE_EXPORT void prepare_request(Core&, Wanted&, const LeaseOptions&);
+
+// For work that has not begun: the release will free the names at once.
+REDLEASE_EXPORT void waive_min_hold(GuardSet<LeaseGuard>&) noexcept;
 
 // Acquires the guards of one request, name by name, all or none. `Guard`: LeaseGuard or AsyncGuard. The caller runs
 // each Wait on the loop, and calls the other members without its lock.
@@ -51,8 +54,9 @@ class GuardSequence {
   const StopCallback on_loss_;
 };
 
-// As acquire_guards, with the outcome as a value.
-REDLEASE_EXPORT BasicAsyncResult<GuardSet<LeaseGuard>> acquire_guard_set(Client&, Wanted, const LeaseOptions&,
-                                                                         const std::stop_token&);
+// As acquire_guards, with the outcome as a value. `on_wait` is told each name before it is requested.
+REDLEASE_EXPORT BasicAsyncResult<GuardSet<LeaseGuard>> acquire_guard_set(
+    Client&, Wanted, const LeaseOptions&, const std::stop_token&,
+    const std::function<void(const LeaseKey&)>& on_wait = {});
 
 }  // namespace redlease::inline v0::detail

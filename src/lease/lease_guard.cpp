@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include "../base/helper_names.hpp"
 #include "../base/immortal.hpp"
+#include "busy_shares.hpp"
 #include "core.hpp"
 
 namespace redlease::inline v0 {
@@ -14,10 +15,11 @@ using namespace detail;
 
 namespace {
 
-std::string busy_text(const Busy& busy, Core& core, const LeaseKey& key) {
-  std::string text = fmt::format("lease {} at {} {} by {}", in_quotes(key.str()), core.store->server(),
-                                 busy.given_back ? "was given back" : "is held",
-                                 busy.holder.empty() ? "another" : in_quotes(busy.holder));
+std::string busy_text(const Busy& busy, Core& core, const LeaseKey& key, const Share& wanted) {
+  const std::string holder = busy.holder.empty() ? "another" : in_quotes(busy.holder);
+  std::string text = fmt::format("lease {} at {} ", in_quotes(key.str()), core.store->server());
+  if (busy.shares > 0) return text + busy_shares_text(busy, holder, wanted);
+  text += fmt::format("{} by {}", busy.given_back ? "was given back" : "is held", holder);
   if (busy.given_back) {
     if (busy.remaining) text += fmt::format(" and stays busy for another {} ms, its min_hold", busy.remaining->count());
     return text;
@@ -52,7 +54,9 @@ LeaseLost lost(const LeaseKey& key, std::string_view why) {
 
 }  // namespace
 
-Error busy_error(const Busy& busy, Core& core, const LeaseKey& key) { return {Errc::busy, busy_text(busy, core, key)}; }
+Error busy_error(const Busy& busy, Core& core, const LeaseKey& key, const Share& wanted) {
+  return {Errc::busy, busy_text(busy, core, key, wanted)};
+}
 
 struct LeaseGuard::State {
   // Nothing may throw between taking the lease and the point from which it can be released.

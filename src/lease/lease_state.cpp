@@ -109,7 +109,7 @@ void Lease::State::pass_to(std::shared_ptr<Core> client, const LeaseOptions& opt
   context.core = std::move(client);
   context.ttl = std::chrono::duration_cast<decltype(context.ttl)>(new_ttl);
   context.op_timeout = std::chrono::duration_cast<decltype(context.op_timeout)>(new_op_timeout);
-  taken_over = !unused;
+  taken_over = true;
   if (options.min_hold) min_hold = *options.min_hold;
   if (!foreign) return;
   count_from(renewal.counted_from);

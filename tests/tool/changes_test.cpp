@@ -16,8 +16,8 @@ LeaseInfo held(const std::string& holder, std::uint64_t fence, Millis remaining)
 std::string summarize(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed = Millis(1'000)) {
   std::string out;
   for (const Change& change : changes(before, now, elapsed)) {
-    out += std::string(name_of(change.kind)) + " " + change.holder->holder;
-    if (change.before != nullptr) out += " from " + change.before->holder;
+    out += std::string(name_of(change.kind)) + " " + change.holder.holder;
+    if (change.before) out += " from " + change.before->holder;
     out += "; ";
   }
   return out;
@@ -70,6 +70,15 @@ TEST(Changes, ForeignHolderCountsAsOneWhilePresent) {
   EXPECT_EQ(summarize(&a, foreign), "handed_over  from a:1; ");
   foreign.remaining.reset();
   EXPECT_EQ(summarize(&foreign, free_key, Millis(100'000'000)), "released ; ");
+}
+
+TEST(Changes, EachShareBeginsAndEndsOnItsOwn) {
+  const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(10)), c = held("c:3", 9, Millis(30'000));
+  const auto both = read_by({a, b});
+  EXPECT_EQ(summarize(nullptr, both), "held a:1; held b:2; ");
+  EXPECT_EQ(summarize(&both, both), "");
+  EXPECT_EQ(summarize(&both, read_by({a, c})), "expired b:2; acquired c:3; ");
+  EXPECT_EQ(summarize(&both, c, Millis(1)), "released a:1; released b:2; acquired c:3; ");
 }
 
 TEST(Changes, WaiterCountChangeIsReported) {

@@ -1,6 +1,7 @@
 #pragma once
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "redlease/lease_info.hpp"
 
@@ -23,6 +24,20 @@ inline LeaseInfo held_by_another(std::optional<Millis> remaining) {
   LeaseInfo info;
   info.held = true;
   info.remaining = remaining;
+  return info;
+}
+
+// These holders together, as readers. Oldest first.
+inline LeaseInfo read_by(const std::vector<LeaseInfo>& readers) {
+  LeaseInfo info = readers.front();
+  info.fence = readers.back().fence;
+  for (const LeaseInfo& reader : readers) {
+    info.holders.push_back({.holder = reader.holder,
+                            .share = {Share::Kind::reader, 1, Share::max_holders},
+                            .fence = reader.fence,
+                            .remaining = reader.remaining,
+                            .held_for = reader.held_for});
+  }
   return info;
 }
 

@@ -89,6 +89,14 @@ TEST_F(TimelineSpans, ExpiryIsInferredAfterNextGrant) {
   EXPECT_EQ(ends(400), "a:1[held 0-150 f7 x] b:2[held 200-400~ f8]");
 }
 
+TEST_F(TimelineSpans, ReadersOverlapEachOtherButNotTheWriter) {
+  see(100, read_by({held("a:1", 7, 90), held("b:2", 8, 80, 70)}));
+  see(200, queued(read_by({held("a:1", 7, 190), held("c:3", 9, 60)}), {{"w:4", 20}}));
+  see(300, held("w:4", 10, 50));
+  EXPECT_EQ(ends(400),
+            "a:1[held 10-250 f7] b:2[held 20-170 f8 x] c:3[held 140-250 f9] w:4[waited 180-250, held 250-400~ f10]");
+}
+
 TEST_F(TimelineSpans, GrantBetweenPollsIsDetectedByFence) {
   see(0, free_after(7));
   see(100, free_after(9));

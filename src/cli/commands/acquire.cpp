@@ -30,8 +30,7 @@ int acquire(const Context& context, const std::string& name, const LeaseOptions&
   const StopOnSignal signals;
   Client client = context.client();
   const LeaseKey key(name);
-  auto result = acquire_and_report(context, client, key, options, signals.token(), busy_exit);
-  if (auto lease = lease_or_explain(context, std::move(result), key, signals.signal(), busy_exit)) {
+  if (auto lease = lease_or_explain(context, client, key, options, signals, busy_exit)) {
     if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
     // Abandon the lease only after its token was printed and it is still held, since printing may take long. If
     // printing fails, the destructor releases the lease.

@@ -102,8 +102,7 @@ class Bench {
   }
 
   Lease acquired(const LeaseOptions& options) {
-    auto lease = lease_or_explain(context_, client_.acquire(key_, options, stop_), key_, 0, number(Exit::busy));
-    return *std::move(lease);  // never empty: a busy key throws Failure
+    return lease_or_throw(context_, client_.acquire(key_, options, stop_), key_);
   }
 
   void cycle(Latencies& latencies, Deadline end) {
@@ -145,7 +144,7 @@ class Bench {
           auto result = client_.acquire(key_, scratch_options(scratch_ttl), enough.get_token());
           const Deadline got = LeaseClock::now();
           if (enough.stop_requested()) return;
-          Lease lease = *lease_or_explain(context_, std::move(result), key_, 0, number(Exit::busy));
+          Lease lease = lease_or_throw(context_, std::move(result), key_);
           const int turn = ++begun;
           if (turn > 1) {
             const MutexLock lock(mutex);

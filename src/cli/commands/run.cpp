@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/kinds.hpp"
 #include "cli/commands/once.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
@@ -22,7 +23,7 @@
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/process/supervisor.hpp"
 #include "cli/terminal/output.hpp"
-#include "lease/core.hpp"
+#include "lease/guard_sequence.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -30,7 +31,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct RunInput {
-  std::string key;
+  detail::Wanted wanted;  // KEY is the first name
   LeaseOptions options;
   std::optional<Millis> grace, max_hold;
   std::optional<OnceOptions> once;
@@ -56,12 +57,22 @@ TimeLimits limits_of(const RunInput& given) {
   return limits;
 }
 
-// This process's environment, plus the variables that identify the lease.
-std::vector<std::string> environment_of(const Context& context, const LeaseGuard& guard, const RunRecord* run) {
-  std::map<std::string, std::string> ours = context.environment();
-  ours["REDLEASE_KEY"] = guard.key().str();
-  ours["REDLEASE_TOKEN"] = guard.token().str();
-  ours["REDLEASE_FENCE"] = fmt::format("{}", static_cast<std::uint64_t>(guard.fencing_token()));
+// Throws for a request that is invalid or unsound. Sends nothing.
+void check_request(Client& client, const RunInput& given) {
+  if (given.once && given.wanted.share.kind != Share::Kind::exclusive) {
+    throw Failure(Exit::usage, "usage",
+                  "a job that runs once per period needs an exclusive lease, so that its runs cannot overlap: leave "
+                  "--shared and --limit out");
+  }
+  detail::Wanted sorted = given.wanted;
+  prepare_request(*LeaseMaker::core(client), sorted, given.options);
+}
+
+// This process's environment, plus the variables that identify the lease. Those of an enclosing run are left out: its
+// fence must not pass for this lease's.
+std::vector<std::string> environment_of(const Context& context, std::map<std::string, std::string> ours,
+                                        const RunRecord* run) {
+  ours.merge(context.environment());
   if (run != nullptr) {
     ours["REDLEASE_PERIOD"] = run->period;
     ours["REDLEASE_ATTEMPT"] = fmt::format("{}", run->attempt);
@@ -69,14 +80,14 @@ std::vector<std::string> environment_of(const Context& context, const LeaseGuard
   std::vector<std::string> out;
   for (char** entry = ::environ; *entry != nullptr; ++entry) {
     const std::string_view text(*entry);
-    if (!ours.contains(std::string(text.substr(0, text.find('='))))) out.emplace_back(text);
+    const std::string name(text.substr(0, text.find('=')));
+    if (!ours.contains(name) && !is_lease_variable(name)) out.emplace_back(text);
   }
   for (const auto& [name, value] : ours) out.push_back(fmt::format("{}={}", name, value));
   return out;
 }
 
 // Releases the lease at once if the work has not begun, whatever --min-hold says, so that another machine can do it.
-// Must be destroyed before any other owner of the lease.
 struct NotBegun {
   ~NotBegun() {
     if (!begun) (void)give_back();
@@ -85,51 +96,46 @@ struct NotBegun {
   std::string give_back() {
     begun = true;
     once.cancel();
-    Lease lease = client.adopt(key, token, {.ttl = options.ttl, .op_timeout = options.op_timeout});  // no min_hold
-    switch (lease.release()) {
+    waive_min_hold(guards);
+    switch (guards.release()) {
       case ReleaseOutcome::released: return "the lease was given back";
       case ReleaseOutcome::not_held: return "the lease had ended already";
       case ReleaseOutcome::unknown:
       case ReleaseOutcome::unavailable: break;
     }
-    return "the lease could not be given back and may stay until it expires: " + user_message(lease.last_error());
+    return "the lease could not be given back and may stay until it expires: " + user_message(guards.last_error());
   }
 
-  Client& client;
-  const LeaseKey& key;
-  const OwnerToken& token;
-  const LeaseOptions& options;
+  GuardSet<LeaseGuard>& guards;
   OnceSteps& once;
   bool begun{false};
 };
 
-int hold(const Context& context, Client& client, Events& events, Lease lease, LastRenewal& renewals, OnceSteps& once,
-         const RunInput& given) {
+int hold(const Context& context, GuardSet<LeaseGuard>& guards, StopOnSignal& signals, LastRenewal& renewals,
+         OnceSteps& once, const RunInput& given) {
+  NotBegun work{guards, once};
+  if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
+  Events events;
   TimeLimits limits = limits_of(given);
   if (given.max_hold) limits.cap = deadline_in(*given.max_hold);
-  LeaseOptions options = given.options;
-  limits.renewal = op_timeout_of(options, context.on_disk());
-  options.stop_before = limits.stop;  // so that the lease is renewed early enough
-  // Not the stop token: it fires only once, and may have fired for stop_before already.
-  options.on_lost = [&events](LossCause) { events.wake(); };
-  LeaseMaker::state(lease)->unused = true;  // if the guard cannot be made, min_hold does not apply
-  LeaseGuard guard(client, std::move(lease), options);
-  NotBegun work{client, guard.key(), guard.token(), options, once};
+  limits.renewal = op_timeout_of(given.options, context.on_disk());
+  const LeaseGuard& guard = guard_for(guards, given.wanted.keys.front());
   if (const auto exit = once.begin(guard)) return *exit;
-  const std::string key = printable(guard.key().str());
-  Watchdog watchdog(context.inherited, guard.deadline(), key);
+  guards.ensure_held();
+  const std::string names = names_of(guards);
+  Watchdog watchdog(context.inherited, guards.deadline(), names);
   Terminal terminal;
   const bool in_foreground = terminal.for_us_alone();
-  Command command(context.command, environment_of(context, guard, once.run()), context.inherited, watchdog, terminal,
-                  in_foreground);
+  Command command(context.command, environment_of(context, lease_variables(given.wanted, guards), once.run()),
+                  context.inherited, watchdog, terminal, in_foreground);
   work.begun = true;
-  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, limits);
+  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guards, renewals, limits);
   const int status = supervisor.run();
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.give_back()));
   }
   if (!supervisor.cut_short()) once.finish(guard, status);
-  const ReleaseOutcome released = guard.release();
+  const ReleaseOutcome released = guards.release();
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);
@@ -138,12 +144,12 @@ int hold(const Context& context, Client& client, Events& events, Lease lease, La
     print_error(
         fmt::format("{} was lost while the command ran, which was seen only when it had ended (with exit code "
                     "{}): what it did last may have met another holder",
-                    key, status));
+                    printable(most_at_risk(guards).key().str()), status));
     return number(Exit::lost);
   }
   if (released != ReleaseOutcome::released) {
-    context.remark(fmt::format("{} could not be given back and stays until its ttl has passed: {}", key,
-                               user_message(guard.last_error())));
+    context.remark(fmt::format("{} could not be given back and stays until its ttl has passed: {}", names,
+                               user_message(guards.last_error())));
   }
   // This signal is blocked, so it stays pending until die_if_interrupted() in main.cpp lets it through.
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
@@ -153,28 +159,25 @@ int hold(const Context& context, Client& client, Events& events, Lease lease, La
 }
 
 int run(const Context& context, const RunInput& given) {
-  (void)limits_of(given);  // checked before anything is sent
+  const TimeLimits limits = limits_of(given);
   if (context.command.empty()) {
     throw Failure(Exit::usage, "usage", "no command is given: put it after --, at the end of the line");
   }
-  const LeaseKey key(given.key);
   const auto renewals = std::make_shared<LastRenewal>();
   StopOnSignal signals;
   ClientOptions base;
   base.observer = renewals;
   Client client = context.client(std::move(base));
+  check_request(client, given);
   LeaseOptions options = given.options;
-  OnceSteps once(context, client, key, given.once, options);
+  options.stop_before = limits.stop;  // so that the lease is renewed early enough
+  // Not the stop token: it fires only once, and may have fired for stop_before already.
+  options.on_lost = [renewals](LossCause) { renewals->wake(); };
+  OnceSteps once(context, client, given.wanted.keys.front(), given.once, options);
   if (const auto exit = once.prepare(options.wait, signals)) return *exit;
-  auto result = acquire_and_report(context, client, key, options, signals.token(), given.busy_exit);
-  const int signal = signals.end();
-  auto lease = lease_or_explain(context, std::move(result), key, signal, given.busy_exit);
-  if (!lease) return given.busy_exit;
-  NotBegun work{client, key, lease->token(), given.options, once};
-  if (signal != 0) throw interrupted(signal, "before the command was started");
-  Events events;
-  work.begun = true;  // from here on, hold() gives the lease back
-  return hold(context, client, events, std::move(*lease), *renewals, once, given);
+  auto guards = guards_or_explain(context, client, given.wanted, options, signals, given.busy_exit);
+  if (!guards) return given.busy_exit;
+  return hold(context, *guards, signals, *renewals, once, given);
 }
 
 }  // namespace
@@ -182,7 +185,7 @@ int run(const Context& context, const RunInput& given) {
 void add_run(CLI::App& app, Context& context) {
   auto given = std::make_shared<RunInput>();
   CLI::App* command = app.add_subcommand("run", "Run a command while holding a lease: run KEY [options] -- command …");
-  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  const auto kind_options = add_kind_options(*command);
   add_lease_options(*command, given->options);
   add_duration(*command, "--stop-before", given->options.stop_before,
                "Tell the command to stop (SIGTERM) so long before the lease would be lost");
@@ -195,7 +198,8 @@ void add_run(CLI::App& app, Context& context) {
       "differ");
   add_busy_exit(*command, given->busy_exit);
   const auto once_options = add_once_options(*command);
-  command->callback([&context, given, once_options] {
+  command->callback([&context, given, kind_options, once_options] {
+    given->wanted = kind_options();
     given->once = once_options();
     given->options.op_timeout = context.op_timeout();
     context.action = [&context, given] { return run(context, *given); };

@@ -3,14 +3,17 @@
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/commands.hpp"
 #include "cli/commands/once.hpp"
+#include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/leases/lease_json.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/participant.hpp"
@@ -25,10 +28,27 @@ std::string fence_of(const LeaseInfo& info) {
   return info.fence == FencingToken{} ? "none remembered" : fmt::format("{}", static_cast<std::uint64_t>(info.fence));
 }
 
-std::string described(const LeaseKey& key, const LeaseInfo& info, const Screen& screen) {
+std::string share_rows(const LeaseInfo& info, const Screen& screen) {
+  std::string out = row("state", screen.tinted(Tint::warn, "held by " + holders_summary(info)));
+  const PermitUse use = permit_use(info);
+  const auto lowest =
+      std::ranges::find_if(info.holders, [&](const LeaseHolder& holder) { return use.is_bound_by(holder); });
+  if (lowest != info.holders.end()) {
+    out += row("limit", fmt::format("{}, that of {}: the lowest binds all", use.limit, holder_name(*lowest)));
+  }
+  for (const LeaseHolder& holder : info.holders) {
+    std::string text = fmt::format("{}{}, fence {}", holder_name(holder), share_tag(holder.share, holder.slot),
+                                   static_cast<std::uint64_t>(holder.fence));
+    if (holder.held_for) text += ", held for " + show(*holder.held_for);
+    if (holder.remaining) text += ", expires in " + show(*holder.remaining);
+    out += row("holder", text);
+  }
+  return out;
+}
+
+std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
   std::string out;
   const auto row = [&](std::string_view name, std::string_view value) { out += cli::row(name, value); };
-  row("key", printable(key.str()));
   row("state", info.given_back ? screen.tinted(Tint::warn, "given back, busy until its min-hold is over")
                : info.held     ? screen.tinted(Tint::warn, "held")
                                : screen.tinted(Tint::good, "free"));
@@ -40,16 +60,20 @@ std::string described(const LeaseKey& key, const LeaseInfo& info, const Screen& 
                        ? fmt::format("in {}{}", show(*info.remaining), info.given_back ? "" : " unless renewed")
                        : screen.tinted(Tint::bad, "never: nothing but break or a DEL ends it"));
   }
-  row("fence", fence_of(info));
   return out;
+}
+
+std::string described(const LeaseKey& key, const LeaseInfo& info, const Screen& screen) {
+  const std::string holders = is_shared(info) ? share_rows(info, screen) : exclusive_rows(info, screen);
+  return row("key", printable(key.str())) + holders + row("fence", fence_of(info));
 }
 
 std::string queue_of(const LeaseInfo& info) {
   std::string out = row("waiters", fmt::format("{}", info.waiters));
   int place = 0;
   for (const QueuedWaiter& waiter : info.waiting) {
-    out +=
-        row("", fmt::format("{}. {} for {}", ++place, participant(waiter.holder, waiter.label), show(waiter.waited)));
+    out += row("", fmt::format("{}. {}{} for {}", ++place, participant(waiter.holder, waiter.label),
+                               share_tag(waiter.share), show(waiter.waited)));
   }
   if (info.waiters > info.waiting.size()) out += row("", "…");
   return out;
@@ -71,8 +95,7 @@ std::string described(const Result<LeaseInfo>& said, const Screen& screen) {
   if (!info.held) return fmt::format("{}, {}", screen.tinted(Tint::good, "free"), fence);
   return fmt::format(
       "{}, {}, {}",
-      screen.tinted(Tint::warn, (info.given_back ? "given back by " : "held by ") +
-                                    (info.holder.empty() ? "another" : participant(info.holder, info.label))),
+      screen.tinted(Tint::warn, (info.given_back ? "given back by " : "held by ") + holder_name(first_holder(info))),
       info.remaining ? fmt::format("for another {}", show(*info.remaining)) : "without an expiry", fence);
 }
 
@@ -83,7 +106,8 @@ Json json_of(const std::string& server, const std::string& key, const Result<Lea
     return out;
   }
   out.update(lease_json(key, said.value()));
-  for (const auto* of_the_whole : {"key", "waiters", "queue"}) out.erase(of_the_whole);
+  for (const auto* of_the_whole : {"key", "waiters", "queue", "holders", "permits_held", "limit"})
+    out.erase(of_the_whole);
   return out;
 }
 
@@ -134,22 +158,29 @@ int show_one(const Context& context, const LeaseKey& key) {
   return number(Exit::ok);
 }
 
-int break_one(const Context& context, const LeaseKey& key, bool yes) {
+int break_one(const Context& context, const LeaseKey& key, std::optional<FencingToken> fence, bool yes) {
   context.insist_on_a_server();
+  if (fence == FencingToken{})
+    throw Failure(Exit::usage, "usage", "no grant has the fence 0: leave --fence out to break all");
+  if (fence && context.on_quorum()) {
+    throw Failure(Exit::usage, "usage", "a quorum's servers may know one grant by different fences: leave --fence out");
+  }
   Client client = context.client();
   if (!yes) {
     throw Failure(Exit::usage, "usage",
-                  fmt::format("break takes {} from whoever holds it, who may go on working until the next renewal: "
+                  fmt::format("break takes {} from {}, who may go on working until the next renewal: "
                               "look at it with {}, then say --yes",
-                              printable(key.str()), context.command_line({"show"}, key.str())));
+                              printable(key.str()), fence ? "that holder" : "whoever holds it",
+                              context.command_line({"show"}, key.str())));
   }
-  const auto broken = client.break_lease(key);
+  const auto broken = fence ? client.break_lease(key, *fence) : client.break_lease(key);
   if (!broken.has_value()) throw failure(broken.error());
   if (context.json()) {
     Context::print_json({{"key", key.str()}, {"broken", broken.value()}});
   } else {
-    context.remark(broken.value() ? "broken: a holder that renews it learns of it then"
-                                  : printable(key.str()) + " was free already");
+    context.remark(broken.value()
+                       ? "broken: a holder that renews it learns of it then"
+                       : printable(key.str()) + (fence ? " has no holder with that fence" : " was free already"));
   }
   return number(Exit::ok);
 }
@@ -166,14 +197,20 @@ void add_show(CLI::App& app, Context& context) {
 void add_break(CLI::App& app, Context& context) {
   struct Given {
     std::string key;
+    std::optional<FencingToken> fence;
     bool yes{};
   };
   auto given = std::make_shared<Given>();
   CLI::App* command = app.add_subcommand("break", "Take a lease from whoever holds it");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  const auto set_fence = [given](std::uint64_t fence) { given->fence = FencingToken{fence}; };
+  command->add_option_function<std::uint64_t>("--fence", set_fence, "Only from the holder with this fence; default all")
+      ->check(missing_number)
+      ->type_name("NUMBER");
   command->add_flag("--yes", given->yes, "I know that its holder may still be working");
-  command->callback(
-      [&context, given] { context.action = [&context, given] { return break_one(context, given->key, given->yes); }; });
+  command->callback([&context, given] {
+    context.action = [&context, given] { return break_one(context, given->key, given->fence, given->yes); };
+  });
 }
 
 }  // namespace redlease::cli

@@ -12,6 +12,7 @@
 #include "cli/input/exit_code.hpp"
 #include "cli/input/quantity.hpp"
 #include "cli/leases/follower.hpp"
+#include "cli/leases/lease_json.hpp"
 #include "cli/process/sleep.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/out_file.hpp"
@@ -44,6 +45,7 @@ Json json_of(const Timeline& timeline, const Caption& caption, const Context& co
         one["began_before"] = span.began_before;
         one["goes_on"] = span.goes_on;
         one["expired"] = span.expired;
+        one.update(share_json(span.share, span.slot));
         spans.push_back(std::move(one));
       }
     }

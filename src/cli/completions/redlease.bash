@@ -5,6 +5,7 @@ _redlease_options() { # command
     every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
     run)
       echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --busy-exit
+      echo --limit --permits --shared --also
       echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts
       ;;
     acquire) echo --ttl --wait --label --fence-floor --busy-exit ;;
@@ -13,7 +14,7 @@ _redlease_options() { # command
     show) ;;
     ls) echo --all ;;
     wait) echo --wait ;;
-    break) echo --yes ;;
+    break) echo --fence --yes ;;
     reset) echo --yes ;;
     watch) echo --interval --for ;;
     trace) echo --pattern --for --interval --output ;;
@@ -56,6 +57,7 @@ _redlease() {
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
     --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
     --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts) return ;;
+    --permits | --also | --fence) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac
   if [[ -z $command ]]; then

@@ -1,10 +1,11 @@
 #pragma once
 #include <optional>
-#include <stop_token>
 #include <string>
 
 #include "cli/input/context.hpp"
 #include "cli/input/exit_code.hpp"
+#include "cli/process/stop_on_signal.hpp"
+#include "redlease/guard_set.hpp"
 #include "redlease/lease.hpp"
 
 namespace redlease::cli {
@@ -16,12 +17,17 @@ void add_lease_options(CLI::App&, LeaseOptions&);
 void add_busy_exit(CLI::App&, int& into);
 
 /// Acquires the lease. During a long wait, says on stderr who holds the lease; with --busy-exit 0 only on a terminal.
-AcquireResult acquire_and_report(const Context&, Client&, const LeaseKey&, const LeaseOptions&, const std::stop_token&,
-                                 int busy_exit);
+/// Returns nothing if it is busy and `busy_exit` is not the default. Throws Failure for everything else, also if a
+/// signal ended the wait.
+std::optional<Lease> lease_or_explain(const Context&, Client&, const LeaseKey&, const LeaseOptions&,
+                                      const StopOnSignal&, int busy_exit);
 
-/// Returns the lease, or nothing if another holder has it and `busy_exit` is not the default. Throws Failure for
-/// everything else, also if a signal ended the wait (`signal`; 0: none).
-std::optional<Lease> lease_or_explain(const Context&, AcquireResult, const LeaseKey&, int signal, int busy_exit);
+/// The same for guards of any kind.
+std::optional<GuardSet<LeaseGuard>> guards_or_explain(const Context&, Client&, const detail::Wanted&,
+                                                      const LeaseOptions&, const StopOnSignal&, int busy_exit);
+
+/// Throws Failure for any outcome but `acquired`.
+Lease lease_or_throw(const Context&, AcquireResult, const LeaseKey&);
 
 /// Releases the lease. Throws Failure for any outcome but `released`.
 void give_back(Lease&);

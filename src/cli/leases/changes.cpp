@@ -1,5 +1,7 @@
 #include "cli/leases/changes.hpp"
 
+#include "cli/leases/holders.hpp"
+
 namespace redlease::cli {
 
 std::string_view name_of(ChangeKind kind) noexcept {
@@ -14,31 +16,30 @@ std::string_view name_of(ChangeKind kind) noexcept {
   return "?";
 }
 
-bool is_anybodys(const LeaseInfo& info) noexcept { return info.held && !info.given_back; }
-
-bool is_same_grant(const LeaseInfo& one, const LeaseInfo& other) noexcept {
-  if (!is_anybodys(one) || !is_anybodys(other) || one.held_for.has_value() != other.held_for.has_value()) return false;
-  return !one.held_for || one.fence == other.fence;
-}
-
 std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed) {
+  const LeaseInfo free;
+  const LeaseInfo& last = before != nullptr ? *before : free;
+  const std::vector<LeaseHolder> previous = holders_of(last), current = holders_of(now);
   std::vector<Change> out;
-  const bool was_held = before != nullptr && is_anybodys(*before);
-  const bool is_held = is_anybodys(now);
-  if (was_held && !is_same_grant(*before, now)) {
-    const bool over = before->remaining && elapsed >= *before->remaining;
-    if (over || !is_held) {
-      out.push_back({over ? ChangeKind::expired : ChangeKind::released, before});
-      if (is_held) out.push_back({ChangeKind::acquired, &now});
-    } else {
-      out.push_back({ChangeKind::handed_over, &now, before});
-    }
-  } else if (!was_held && is_held) {
-    out.push_back({before == nullptr ? ChangeKind::held : ChangeKind::acquired, &now});
-  } else if (before != nullptr && now.given_back && now.fence != before->fence) {
-    out.push_back({ChangeKind::released, &now});  // it was acquired and released between the looks
+  for (const LeaseHolder& holder : previous) {
+    if (has_grant(current, holder)) continue;
+    const bool expired = holder.remaining && elapsed >= *holder.remaining;
+    out.push_back({expired ? ChangeKind::expired : ChangeKind::released, holder, last.waiters});
   }
-  if (now.waiters != (before != nullptr ? before->waiters : 0)) out.push_back({ChangeKind::waiting, &now});
+  const bool exclusive = !is_shared(last) && !is_shared(now);
+  for (const LeaseHolder& holder : current) {
+    if (has_grant(previous, holder)) continue;
+    if (exclusive && !out.empty() && out.back().kind == ChangeKind::released) {
+      out.back() = {ChangeKind::handed_over, holder, now.waiters, previous.front()};
+    } else {
+      out.push_back({before == nullptr ? ChangeKind::held : ChangeKind::acquired, holder, now.waiters});
+    }
+  }
+  if (before != nullptr && out.empty() && now.given_back && now.fence != last.fence) {
+    // It was acquired and released between the looks.
+    out.push_back({ChangeKind::released, first_holder(now), now.waiters});
+  }
+  if (now.waiters != last.waiters) out.push_back({ChangeKind::waiting, first_holder(now), now.waiters});
   return out;
 }
 

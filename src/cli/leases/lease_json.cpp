@@ -2,19 +2,51 @@
 
 #include <nlohmann/json.hpp>
 
+#include "cli/leases/holders.hpp"
+
 namespace redlease::cli {
 namespace {
 
 Json millis(const std::optional<Millis>& duration) { return duration ? Json(duration->count()) : Json(); }
 
+const char* kind_name(Share::Kind kind) {
+  switch (kind) {
+    case Share::Kind::semaphore: return "semaphore";
+    case Share::Kind::reader: return "reader";
+    case Share::Kind::exclusive: break;
+  }
+  return "exclusive";
+}
+
+Json holder_json(const LeaseHolder& holder) {
+  Json out{{"holder", holder.holder},
+           {"label", holder.label},
+           {"remaining_ms", millis(holder.remaining)},
+           {"held_for_ms", millis(holder.held_for)},
+           {"fence", static_cast<std::uint64_t>(own_fence(holder))}};
+  out.update(share_json(holder.share, holder.slot));
+  return out;
+}
+
 }  // namespace
+
+Json share_json(const Share& share, std::optional<std::uint32_t> slot) {
+  return {{"kind", kind_name(share.kind)},
+          {"permits", share.permits},
+          {"limit", share.limit},
+          {"slot", slot ? Json(*slot) : Json()}};
+}
 
 Json lease_json(const std::string& key, const LeaseInfo& info) {
   Json queue = Json::array();
   for (const QueuedWaiter& waiter : info.waiting) {
     const std::string who = waiter.label.empty() ? waiter.holder : waiter.holder + " " + waiter.label;
     queue.push_back({{"waiter", who}, {"waited_ms", waiter.waited.count()}});
+    queue.back().update(share_json(waiter.share));
   }
+  Json holders = Json::array();
+  for (const LeaseHolder& holder : holders_of(info)) holders.push_back(holder_json(holder));
+  const PermitUse use = permit_use(info);
   return {{"key", key},
           {"held", info.held},
           {"given_back", info.given_back},
@@ -24,7 +56,10 @@ Json lease_json(const std::string& key, const LeaseInfo& info) {
           {"held_for_ms", millis(info.held_for)},
           {"fence", static_cast<std::uint64_t>(info.fence)},
           {"waiters", info.waiters},
-          {"queue", std::move(queue)}};
+          {"queue", std::move(queue)},
+          {"holders", std::move(holders)},
+          {"permits_held", use.held},
+          {"limit", use.held > 0 ? Json(use.limit) : Json()}};
 }
 
 }  // namespace redlease::cli

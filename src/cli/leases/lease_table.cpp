@@ -2,44 +2,59 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <utility>
+
 #include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/terminal/table.hpp"
 
 namespace redlease::cli {
 namespace {
 
-std::vector<Cell> row(const std::string& key, const LeaseInfo& info) {
+std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const LeaseHolder& holder) {
   std::vector<Cell> cells{{printable(key)}};
   if (!info.held) {
     cells.push_back({"(free)", Tint::good});
   } else if (info.given_back) {
-    cells.push_back({printable(info.holder) + " (given back)", Tint::faint});
+    cells.push_back({printable(holder.holder) + " (given back)", Tint::faint});
+  } else if (holder.holder.empty()) {
+    cells.push_back({"(not ours)", Tint::warn});
   } else {
-    cells.push_back(info.holder.empty() ? Cell{"(not ours)", Tint::warn} : Cell{printable(info.holder)});
+    cells.push_back({printable(holder.holder)});
   }
-  cells.push_back({printable(info.label)});
-  cells.push_back({info.held_for ? show(*info.held_for) : ""});
-  cells.push_back(!info.held ? Cell{} : info.remaining ? Cell{show(*info.remaining)} : Cell{"never", Tint::bad});
-  const auto fence = static_cast<std::uint64_t>(info.fence);
+  cells.push_back({printable(holder.label)});
+  cells.push_back({holder.held_for ? show(*holder.held_for) : ""});
+  cells.push_back(!info.held ? Cell{} : holder.remaining ? Cell{show(*holder.remaining)} : Cell{"never", Tint::bad});
+  const auto fence = static_cast<std::uint64_t>(holder.fence);
   cells.push_back({fence == 0 ? "" : fmt::format("{}", fence), info.held ? Tint::plain : Tint::faint});
   cells.push_back({fmt::format("{}", info.waiters), info.waiters > 0 ? Tint::warn : Tint::plain});
   return cells;
+}
+
+Cell share_cell(const LeaseHolder& holder, const PermitUse& use) {
+  const std::string text = share_text(holder.share, holder.slot);
+  return use.is_bound_by(holder) ? Cell{text + " (binds)", Tint::warn} : Cell{text};
 }
 
 }  // namespace
 
 std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, std::size_t width,
                                      const Screen& screen) {
+  std::vector<Column> columns{{"KEY", false, true, 0},      {"HOLDER", false, true, 0},     {"LABEL", false, true, 2},
+                              {"HELD FOR", true, false, 3}, {"EXPIRES IN", true, false, 1}, {"FENCE", true, false, 4},
+                              {"WAITERS", true, false, 0}};
+  const bool any_shared = std::ranges::any_of(leases, [](const auto& lease) { return is_shared(lease.second); });
+  if (any_shared) columns.push_back({"SHARE", false, false, 2});
   std::vector<std::vector<Cell>> rows;
-  for (const auto& [key, info] : leases) rows.push_back(row(key, info));
-  return table_lines({{"KEY", false, true, 0},
-                      {"HOLDER", false, true, 0},
-                      {"LABEL", false, true, 2},
-                      {"HELD FOR", true, false, 3},
-                      {"EXPIRES IN", true, false, 1},
-                      {"FENCE", true, false, 4},
-                      {"WAITERS", true, false, 0}},
-                     rows, width, screen);
+  for (const auto& [key, info] : leases) {
+    const PermitUse use = permit_use(info);
+    for (const LeaseHolder& holder : is_shared(info) ? info.holders : std::vector{first_holder(info)}) {
+      rows.push_back(row(key, info, holder));
+      if (any_shared) rows.back().push_back(share_cell(holder, use));
+    }
+  }
+  return table_lines(std::move(columns), rows, width, screen);
 }
 
 }  // namespace redlease::cli

@@ -41,9 +41,9 @@ bool is_pending(int signal) {
 
 }  // namespace
 
-void LastRenewal::renewed(const Event&) noexcept {
+void LastRenewal::renewed(const Event& event) noexcept {
   const MutexLock lock(mutex_);
-  last_error_.clear();
+  if (const auto found = errors_.find(event.key); found != errors_.end()) errors_.erase(found);
   if (events_ != nullptr) events_->wake();
 }
 
@@ -51,7 +51,8 @@ void LastRenewal::renew_failed(const Event& event) noexcept {
   try {
     const MutexLock lock(mutex_);
     // A cancelled renewal says nothing about the server.
-    if (event.error != nullptr && event.error->code != Errc::cancelled) last_error_ = user_message(*event.error);
+    if (event.error == nullptr || event.error->code == Errc::cancelled) return;
+    errors_[std::string(event.key)] = user_message(*event.error);
   } catch (const std::bad_alloc&) {
     return;  // the reason is then not reported
   }
@@ -62,13 +63,33 @@ void LastRenewal::set_events(Events* events) {
   events_ = events;
 }
 
-std::string LastRenewal::last_error() const {
+void LastRenewal::wake() {
   const MutexLock lock(mutex_);
-  return last_error_;
+  if (events_ != nullptr) events_->wake();
+}
+
+std::string LastRenewal::last_error(const LeaseKey& key) const {
+  const MutexLock lock(mutex_);
+  const auto found = errors_.find(key.str());
+  return found != errors_.end() ? found->second : "";
+}
+
+std::string names_of(const GuardSet<LeaseGuard>& guards) {
+  std::string names;
+  for (const LeaseGuard& guard : GuardAccess::list(guards)) {
+    names += (names.empty() ? "" : ", ") + printable(guard.key().str());
+  }
+  return names;
+}
+
+const LeaseGuard& most_at_risk(const GuardSet<LeaseGuard>& guards) {
+  const auto end_of = [](const LeaseGuard& guard) { return guard.loss() ? Deadline::min() : guard.deadline(); };
+  return *std::ranges::min_element(GuardAccess::list(guards), {}, end_of);
 }
 
 Supervisor::Supervisor(const Context& context, Events& events, Terminal& terminal, bool in_foreground, Command& command,
-                       Watchdog& watchdog, const LeaseGuard& guard, LastRenewal& renewals, const TimeLimits& limits)
+                       Watchdog& watchdog, const GuardSet<LeaseGuard>& guard, LastRenewal& renewals,
+                       const TimeLimits& limits)
     : context_(context),
       events_(events),
       terminal_(terminal),
@@ -77,9 +98,9 @@ Supervisor::Supervisor(const Context& context, Events& events, Terminal& termina
       guard_(guard),
       renewals_(renewals),
       limits_(limits),
-      key_(printable(guard.key().str())),
       in_foreground_(in_foreground) {
   renewals_.set_events(&events_);  // to tell the watchdog the new deadline
+  events_.wake();                  // a loss before this woke nobody
 }
 
 Supervisor::~Supervisor() { renewals_.set_events(nullptr); }
@@ -127,6 +148,7 @@ void Supervisor::watch_the_lease() {
   if (late && !stood_still_ && !lost)
     term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (end() - now) / 2);
   stood_still_ = late;
+  const LeaseGuard& at_risk = most_at_risk(guard_);
   if (killed_at_) {
     command_.signal_all(SIGKILL);  // one of them may have started another just before it was killed
     if (now < deadline_after(*killed_at_, kill_timeout)) return;
@@ -137,15 +159,15 @@ void Supervisor::watch_the_lease() {
   } else if (lost) {
     kill();
     cut_short_ = true;
-    note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", key_,
-                     !guard_.loss() && now >= limits_.cap ? "is to be held no longer" : "is lost", why_lost()));
+    note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", printable(at_risk.key().str()),
+                     !guard_.loss() && now >= limits_.cap ? "is to be held no longer" : "is lost", why_lost(at_risk)));
   } else if (now >= rest_until_) {
     kill();
   } else if (!cut_short_ && now >= stop_time()) {
     terminate();
     cut_short_ = true;
     note(fmt::format("{} will be lost in {}, so the command was told to stop (SIGTERM) and will be killed then: {}",
-                     key_, show(until(end())), why_lost()));
+                     printable(at_risk.key().str()), show(until(end())), why_lost(at_risk)));
   }
 }
 
@@ -234,14 +256,14 @@ void Supervisor::look_for_the_rest() {
   note(
       fmt::format("the command has ended, but processes that it started go on (see ps --ppid {}): {} is kept until "
                   "they end, or are ended by a SIGTERM to this process",
-                  ::getpid(), key_));
+                  ::getpid(), names_of(guard_)));
 }
 
-std::string Supervisor::why_lost() const {
-  if (guard_.loss() == LossCause::gone) return "the key is gone (broken, given back, or forgotten by the server)";
-  if (guard_.loss() == LossCause::taken) return "another holds it now";
+std::string Supervisor::why_lost(const LeaseGuard& guard) const {
+  if (guard.loss() == LossCause::gone) return "the key is gone (broken, given back, or forgotten by the server)";
+  if (guard.loss() == LossCause::taken) return "another holds it now";
   if (LeaseClock::now() >= deadline_after(limits_.cap, -limits_.stop)) return "that is its --max-hold";
-  const std::string last_error = renewals_.last_error();
+  const std::string last_error = renewals_.last_error(guard.key());
   if (!last_error.empty()) return "no renewal succeeds: " + last_error;
   return stood_still_ ? "this process stood still and did not renew it" : "its renewal has not been answered yet";
 }

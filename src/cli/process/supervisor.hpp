@@ -1,4 +1,6 @@
 #pragma once
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,26 +10,33 @@
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
 #include "cli/terminal/terminal.hpp"
-#include "redlease/lease_guard.hpp"
+#include "redlease/guard_set.hpp"
 #include "redlease/observer.hpp"
 
 namespace redlease::cli {
 using namespace detail;
 
-/// Remembers why the latest renewal failed; empty if it succeeded.
+/// Remembers why the latest renewal of each name failed; empty if it succeeded.
 class LastRenewal final : public Observer {
  public:
   void renewed(const Event&) noexcept override;
   void renew_failed(const Event&) noexcept override;
-  std::string last_error() const;
+  std::string last_error(const LeaseKey&) const;
   /// From now on, each renewal wakes these events; null: none.
   void set_events(Events*);
+  /// Wakes them for another reason, such as a loss.
+  void wake();
 
  private:
   mutable Mutex mutex_;
   Events* events_ REDLEASE_GUARDED_BY(mutex_){nullptr};
-  std::string last_error_ REDLEASE_GUARDED_BY(mutex_);
+  std::map<std::string, std::string, std::less<>> errors_ REDLEASE_GUARDED_BY(mutex_);
 };
+
+/// "a, b": safe to show on a terminal.
+std::string names_of(const GuardSet<LeaseGuard>&);
+/// The guard that is lost, or else the one with the earliest deadline.
+const LeaseGuard& most_at_risk(const GuardSet<LeaseGuard>&);
 
 /// The time limits of a command.
 struct TimeLimits {
@@ -38,11 +47,11 @@ struct TimeLimits {
 };
 
 /// Supervises a command that runs while we hold a lease, until nothing of it is left. All decisions are made in
-/// run(), on the calling thread. The caller must make sure that a loss of the lease wakes `events`.
+/// run(), on the calling thread. The caller must make sure that a loss calls LastRenewal::wake.
 class Supervisor {
  public:
   /// `in_foreground`: the command gets the terminal whenever this process has it.
-  Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const LeaseGuard&,
+  Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const GuardSet<LeaseGuard>&,
              LastRenewal&, const TimeLimits&);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
@@ -67,7 +76,7 @@ class Supervisor {
   void follow(int stop);
   void leader_ended();
   void look_for_the_rest();
-  std::string why_lost() const;
+  std::string why_lost(const LeaseGuard&) const;
   void note(std::string_view) const;
 
   const Context& context_;
@@ -75,10 +84,9 @@ class Supervisor {
   Terminal& terminal_;
   Command& command_;
   Watchdog& watchdog_;
-  const LeaseGuard& guard_;
+  const GuardSet<LeaseGuard>& guard_;
   LastRenewal& renewals_;
   const TimeLimits limits_;
-  const std::string key_;
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
   bool passed_on_{false};           // this process got SIGINT or SIGQUIT itself

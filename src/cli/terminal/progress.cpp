@@ -9,8 +9,8 @@
 
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/process/sleep.hpp"
-#include "cli/terminal/participant.hpp"
 
 namespace redlease::cli {
 
@@ -40,9 +40,10 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   std::string line = fmt::format("{} for {}: ", what, printable(key.str()));
   if (!info.held) {
     line += "free, but not granted yet";  // the server refuses for now, or a quorum is in quarantine
+  } else if (is_shared(info)) {
+    line += "held by " + holders_summary(info);
   } else {
-    line += (info.given_back ? "given back by " : "held by ") +
-            (info.holder.empty() ? "another" : participant(info.holder, info.label));
+    line += (info.given_back ? "given back by " : "held by ") + holder_name(first_holder(info));
     if (info.held_for && !info.given_back) line += fmt::format(" for {}", show(*info.held_for));
     line += !info.remaining   ? ", without an expiry"
             : info.given_back ? fmt::format(", busy for another {}", show(*info.remaining))

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "cli/leases/changes.hpp"
+#include "cli/leases/holders.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -11,28 +11,51 @@ namespace {
 // The server reports how long ago a waiter arrived. Network delays make the arrival vary by up to this much.
 constexpr Millis same_arrival{100};
 
-std::string who_holds(const LeaseInfo& info) {
-  if (info.holder.empty()) return "another, not of this library";
-  return info.label.empty() ? info.holder : info.holder + " " + info.label;
+std::string who_holds(const LeaseHolder& holder) {
+  if (holder.holder.empty()) return "another, not of this library";
+  return holder.label.empty() ? holder.holder : holder.holder + " " + holder.label;
 }
 
-Millis since(Millis at, const LeaseInfo& info) { return info.held_for ? at - *info.held_for : at; }
+// The age of the oldest grant that can have followed one which has ended since the name had `last_fence`.
+std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fence) {
+  if (!is_shared(now)) return now.held_for;
+  const auto next =
+      std::ranges::find_if(now.holders, [&](const LeaseHolder& holder) { return holder.fence > last_fence; });
+  return next != now.holders.end() ? next->held_for : std::nullopt;
+}
 
 }  // namespace
 
-// Ends the span of the previous holder. The look at `at` was the first without it.
-void TimelineBuilder::end_holder(Seen& seen, Millis at, const LeaseInfo& now) {
-  auto& [who, span] = *seen.holder;
-  span.to = *seen.last;
-  if (now.held_for) span.to = std::clamp(since(at, now), *seen.last, at);
-  if (seen.info.remaining && *seen.last + *seen.info.remaining <= (now.held_for ? span.to : at)) {
-    span.to = *seen.last + *seen.info.remaining;
-    span.expired = true;
+// Ends the spans of the holders that the look at `at` is the first to lack.
+void TimelineBuilder::end_holds(Seen& seen, Millis at, const LeaseInfo& now) {
+  std::map<FencingToken, Hold> ended = std::exchange(seen.holds, {});
+  for (const LeaseHolder& holder : holders_of(now)) seen.holds.insert(ended.extract(own_fence(holder)));
+  const std::optional<Millis> age = successor_age(now, seen.fence);
+  for (auto& [fence, hold] : ended) {
+    Span& span = hold.span;
+    span.to = age ? std::clamp(at - *age, *seen.last, at) : *seen.last;
+    const bool may_overlap = is_shared(span.share) && is_shared(now);
+    const Millis latest_end = age && !may_overlap ? span.to : at;
+    if (hold.remaining && *seen.last + *hold.remaining <= latest_end) {
+      span.to = *seen.last + *hold.remaining;
+      span.expired = true;
+    }
+    span.to = std::max(span.to, span.from);
+    seen.free_from = std::max(seen.free_from, may_overlap ? *seen.last : span.to);
+    seen.over.emplace_back(std::move(hold.who), span);
   }
-  span.to = std::max(span.to, span.from);
-  seen.free_from = span.to;
-  seen.over.push_back(*std::move(seen.holder));
-  seen.holder.reset();
+}
+
+// Begins the spans of new holders, and notes the remaining time of all.
+void TimelineBuilder::add_holds(Seen& seen, Millis at, const LeaseInfo& now) {
+  for (const LeaseHolder& holder : holders_of(now)) {
+    const Millis granted = at - holder.held_for.value_or(Millis(0));
+    Span span{.held = true, .fence = own_fence(holder), .share = holder.share, .slot = holder.slot};
+    span.from = std::max(granted, seen.free_from);
+    span.began_before = granted < Millis(0) || (!seen.last && !holder.held_for);
+    Hold& hold = seen.holds.try_emplace(span.fence, Hold{who_holds(holder), span}).first->second;
+    hold.remaining = holder.remaining;
+  }
 }
 
 // Keeps the waiters that are still in the queue, in its order, and adds new ones.
@@ -49,12 +72,16 @@ void TimelineBuilder::end_waits(Seen& seen, Millis at, const LeaseInfo& now) {
     } else {
       Wait wait{now.queue[i], arrival, {.held = false, .from = std::max(arrival, Millis(0))}};
       wait.span.began_before = arrival < Millis(0);
+      wait.span.share = now.waiting[i].share;
       left.push_back(std::move(wait));
     }
   }
   for (Wait& wait : seen.waits) {
-    const bool served = seen.holder && seen.holder->first == wait.who && seen.holder->second.from >= wait.span.from;
-    wait.span.to = std::max(wait.span.from, served ? seen.holder->second.from : *seen.last);
+    const auto served = std::ranges::find_if(seen.holds, [&](const auto& entry) {
+      const Hold& hold = entry.second;
+      return hold.who == wait.who && hold.span.from >= wait.span.from;
+    });
+    wait.span.to = std::max(wait.span.from, served != seen.holds.end() ? served->second.span.from : *seen.last);
     seen.over.emplace_back(std::move(wait.who), wait.span);
   }
   seen.waits = std::move(left);
@@ -71,18 +98,12 @@ void TimelineBuilder::see(const std::string& key, Millis at, const std::optional
   if (seen.is_silent) seen.silent.back().second = at;
   seen.is_silent = false;
   const LeaseInfo& now = *look;
-  if (seen.holder && !is_same_grant(seen.info, now)) end_holder(seen, at, now);
-  if (seen.last && now.fence != seen.info.fence && (!now.held_for || now.given_back)) seen.unseen.push_back(at);
-  if (is_anybodys(now) && !seen.holder) {
-    Span span{.held = true};
-    span.from = std::max({since(at, now), seen.free_from, Millis(0)});
-    span.began_before = since(at, now) < Millis(0) || (!seen.last && !now.held_for);
-    if (now.held_for) span.fence = now.fence;
-    seen.holder.emplace(who_holds(now), span);
-  }
+  end_holds(seen, at, now);
+  add_holds(seen, at, now);
+  if (seen.last && now.fence != seen.fence && !seen.holds.contains(now.fence)) seen.unseen.push_back(at);
   end_waits(seen, at, now);
   seen.last = at;
-  seen.info = now;
+  seen.fence = now.fence;
 }
 
 KeyTimeline TimelineBuilder::timeline_of(const std::string& key, Seen seen, Millis length) {
@@ -92,7 +113,7 @@ KeyTimeline TimelineBuilder::timeline_of(const std::string& key, Seen seen, Mill
     span.goes_on = true;
     return span;
   };
-  if (seen.holder) seen.over.emplace_back(seen.holder->first, goes_on(seen.holder->second));
+  for (const auto& [fence, hold] : seen.holds) seen.over.emplace_back(hold.who, goes_on(hold.span));
   for (const Wait& wait : seen.waits) seen.over.emplace_back(wait.who, goes_on(wait.span));
   if (seen.is_silent) seen.silent.back().second = length;
 

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,6 +18,8 @@ struct Span {
   bool began_before{};   ///< the trace
   bool goes_on{};        ///< it had not ended when the trace ended
   bool expired{};        ///< for held: it ended by expiry
+  Share share{};
+  std::optional<std::uint32_t> slot{};
 };
 
 /// Spans of one participant, in order and without overlap. A participant that does several things at once has several
@@ -53,18 +56,24 @@ class TimelineBuilder {
     Millis arrival{};
     Span span;
   };
-  struct Seen {                  // of one key
-    std::optional<Millis> last;  // latest look that the server answered
-    LeaseInfo info;              // of that
-    std::optional<std::pair<std::string, Span>> holder;
-    Millis free_from{};  // the next holder's span starts no earlier
+  struct Hold {
+    std::string who;
+    Span span;
+    std::optional<Millis> remaining{};  // at the latest look
+  };
+  struct Seen {                          // of one key
+    std::optional<Millis> last;          // latest look that the server answered
+    FencingToken fence{};                // of that
+    std::map<FencingToken, Hold> holds;  // by own_fence()
+    Millis free_from{};                  // the next holder's span starts no earlier
     std::vector<Wait> waits;
     std::vector<std::pair<std::string, Span>> over;
     std::vector<Millis> unseen;
     std::vector<std::pair<Millis, Millis>> silent;
     bool is_silent{};
   };
-  static void end_holder(Seen&, Millis at, const LeaseInfo&);
+  static void end_holds(Seen&, Millis at, const LeaseInfo&);
+  static void add_holds(Seen&, Millis at, const LeaseInfo&);
   static void end_waits(Seen&, Millis at, const LeaseInfo&);
   static KeyTimeline timeline_of(const std::string& key, Seen, Millis length);
 

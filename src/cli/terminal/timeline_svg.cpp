@@ -7,6 +7,7 @@
 #include <iterator>
 
 #include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/participant.hpp"
 #include "cli/terminal/table.hpp"
@@ -179,7 +180,8 @@ class Drawing {
   void draw_span(const std::string& who, const Span& span, double y) {
     const std::size_t colour = colour_of(who);
     const double x1 = x(span.from), x2 = std::max(x(span.to), x1 + 2);
-    std::string tooltip = fmt::format("{} {}", participant(who), span.held ? "held it" : "waited");
+    std::string tooltip =
+        fmt::format("{}{} {}", participant(who), share_tag(span.share, span.slot), span.held ? "held it" : "waited");
     if (span.fence != FencingToken{}) tooltip += fmt::format(", fence {}", static_cast<std::uint64_t>(span.fence));
     tooltip += fmt::format(": {} to {}", span.began_before ? "from before the trace" : show(span.from),
                            span.goes_on ? "beyond it" : show(span.to));

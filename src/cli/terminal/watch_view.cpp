@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
@@ -11,32 +12,32 @@
 
 #include "cli/input/exit_code.hpp"
 #include "cli/leases/follower.hpp"
+#include "cli/leases/holders.hpp"
+#include "cli/leases/lease_json.hpp"
 #include "cli/leases/lease_table.hpp"
 #include "cli/terminal/live_screen.hpp"
 #include "cli/terminal/output.hpp"
-#include "cli/terminal/participant.hpp"
 #include "cli/terminal/table.hpp"
 
 namespace redlease::cli {
 namespace {
 
 std::string sentence(const std::string& key, const Change& change) {
-  const LeaseInfo& info = *change.holder;
-  const auto who = [](const LeaseInfo& of) { return of.holder.empty() ? "another" : participant(of.holder, of.label); };
-  const auto fence = [&] {
-    return info.held_for ? fmt::format(", fence {}", static_cast<std::uint64_t>(info.fence)) : "";
-  };
+  const LeaseHolder& holder = change.holder;
+  const std::string who = holder_name(holder) + share_tag(holder.share, holder.slot);
+  const std::string fence =
+      own_fence(holder) == FencingToken{} ? "" : fmt::format(", fence {}", static_cast<std::uint64_t>(holder.fence));
   const std::string name = printable(key);
   switch (change.kind) {
-    case ChangeKind::held: return fmt::format("{} held by {}{}", name, who(info), fence());
-    case ChangeKind::acquired: return fmt::format("{} acquired by {}{}", name, who(info), fence());
-    case ChangeKind::released: return fmt::format("{} released by {}", name, who(info));
-    case ChangeKind::expired: return fmt::format("{} lost by {}: it expired", name, who(info));
+    case ChangeKind::held: return fmt::format("{} held by {}{}", name, who, fence);
+    case ChangeKind::acquired: return fmt::format("{} acquired by {}{}", name, who, fence);
+    case ChangeKind::released: return fmt::format("{} released by {}", name, who);
+    case ChangeKind::expired: return fmt::format("{} lost by {}: it expired", name, who);
     case ChangeKind::handed_over:
-      return fmt::format("{} handed over from {} to {}{}", name, who(*change.before), who(info), fence());
+      return fmt::format("{} handed over from {} to {}{}", name, holder_name(*change.before), who, fence);
     case ChangeKind::waiting: break;
   }
-  return fmt::format("{} waiters {}", name, info.waiters);
+  return fmt::format("{} waiters {}", name, change.waiters);
 }
 
 class Lines : public View {
@@ -45,13 +46,14 @@ class Lines : public View {
 
   void changed(const std::string& key, const Change& change) override {
     if (!context_.json()) return print(fmt::format("{} {}\n", utc_now(), sentence(key, change)));
-    const LeaseInfo& info = *change.holder;
+    const LeaseHolder& holder = change.holder;
     Json line{{"at", utc_now()}, {"event", name_of(change.kind)}, {"key", key}};
-    line["holder"] = info.holder;
-    line["label"] = info.label;
-    line["fence"] = static_cast<std::uint64_t>(info.fence);
-    line["waiters"] = info.waiters;
-    if (change.before != nullptr) line["from"] = change.before->holder;
+    line["holder"] = holder.holder;
+    line["label"] = holder.label;
+    line["fence"] = static_cast<std::uint64_t>(holder.fence);
+    line["waiters"] = change.waiters;
+    line.update(share_json(holder.share, holder.slot));
+    if (change.before) line["from"] = change.before->holder;
     Context::print_json(line, Context::one_line);
   }
 
@@ -90,7 +92,7 @@ class LiveTable : public View {
   ~LiveTable() override {
     live_.reset();
     std::string text;
-    for (const std::string& line : lines(leases_.size() + 4)) text += line + "\n";
+    for (const std::string& line : lines(std::numeric_limits<std::size_t>::max())) text += line + "\n";
     try {
       print(text);
     } catch (const Failure&) {

@@ -1,0 +1,91 @@
+#include "cli/commands/kinds.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "cli/input/duration_option.hpp"
+#include "cli/input/exit_code.hpp"
+#include "redlease/share_guard.hpp"
+
+namespace redlease::cli {
+namespace {
+
+struct KindInput {
+  std::string key;
+  std::optional<std::uint32_t> limit, permits;
+  bool shared{false};
+};
+
+// The library checks the values, and whether the store can grant this kind.
+detail::Wanted request_of(const KindInput& given, const std::vector<std::string>& also) {
+  if (given.shared && (given.limit || given.permits)) {
+    throw Failure(Exit::usage, "usage",
+                  "--shared is for a reader, --limit and --permits for a semaphore: choose one kind");
+  }
+  if (given.permits && !given.limit) {
+    throw Failure(Exit::usage, "usage", "--permits needs --limit, since the server keeps no limit of its own");
+  }
+  if (!also.empty() && (given.shared || given.limit)) {
+    throw Failure(Exit::usage, "usage", "--also holds all names exclusively, so it excludes --shared and --limit");
+  }
+  detail::Wanted wanted{{LeaseKey(given.key)}};
+  for (const std::string& name : also) wanted.keys.emplace_back(name);
+  if (given.shared) wanted.share = detail::reader_share;
+  if (given.limit) wanted.share = detail::semaphore_share({*given.limit, given.permits.value_or(1)});
+  return wanted;
+}
+
+}  // namespace
+
+std::function<detail::Wanted()> add_kind_options(CLI::App& app) {
+  const auto given = std::make_shared<KindInput>();
+  app.add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  app.add_option("--limit", given->limit, "Hold permits of a semaphore that has so many")
+      ->check(missing_number)
+      ->type_name("NUMBER");
+  app.add_option("--permits", given->permits, "With --limit: how many to take; default 1")
+      ->check(missing_number)
+      ->type_name("NUMBER");
+  app.add_flag("--shared", given->shared, "Hold it as a reader: beside other readers, but no exclusive holder");
+  // Not bound to a vector, for which CLI11 would interpret names such as "[a,b]".
+  const CLI::Option* also = app.add_option("--also")
+                                ->description("Hold this name too, all or none; repeatable")
+                                ->take_all()
+                                ->type_name("KEY");
+  return [given, also] { return request_of(*given, also->results()); };
+}
+
+const LeaseGuard& guard_for(const GuardSet<LeaseGuard>& guards, const LeaseKey& key) {
+  return *std::ranges::find(detail::GuardAccess::list(guards), key, &LeaseGuard::key);
+}
+
+std::map<std::string, std::string> lease_variables(const detail::Wanted& wanted, const GuardSet<LeaseGuard>& guards) {
+  // A share's fence has another name, so that a command which was written for an exclusive lease finds none.
+  const char* const fence = wanted.share.kind == Share::Kind::exclusive ? "REDLEASE_FENCE" : "REDLEASE_SHARED_FENCE";
+  std::map<std::string, std::string> out;
+  for (std::size_t i = 0; i < wanted.keys.size(); ++i) {
+    const LeaseGuard& guard = guard_for(guards, wanted.keys[i]);
+    const std::string suffix = i == 0 ? "" : fmt::format("_{}", i + 1);
+    out["REDLEASE_KEY" + suffix] = guard.key().str();
+    out["REDLEASE_TOKEN" + suffix] = guard.token().str();
+    out[fence + suffix] = fmt::format("{}", to_integer(guard.fencing_token()));
+  }
+  if (const auto slot = detail::semaphore_slot(guard_for(guards, wanted.keys.front()))) {
+    out["REDLEASE_SLOT"] = fmt::format("{}", slot->index);
+    out["REDLEASE_SLOT_FENCE"] = fmt::format("{}", to_integer(slot->fence));
+  }
+  return out;
+}
+
+bool is_lease_variable(std::string_view name) {
+  const std::string_view stem = name.substr(0, name.find_last_not_of("_0123456789") + 1);
+  return stem == "REDLEASE_KEY" || stem == "REDLEASE_TOKEN" || stem == "REDLEASE_FENCE" ||
+         name == "REDLEASE_SHARED_FENCE" || name == "REDLEASE_SLOT" || name == "REDLEASE_SLOT_FENCE";
+}
+
+}  // namespace redlease::cli

@@ -1,0 +1,69 @@
+#include "cli/leases/holders.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "cli/input/quantity.hpp"
+#include "cli/terminal/participant.hpp"
+
+namespace redlease::cli {
+
+LeaseHolder first_holder(const LeaseInfo& info) {
+  if (is_shared(info)) return info.holders.front();
+  return {.holder = info.holder,
+          .label = info.label,
+          .fence = info.fence,
+          .remaining = info.remaining,
+          .held_for = info.held_for};
+}
+
+std::vector<LeaseHolder> holders_of(const LeaseInfo& info) {
+  if (!info.held || info.given_back) return {};
+  if (is_shared(info)) return info.holders;
+  return {first_holder(info)};
+}
+
+FencingToken own_fence(const LeaseHolder& holder) noexcept { return holder.held_for ? holder.fence : FencingToken{}; }
+
+bool has_grant(const std::vector<LeaseHolder>& holders, const LeaseHolder& grant) {
+  return std::ranges::find(holders, own_fence(grant), own_fence) != holders.end();
+}
+
+PermitUse permit_use(const LeaseInfo& info) {
+  PermitUse use;
+  for (const LeaseHolder& holder : holders_of(info)) {
+    const Share& share = holder.share;
+    if (use.held == 0) use.limit = share.limit;
+    if (share.limit != use.limit) use.limits_differ = true;
+    if (share.kind != Share::Kind::reader) use.readers_only = false;
+    use.limit = std::min(use.limit, share.limit);
+    use.held += share.permits;
+  }
+  return use;
+}
+
+std::string holder_name(const LeaseHolder& holder) {
+  return holder.holder.empty() ? "another" : participant(holder.holder, holder.label);
+}
+
+std::string share_text(const Share& share, std::optional<std::uint32_t> slot) {
+  if (!is_shared(share)) return "";
+  if (share.kind == Share::Kind::reader) return "reader";
+  if (slot) return fmt::format("slot {}, limit {}", *slot, share.limit);
+  return fmt::format("{}, limit {}", counted(share.permits, "permit"), share.limit);
+}
+
+std::string share_tag(const Share& share, std::optional<std::uint32_t> slot) {
+  return is_shared(share) ? fmt::format(" [{}]", share_text(share, slot)) : "";
+}
+
+std::string holders_summary(const LeaseInfo& info) {
+  const PermitUse use = permit_use(info);
+  const auto count = std::ssize(info.holders);
+  if (use.readers_only) return counted(count, "reader");
+  return fmt::format("{} with {} of {}", counted(count, "holder"), use.held, counted(use.limit, "permit"));
+}
+
+}  // namespace redlease::cli

@@ -1,0 +1,120 @@
+// run --limit, --shared and --also, and the commands that look at several holders.
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "run_support.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+using Json = nlohmann::json;
+
+class ToolKinds : public ToolRun {
+ protected:
+  static ::testing::AssertionResult says(const ToolResult& result, int exit, const std::string& text) {
+    const std::string all = result.out + result.err;
+    return ::testing::AssertionResult(result.exit == exit && all.find(text) != all.npos) << result.exit << ": " << all;
+  }
+  ToolResult call(const Words& words) const { return run_tool(words, with({})); }
+  LeaseInfo info(const LeaseKey& key = "nightly") { return client_.inspect(key).value(); }
+
+  Client client_{server_.unix_url()};
+};
+
+TEST_F(ToolKinds, ShareNeverGetsAnExclusiveFenceEvenFromAnOuterRun) {
+  const SemaphoreGuard first(client_, "nightly", {.limit = 3});
+  const std::string echo =
+      "echo ${REDLEASE_FENCE-no} ${REDLEASE_FENCE_2-no} ${REDLEASE_SLOT-no} ${REDLEASE_SLOT_FENCE-no} "
+      "$REDLEASE_SHARED_FENCE";
+  const ToolSetup outer{.env = {{"REDLEASE_FENCE", "7"}, {"REDLEASE_FENCE_2", "7"}, {"REDLEASE_SLOT", "7"}}};
+  const auto single = script(echo, {"--limit", "3"}, outer);
+  EXPECT_TRUE(says(single, 0, fmt::format("no no 1 {0} {0}\n", to_integer(info().fence))));
+  for (const Words& options : {Words{"--limit", "3", "--permits", "2"}, Words{"--shared"}}) {
+    const auto result = script(echo, options, outer);
+    EXPECT_TRUE(says(result, 0, fmt::format("no no no no {}\n", to_integer(info().fence))));
+  }
+  EXPECT_EQ(info().holders.size(), 1U);
+}
+
+TEST_F(ToolKinds, BusyMessageGivesTheReason) {
+  const SemaphoreGuard wide(client_, "nightly", {.limit = 9});
+  const SemaphoreGuard narrow(client_, "nightly", {.limit = 3}, {.label = "narrow"});
+  EXPECT_TRUE(
+      says(run({"true"}, {"--limit", "2"}), 75, "2 permits are in use, and 1 more would exceed the limit of 2"));
+  EXPECT_TRUE(
+      says(run({"true"}, {"--limit", "9", "--permits", "2"}), 75,
+           "(narrow) and 1 more: 2 permits are in use, and 2 more would exceed that holder's lower limit of 3"));
+  EXPECT_TRUE(says(run({"true"}), 75, "until no holder is left"));
+  const Tool writer(line({"--wait", "forever"}, {"true"}), with({}));
+  ASSERT_TRUE(becomes([&] { return info().waiters == 1; }));
+  EXPECT_TRUE(says(run({"true"}, {"--shared"}), 75, "nobody may pass an earlier waiter"));
+}
+
+TEST_F(ToolKinds, SeveralNamesAreAllOrNoneWithAFenceEach) {
+  const auto ran = script(R"(echo "$REDLEASE_KEY $REDLEASE_FENCE $REDLEASE_KEY_2 $REDLEASE_KEY_3 $REDLEASE_FENCE_3")",
+                          {"--also", "z", "--also", "[a,b]", "--period-id", "1"});
+  EXPECT_TRUE(
+      says(ran, 0, fmt::format("nightly {} z [a,b] {}\n", to_integer(info().fence), to_integer(info("[a,b]").fence))));
+  EXPECT_TRUE(says(call({"show", "nightly"}), 0, "last run"));
+  EXPECT_EQ(run({"/no/such/command"}, {"--also", "z", "--min-hold", "1m"}).exit, 127);
+  const LeaseGuard other(client_, "z");
+  EXPECT_TRUE(says(run({"true"}, {"--also", "z", "--min-hold", "1m"}), 75, "z is held by"));
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+TEST_F(ToolKinds, LossOfAnyNameEndsTheCommandAndIsNamed) {
+  EXPECT_TRUE(says(script("redis-cli -s $D/redis.sock del z", {"--also", "z"}), 79, ": z was lost"));
+  EXPECT_TRUE(
+      says(script("redis-cli -s $D/redis.sock del z; sleep 600", {"--also", "z", "--ttl", "6s"}), 79, ": z is lost"));
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+// No server is there, so a request would end with 69.
+TEST_F(ToolKinds, RefusalComesBeforeAnyRequest) {
+  const std::string quorum = "--url=quorum:unix:///no/a,unix:///no/b,unix:///no/c";
+  const std::pair<Words, std::string> cases[]{{{"--limit", "0"}, "between 1 and"},
+                                              {{"--limit", "-1"}, "--limit"},
+                                              {{"--limit", "2", "--permits", "0"}, "at least 1"},
+                                              {{"--limit", "2", "--permits", "3"}, "more permits than the limit"},
+                                              {{"--permits", "1"}, "needs --limit"},
+                                              {{"--limit", "2", "--shared"}, "choose one"},
+                                              {{"--limit", "2", "--also", "b"}, "exclusively"},
+                                              {{"--shared", "--min-hold", "1m"}, "--min-hold is for exclusive"},
+                                              {{"--shared", "--once-per", "1d"}, "needs an exclusive lease"},
+                                              {{"--also", "nightly", "--once-per", "1d"}, "given twice"},
+                                              {{"--limit", "2", quorum}, "admits too many"},
+                                              {{"--shared", quorum}, "no queue"}};
+  for (const auto& [options, reason] : cases) {
+    EXPECT_TRUE(says(run_tool(line(options, {"true"}), {.url = "unix:///no/a"}), 64, reason)) << reason;
+  }
+  EXPECT_TRUE(says(call({"break", "nightly", "--yes", "--fence", "0"}), 64, "fence 0"));
+}
+
+TEST_F(ToolKinds, EachHolderIsShownAndCanBeBroken) {
+  const SemaphoreGuard heavy(client_, "nightly", {.limit = 9, .permits = 2}, {.label = "heavy"});
+  const SemaphoreGuard narrow(client_, "nightly", {.limit = 4}, {.label = "narrow"});
+  const SemaphoreGuard last(client_, "nightly", {.limit = 9});
+  const auto shown = call({"show", "nightly"});
+  EXPECT_TRUE(says(shown, 0, "held by 3 holders with 4 of 4 permits"));
+  EXPECT_TRUE(says(shown, 0, "(narrow): the lowest binds all"));
+  EXPECT_TRUE(says(shown, 0, "(heavy) [2 permits, limit 9]"));
+  EXPECT_TRUE(says(call({"ls"}), 0, "slot 0, limit 4 (binds)"));
+  EXPECT_TRUE(says(call({"watch", "--for", "1ms"}), 0, "(narrow) [slot 0, limit 4], fence"));
+  EXPECT_TRUE(says(call({"trace", "nightly", "--for", "100ms", "--json"}), 0, R"("slot": 1)"));
+
+  const Json lease = Json::parse(call({"ls", "--json"}).out).at(0);
+  EXPECT_EQ(lease.at("permits_held"), 4);
+  EXPECT_EQ(lease.at("limit"), 4);
+  const Words break_narrow{"break", "nightly", "--yes", "--fence", lease.at("holders").at(1).at("fence").dump()};
+  EXPECT_TRUE(says(call(break_narrow), 0, "broken"));
+  EXPECT_TRUE(says(call(break_narrow), 0, "no holder with that fence"));
+  EXPECT_TRUE(says(call({"show", "nightly"}), 0, "held by 2 holders with 3 of 9 permits"));
+  EXPECT_TRUE(says(call({"break", "nightly", "--yes"}), 0, "broken"));
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
+}  // namespace
+}  // namespace redlease
