@@ -78,6 +78,12 @@ load = table(["load on the server", "redlease"], [
         *(max(values(f"many_waiters/servers:{servers}", "connections")) for servers in (1, 5)))],
     ["memory at 100 new names a second", f"{number(memory['steady_bytes'] / 1e6)} MB"],
 ])
+semaphore = table(["semaphore: 64 clients, limit 8, 5 ms holds", "permits in use", "turns per client", "requests per turn"], [
+    [label, f"{values(name, 'utilisation')[0]:.0%}", f"{values(name, 'min_turns')[0]:.0f}–{values(name, 'max_turns')[0]:.0f}",
+     f"{values(name, 'requests')[0]:.2f}"]
+    for label, name in (("redlease", "semaphore_redlease"), ("redis-semaphore", "semaphore_peer/node"),
+                        ("symfony/semaphore", "semaphore_peer/php"))
+])
 failed = {run["name"].split("/iterations")[0] for run in runs if run.get("failed")}
 failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
 
@@ -87,7 +93,7 @@ replace_section("performance.md", "overview", f"""\
 - With the server 1 ms away, one `Client` acquires and releases **{number(median(delayed["redlease"]))}** leases a second.
 - A released name occupies **{memory["bytes_per_name"]:.0f} bytes** on the server for {memory["retention"] / 60:,.0f} minutes.""")
 replace_section("performance.md", "figures",
-                "\n\n".join([sys.argv[2], times, rates, client, load, f"Failed calls and lost leases: {failures}."]))
+                "\n\n".join([sys.argv[2], times, rates, semaphore, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
     panel("Time to acquire and release", duration, cycle),
     panel("Cycles a second, 16 threads", rate, threads),
