@@ -4,122 +4,119 @@
 script() { mutant "$1" "store/redis/lua/$2.lua" "${@:3}"; }
 
 # --- Acquiring ---
-script 'an error of GET is reported and not taken for a free key' acquire "/'GET', holder.err, key/d" \
+script 'an error of GET is reported and not taken for a free key' acquire "s/value = must('GET'/value = call('GET'/" \
   script_rules_test ScriptRules.ARefusedGetIsNoFreeKey
-script 'a lease is busy for another token' acquire 's/^if holder and holder ~= token then/if false then/' \
+script 'a lease is busy for another token' acquire 's/not value and {} or parse_shares(value, now)/{}/' \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
-script 'the last request leaves the queue' acquire 's/return leave() or {BUSY/return {BUSY/' \
+script 'the last request leaves the queue' acquire '/then leave_queue/d' \
   queue_test QueueLeave.LastRequestLeavesQueue
-script 'the queue entry of a waiter without a subscription names none' acquire "/^    if channel_id == '-' then own_entry/d" \
+script 'the queue entry of a waiter without a subscription names none' lib/join_queue '/then entry, other_form =/d' \
   script_rules_test ScriptRules.ReservingWaiterIsQueuedWithoutChannel
-script 'a waiter that polls again keeps its position' acquire "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
+script 'a waiter that polls again keeps its position' lib/join_queue "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
   queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
-script 'a waiter whose queue entry was lost gets its old position back' acquire "s/local place = arrival/local place = now/" \
+script 'a waiter whose queue entry was lost gets its old position back' lib/join_queue 's/local score = arrival/local score = now/' \
   queue_test QueueOrder.WaiterRegainsPositionAfterQueueDeletion
-script 'a waiter is told if the server refuses it a position in the queue' acquire "/'ZADD', added.err/d" \
+script 'a waiter is told if the server refuses it a position in the queue' lib/join_queue "s/must('ZADD'/call('ZADD'/" \
   queue_test QueueReserve.UserDeniedEnqueuePollsAndIsNotifiedOnce
-script 'a token has one position' acquire "s/call('ZREM', queue_key, other_form)/0/" \
+script 'a token has one position' lib/join_queue '/if moves then/d' \
   queue_test QueueLeave.UnreachableWaiterHasOneEntryAndRemovesItOnLeave
-script 'the queue expires' acquire "s/local set = call('PEXPIRE', queue_key, queue_life)/local set = 1/" \
+script 'the queue expires' lib/join_queue "s/pcall(must, 'PEXPIRE'.*/true/" \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
-script 'nobody gets a position in a queue that cannot expire' acquire "s/^      call('ZREM', queue_key, own_entry)//" \
+script 'nobody gets a position in a queue that cannot expire' lib/join_queue "/call('ZREM'/d" \
   script_rules_test ScriptRules.WaiterIsNotQueuedIfQueueCannotExpire
-script 'a repeated first request is told its old arrival' acquire "s/tonumber(call('ZSCORE', queue_key, own_entry)) or now/now/" \
+script 'a repeated first request is told its old arrival' lib/join_queue "s/tonumber(call('ZSCORE'.*or now/now/" \
   queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
-script 'a repeated first request keeps its position if the waiter has lost its subscription since' acquire "s/ = moves and call('ZSCORE'.*/ = nil/" \
+script 'a repeated first request keeps its position if the waiter has lost its subscription since' lib/join_queue "s/ = moves and call('ZSCORE'.*/ = nil/" \
   queue_test QueueOrder.RepeatedFirstRequestKeepsPositionWithoutSubscription
-script 'a waiter that has waited for one interval writes a heartbeat' acquire 's/now - arrival >= lifetime \* 250 or //' \
+script 'a waiter that has waited for one interval writes a heartbeat' lib/join_queue 's/now - arrival >= lifetime \* 250 or //' \
   queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
-script 'a waiter writes no heartbeat before it has waited for one interval' acquire 's/now - arrival >= lifetime \* 250 or now < arrival + 0/true/' \
+script 'a waiter writes no heartbeat before it has waited for one interval' lib/join_queue 's/now - arrival >= lifetime \* 250 or now < arrival + 0/true/' \
   queue_test QueueDeadWaiters.NewWaiterWritesNoHeartbeat
-script 'a waiter whose arrival is in the future writes a heartbeat' acquire 's/ or now < arrival + 0//' \
+script 'a waiter whose arrival is in the future writes a heartbeat' lib/join_queue 's/ or now < arrival + 0//' \
   queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
-script 'heartbeats expire' acquire "/type(written) == 'number'/d" \
+script 'heartbeats expire' lib/join_queue "/type(written) == 'number'/d" \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
-script 'a waiter is told its position' acquire "s/type(ahead) == 'number' and ahead or 0/0/" \
+script 'a waiter is told its position' lib/join_queue "s/type(ahead) == 'number' and ahead or 0/0/" \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
-script 'a waiter is told that its subscription cannot be reached' acquire 's/numsub\[2\] > 0 and 1 or 0/1/' \
+script 'a waiter is told that its subscription cannot be reached' lib/join_queue 's/numsub\[2\] > 0 and 1 or 0/1/' \
   queue_test QueueReserve.WaiterDetectsLostSubscriptionOnNextRequest
-script 'a waiter is told if nobody knows whether its subscription can be reached' acquire 's/numsub.err and -1 or/numsub.err and 1 or/' \
+script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join_queue 's/numsub.err and -1 or/numsub.err and 1 or/' \
   queue_test QueueReserve.UnverifiableSubscriptionIsReportedOnceAndWaitContinues
-script 'a holder of another library has no name' acquire "s/^  if old_fence and string.sub(.*then/  if old_fence then/" \
+script 'a holder of another library has no name' lib/parse_meta '/if string.sub(meta/d' \
   script_rules_test ScriptRules.AHolderOfAnotherLibraryHasNoName
-script 'a late request takes no position' acquire 's/^  -- insert in_time$//' \
+script 'a late request is granted nothing' acquire '/^if not_after/d' \
   queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
-script 'a late request is granted nothing' acquire 's/^-- insert in_time$//' \
-  queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
-script 'a released token gets nothing' acquire "/^  if mark == '-'/d" \
+script 'a released token gets nothing' lib/repeat_grant '/if last.spent/d' \
   min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
-script 'the holder gets its fence again' acquire '/^  if since then return/d' \
+script 'the holder gets its fence again' lib/repeat_grant '/if last.since/d' \
   queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
-script 'a free lease goes to the first waiter' acquire 's/^  if waiters ~= 0 and .* then/  if false then/' \
+script 'a free lease goes to the first waiter' acquire "s/ and call('ZCARD', queue_key) == 0//" \
   queue_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
-script 'the first waiter takes the free lease when it polls' acquire 's/local asker = token/local asker = false/' \
+script 'the first waiter takes the free lease when it polls' lib/request_turn 's/request.token, true/request.token, nil/' \
   queue_test QueueOrder.FirstWaiterTakesFreeLeaseAndOthersStayQueued
-script 'a later waiter that finds the lease free takes a position in the queue' acquire '/if how then return busy(next_ttl/d' \
+script 'a later waiter that finds the lease free takes a position in the queue' acquire "s/^if not request.how or request.how == 'l'/if not request.how or holders/" \
   queue_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
-script 'nobody overtakes waiters that one call of the script did not look at' acquire 's/if not searched then/if false then/' \
+script 'nobody overtakes waiters that one call of the script did not look at' lib/admit 's/^  return false$/  return true/' \
   queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
-script 'a waiter behind more dead ones than one call skips takes a position in the queue' acquire "/if how then return busy(0, ''/d" \
+script 'a waiter behind more dead ones than one call skips takes a position in the queue' lib/explain_busy '/if #holders == 0/d' \
   queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
-script 'a waiter that is granted the lease leaves the queue' acquire 's/local refused = leave()/local refused = false/' \
+script 'a waiter that is granted the lease leaves the queue' lib/request_turn 's/ or request.how and has_waiters and fits//' \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
-script 'an error of SET is reported and not taken for a grant' acquire "/'SET', set.err, key/d" \
+script 'an error of SET is reported and not taken for a grant' acquire "s/must('SET'/call('SET'/" \
   script_rules_test ScriptRules.ALeaseIsGrantedOnlyOnceItsKeyIsWritten
-script 'a repeated grant never shortens' acquire 's/^if not holder then$/if true then/' \
+script 'a repeated grant never shortens' lib/repeat_grant "s/extend_key(request.ttl, retention)/call('PEXPIRE', key, request.ttl)/" \
   script_rules_test ScriptRules.AGrantThatIsRepeatedNeverShortens
 
 # --- Fences ---
-script 'a fence is above the last one' insert/next_fence '/^if last and last >= fence/d' \
+script 'a fence is above the last one' lib/next_fence '/if last and last >= fence/d' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence is no lower than the clock' insert/next_fence 's/^local fence = clock/local fence = 0/' \
+script 'a fence is no lower than the clock' lib/next_fence 's/local fence = clock/local fence = 0/' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence is above the floor' insert/next_fence '/^if floor ~= /d' \
+script 'a fence is above the floor' lib/next_fence '/if floor ~= /d' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence ahead of the clock is remembered for longer' insert/remember_for 's/fence > clock and/false and/' \
+script 'a fence ahead of the clock is remembered for longer' lib/write_meta 's/lead > 0 or //' \
   script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
-script 'a last fence equal to the clock is exceeded' insert/next_fence 's/last >= fence/last > fence/' \
+script 'a last fence equal to the clock is exceeded' lib/next_fence 's/last >= fence/last > fence/' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
-script 'a floor equal to the next fence is exceeded' insert/next_fence 's/floor + 1 > fence/floor + 0 > fence/' \
+script 'a floor equal to the next fence is exceeded' lib/next_fence 's/floor + 1 > fence/floor + 0 > fence/' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
   script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
-script 'a release shortens the life of meta' insert/expire_meta '/PEXPIRE/d' \
+script 'a release shortens the life of meta' lib/expire_meta '/PEXPIRE/d' \
   deployment_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
-script 'a release keeps a fence that is ahead of the clock' insert/expire_meta 's/ahead > ends_in and/false and/' \
+script 'a release keeps a fence that is ahead of the clock' lib/expire_meta 's/ahead > ends_in and/false and/' \
   deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackDuringTheLease/1
 script 'a release skips the clock only if meta has at most 12 hours left' release 's/ and meta_life <= 43200000//' \
   deployment_test Servers/FenceRetention.FenceAheadOfTheClockSurvivesASecondOwnersRelease/1
-script 'a min_hold keeps a fence that is ahead of the clock out of that shortcut' insert/expire_meta '/delay = delay + 43200000/d' \
+script 'a min_hold keeps a fence that is ahead of the clock out of that shortcut' lib/expire_meta '/delay = delay + 43200000/d' \
   deployment_test Servers/FenceRetention.FenceAheadOfTheClockSurvivesASecondOwnersRelease/1
-script 'renewals keep meta alive' insert/lengthen 's/^if meta_key then/if false then/' \
+script 'a foreign token takes no shortcut' release 's/ and #token == 49//' \
+  script_rules_test ScriptRules.ReleaseOfAForeignTokenKeepsAFenceThatIsAhead
+script 'renewals keep meta alive' lib/extend_key 's/if not retention/if true/' \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
-script 'no fence above 2^53 - 2 is granted' insert/remember_fence '/NO_FENCE/d' \
+script 'no fence above 2^53 - 2 is granted' lib/next_fence '/error({-3})/d' \
   script_rules_test ScriptRules.AFenceThatCannotGrowIsNotGranted
-script 'nothing is granted if its fence cannot be stored' insert/remember_fence '/stored.err/d' \
+script 'nothing is granted if its fence cannot be stored' lib/write_meta 's/must(/call(/' \
   script_rules_test ScriptRules.ALeaseIsGrantedOnlyOnceItsFenceIsStored
 
 # --- Renewing ---
-script 'a renewal never shortens' insert/lengthen 's/remaining < ttl + 0 and ttl or remaining/ttl/' \
+script 'a renewal never shortens' lib/extend_key 's/remaining < ttl + 0 and ttl or remaining/ttl/' \
   script_rules_test ScriptRules.ARenewalNeverShortens
-script 'a renewal extends' insert/lengthen 's/remaining < ttl + 0 and/remaining < 0 and/' \
+script 'a renewal extends' lib/extend_key 's/remaining < ttl + 0 and/remaining < 0 and/' \
   script_rules_test ScriptRules.ARenewalNeverShortens
-script 'a renewal that does not extend writes too' insert/lengthen \
-  "s/call('PEXPIRE', key, remaining < ttl + 0 and ttl or remaining)/remaining < ttl + 0 and call('PEXPIRE', key, ttl)/" \
+script 'a renewal that does not extend writes too' lib/extend_key "s/must('PEXPIRE', key.*/if remaining < ttl + 0 then must('PEXPIRE', key, ttl) end/" \
   script_rules_test ScriptRules.ARenewalAlwaysWrites
-script 'an error of PEXPIRE is reported and not taken for a renewal' insert/lengthen "/'PEXPIRE', set.err, key/d" \
+script 'an error of PEXPIRE is reported and not taken for a renewal' lib/extend_key "s/must('PEXPIRE'/call('PEXPIRE'/" \
   script_rules_test ScriptRules.ARefusedRenewalIsNoRenewal
-script 'only the holder renews' renew 's/if holder == ARGV\[1\] then/if holder then/' \
+script 'only the holder renews' renew 's/if value == token/if value/' \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'a refused renewal says whether the lease is gone or taken' renew 's/return holder and -1 or 0/return 0/' \
+script 'a refused renewal says whether the lease is gone or taken' renew 's/value and -1 or 0/0/' \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'only the holder adopts' adopt '/if holder ~= token/d' \
+script 'only the holder adopts' lib/repeat_grant '/if value ~= request.token/d' \
   script_rules_test ScriptRules.OnlyTheHolderAdopts
-script 'nobody adopts what was released' adopt "/if mark == '-'/d" \
+script 'nobody adopts what was released' adopt 's/value == token and 0 or //' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'an adopter gets the fence of the grant' adopt '/if since then/d' \
-  script_rules_test ScriptRules.OnlyTheHolderAdopts
-script 'an adopter gets a new fence if that of the grant is lost' adopt 's/^-- insert remember_fence$//' \
+script 'an adopter gets a new fence if that of the grant is lost' lib/repeat_grant '/^  write_meta/d' \
   script_rules_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
 script 'the expiry is written again as it is' touch "s/call('PEXPIRE', key, left)/call('PEXPIRE', key, 1)/" \
   script_rules_test ScriptRules.TouchingChangesNothing
@@ -127,125 +124,181 @@ script 'the expiry is written again only for the holder' touch '/return -2/d' \
   script_rules_test ScriptRules.TouchingChangesNothing
 
 # --- Releasing ---
-script 'only the holder releases' release 's/^if holder == token then$/if holder then/' \
+script 'only the holder releases' release 's/^if value == token then/if value then/' \
   queue_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
-script 'a release without waiters frees the key' release "s/local deleted = call('DEL', key)/local deleted = 1/" \
+script 'a release without waiters frees the key' lib/shrink_key "/must('DEL'/d" \
   queue_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
-script 'a release with waiters does not free the key' release 's/^    if not next_holder then/    if true then/' \
+script 'a release with waiters does not free the key' lib/hand_over "s/if admitted and admitted.granted then /if admitted then call('DEL', key) /" \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that leaves takes its entry out' release 's/^  -- insert leave_queue$//' \
+script 'a waiter that leaves takes its entry out' release '/^  leave_queue/d' \
   queue_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
-script 'a release reports that the next holder could not be notified' release 's/if notify_failed then reply = 2 end//' \
+script 'a release reports that the next holder could not be notified' lib/hand_over 's/admitted.notify_failed and 2 or 1/1/' \
   script_rules_test ScriptRules.ReleaseReportsFailedNotification
-script 'a refused release says whether the lease is gone or taken' release 's/^return holder and -1 or 0/return 0/' \
+script 'a refused release says whether the lease is gone or taken' release 's/^local reply = -1/local reply = 0/' \
   script_rules_test ScriptRules.OnlyTheHolderReleases
-script 'a lease that is released early stays for its min_hold' release 's/if left > 0 then/if false then/' \
+script 'a lease that is released early stays for its min_hold' lib/keep_for_min_hold 's/if left <= 0/if true/' \
   min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'the token of a lease that stays for its min_hold is marked' release "/^          call('SET', meta_key/d" \
+script 'the token of a lease that stays for its min_hold is marked' release '/then spend_token/d' \
   min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
-script 'the key of a lease that stays for its min_hold expires with the min_hold' release "s/call('PEXPIRE', key, left)/1/" \
+script 'the key of a lease that stays for its min_hold expires with the min_hold' lib/keep_for_min_hold '/PEXPIRE/d' \
   min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'the min_hold counts from the grant' release 's/(since or now) + minimum/now + minimum/' \
+script 'the min_hold counts from the grant' lib/keep_for_min_hold 's/(since or now) + minimum/now + minimum/' \
   script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
-script 'the min_hold counts from now if the grant is forgotten' release 's/(since or now) + minimum/(since or 0) + minimum/' \
+script 'the min_hold counts from now if the grant is forgotten' lib/keep_for_min_hold 's/(since or now) + minimum/(since or 0) + minimum/' \
   min_hold_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
-script 'a second release is told that it was released' release 's/reply, stands = 3, true/stands = true/' \
+script 'a second release is told that it was released' release 's/return 3/return 1/' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'the first waiters are told that a min_hold ends the lease sooner' release "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
+script 'the first waiters are told that a min_hold ends the lease sooner' lib/hint_waiters "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
   min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'no more than three waiters are told that a min_hold ends the lease sooner' release 's/if notified > 2 then break end//' \
+script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/if notified > 2 then break end//' \
   min_hold_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
-script 'only the holder frees' free 's/^if holder ~= ARGV\[1\]/if not holder/' \
+script 'only the holder frees' free 's/if value == token/if value/' \
   script_rules_test ScriptRules.OnlyTheHolderFrees
-script 'a break does not delete a key that is no lease' break '/NO_TOKEN, #token/d' \
+script 'a break does not delete a key that is no lease' break '/return {-4/d' \
   script_rules_test ScriptRules.BreakLeavesNonLeaseKey
-script 'a break hands the lease to the first waiter' break 's/if not next_holder then/if true then/' \
+script 'a break hands the lease to the first waiter' break "s/hand_over(value, retention)/must('DEL', key)/" \
   queue_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
-script 'a break reports that the next holder could not be notified' break 's/return notify_failed and 2 or 1/return 1/' \
-  script_rules_test ScriptRules.BreakReportsFailedNotification
 
 # --- Handing over ---
-script 'a waiter that no longer polls is skipped' insert/hand_over 's/age >= 0 and age <= lifetime + 0/true/' \
+script 'a waiter that no longer polls is skipped' lib/admit 's/age >= 0 and age <= waiter.lifetime/true/' \
   queue_test QueueDeadWaiters.StaleWaiterIsSkipped
-script 'waiters whose arrival is in the future are skipped' insert/hand_over 's/age >= 0 and age <= lifetime/age <= lifetime/' \
+script 'waiters whose arrival is in the future are skipped' lib/admit 's/age >= 0 and //' \
   queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
-script 'a waiter with a heartbeat is alive' insert/hand_over '/if alive_until then/d' \
+script 'a waiter with a heartbeat is alive' lib/admit '/if alive_until then/d' \
   queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
-script 'a heartbeat counts until its time' insert/hand_over 's/alive = alive_until >= now \/ 1000/alive = true/' \
+script 'a heartbeat counts until its time' lib/admit 's/alive_until >= now . 1000/true/' \
   queue_test QueueDeadWaiters.WaiterThatStoppedPollingIsSkipped
-script 'the heartbeat of a waiter that is served is removed' insert/hand_over "/call('HDEL', seen_key, waiter)/d" \
+script 'the heartbeat of a waiter that is served is removed' lib/admit '/HDEL/d' \
   script_rules_test ScriptRules.ServedWaitersHeartbeatIsRemoved
-script 'an entry of the releasing token is dropped' insert/hand_over 's/if waiter and waiter ~= token then/if waiter then/' \
+script 'an entry of the releasing token is dropped' lib/admit 's/ and not is_caller//' \
   queue_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
-script 'an unreachable waiter is skipped' insert/hand_over 's/if alive and subscribers ~= 0/if alive/' \
+script 'an unreachable waiter is skipped' lib/admit 's/return subscribers ~= 0/return true/' \
   queue_test QueueDeadWaiters.UnreachableWaiterIsSkipped
-script 'a lease is reserved for a waiter without a subscription for half its lifetime' insert/hand_over 's/subscribers and granted_ttl or until_it_asks/granted_ttl/' \
+script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/admit '/if not waiter.subscribed/d' \
   queue_test QueueReserve.UnsubscribedWaiterGetsReservationForHalfItsLifetime
-script 'whoever finds the lease reserved for a waiter is told for how long' insert/hand_over 's/next_ttl, notify_failed = until_it_asks, true/notify_failed = true/' \
+script 'whoever finds the lease reserved for a waiter is told for how long' lib/admit 's/waiter.remaining, refused = .*/refused = true/' \
   script_rules_test ScriptRules.UnannouncedTurnReportsItsReservationTime
-script 'no fence above 2^53 - 2 is handed over' insert/hand_over 's/local set = fence <= 2^53 - 2 and/local set =/' \
+script 'no fence above 2^53 - 2 is handed over' lib/admit 's/if ok and written/if written/' \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
-script 'the fence is stored before the key' insert/hand_over "s/if set and not set.err then set = call('SET', key, waiter, .*) end//" \
+script 'the fence is stored before the key' lib/commit_grants '/^  write_meta/d' \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that cannot be served keeps its position' insert/hand_over "/if not set or set.err then/,/break/s/-- insert requeue//" \
+script 'a waiter that cannot be served keeps its position' lib/admit 's/do requeue(.*) end/do table.remove(lease.holders) end/' \
   queue_test QueueReserve.UserDeniedWritesFreesLeaseAndKeepsWaiterOrder
-script 'the queue of a waiter that cannot be served expires' insert/requeue "s/call('PEXPIRE', queue_key, queue_life)//" \
+script 'the queue of a waiter that cannot be served expires' lib/admit '/PEXPIRE/d' \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
-script 'a waiter keeps its position if the server refuses to tell the time' insert/hand_over "/if time.err then/,/break/s/-- insert requeue//" \
+script 'a waiter keeps its position if the server refuses to tell the time' lib/hand_over 's/lease.now and admit/admit/' \
   queue_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
-script 'a waiter is told its grant' insert/hand_over "s/type(call('PUBLISH', .* key)) ~= 'number'/false/" \
+script 'a waiter is told its grant' lib/admit "s/type(call('PUBLISH'.*'number'/false/" \
   queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
-script 'a lease is reserved for a waiter that could not be notified for half its lifetime' insert/hand_over "/call('PEXPIRE', key, next_ttl)/d" \
+script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit '/if refused then/d' \
   queue_test QueueReserve.UserDeniedPublishReservesInOrder
-script 'if the server does not count subscribers, the waiter is told to poll' insert/hand_over "s/^        call('PUBLISH', channel, waiter)//" \
+script 'if the server does not count subscribers, the waiter is told to poll' lib/admit "/^      call('PUBLISH'/d" \
   queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
-script 'a waiter leaves the queue whether or not its entry names a subscription' insert/leave_queue "s/, (string.gsub(.*$/)/" \
+script 'a waiter leaves the queue whether or not its entry names a subscription' lib/leave_queue 's/, without_channel(entry))/)/' \
   queue_test QueueLeave.LeaveRemovesEntryInEitherForm
-script 'an error of ZREM is reported when a waiter leaves the queue' insert/leave_queue "s/type(removed) == 'table' and/false and/" \
+script 'an error of ZREM is reported when a waiter leaves the queue' lib/leave_queue '/error(refusal)/d' \
   queue_test QueueLeave.RejectedLeaveIsNotTreatedAsDone
-script 'a waiter that leaves the queue removes its heartbeat' insert/leave_queue "/call('HDEL', seen_key, token)/d" \
+script 'a waiter that leaves the queue removes its heartbeat' lib/leave_queue "/call('HDEL', seen_key, token)/d" \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
+
+# --- Shares ---
+script 'shares: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' \
+  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+script 'shares: the lowest limit binds' lib/first_conflict '/if holder.limit < limit/d' \
+  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+script 'shares: at most 256 hold' lib/first_conflict 's/ or count >= 256//' \
+  script_rules_test ShareRules.AtMost256Hold
+script 'shares: a waiter is told when enough has expired' lib/explain_busy '/table.sort/d' \
+  script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
+script 'shares: a waiter behind a blocked one does not poll' lib/explain_busy 's/{request, blocked}/{request}/' \
+  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+script 'shares: no slot is held twice' lib/commit_grants 's/until not taken.*/until true/' \
+  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+script 'shares: fences grow if meta is lost' lib/commit_grants '/if not meta and/d' \
+  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+script 'shares: meta outlives the longest share' lib/commit_grants "s/who, ttl,/who, '1',/" \
+  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+script 'shares: the last release shortens the life of meta' lib/hand_over 's/not shares and token or nil/token/' \
+  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+script 'shares: only the last release shortens the life of meta' lib/hand_over 's/if #lease.holders == 0/if true/' \
+  script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
+script 'shares: each expires on its own' lib/parse_shares 's/if remaining >= 0/if true/' \
+  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+script 'shares: none expires early' lib/parse_shares 's/remaining >= 0/remaining > 0/' \
+  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+script 'shares: the key lasts as long as the longest' lib/write_holders 's/if holders.index..remaining > longest/if true/' \
+  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+script 'shares: a renewal revives nothing' lib/find_share 's/ or remaining < 0//' \
+  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+script 'shares: a renewal never shortens' lib/extend_share 's/math.max(share.remaining, ttl + 0)/ttl/' \
+  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+script 'shares: a renewal extends the key' lib/extend_share '/^  extend_key/d' \
+  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+script 'shares: a key that persists gets the longest expiry' lib/extend_share '/for expiry in/d' \
+  script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
+script 'shares: a full server frees' lib/shrink_key '/PEXPIRE/d' \
+  script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
+script 'shares: nobody passes a waiter that does not fit' lib/admit 's/return false, waiter/return true, waiter/' \
+  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+script 'shares: a waiter that does not fit keeps its position' lib/admit '/^        requeue(waiter/d' \
+  script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
+script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit '/= nil$/d' \
+  script_rules_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
+script 'shares: a waiter gets only one' lib/admit 's/ and not index_of.*//' \
+  script_rules_test ShareRules.WaiterWithTwoEntriesGetsOneShare
+script 'shares: a withdrawal admits those behind' release '/^    admit(/d' \
+  script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
+script 'shares: a last request admits those behind' lib/request_turn 's/(fits or leaves)/fits/' \
+  script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
+script 'shares: a lost entry keeps its position' lib/request_turn 's/ or ahead.blocked and.*//' \
+  script_rules_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
+script 'shares: a label forges no holder' lib/write_holders 's/string.gsub(holder.who, [^)]*)/holder.who/' \
+  script_rules_test ShareRules.NothingElsePassesForAShare
+script 'shares: only our tokens have one' lib/share_of 's/dot == 17 and plus == 50/dot/' \
+  script_rules_test ShareRules.NothingElsePassesForAShare
+script 'shares: a break by fence spares other grants' break '/^if last and not/d' \
+  script_rules_test ShareRules.BreakEndsOneHolderOrAll
 
 # --- Fenced values ---
 script 'an older fence is refused' fenced_set '/STALE, newest/d' \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
-script 'what is no fenced value is left alone' fenced_set '/if exists == 1/d' \
+script 'what is no fenced value is left alone' fenced_set '/EXISTS/d' \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 script 'a value whose fence is no number is left alone' fenced_set "s/not string.match(newest, '^%d+\$')/false/" \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 
 # --- Quorums ---
-script 'quorum: a late request is granted nothing' quorum_acquire 's/^-- insert in_time$//' \
+script 'quorum: a late request is granted nothing' quorum_acquire '/^if not_after/d' \
   script_rules_test QuorumScripts.LateAcquireIsNotGranted
-script 'quorum: a released token is granted nothing' quorum_acquire "/^if mark == '-'/d" \
+script 'quorum: a released token is granted nothing' quorum_acquire '/^if last.spent/d' \
   script_rules_test QuorumScripts.ReleasedTokenIsNotGranted
-script 'quorum: the holder gets its fence again' quorum_acquire '/^  if since then return/d' \
+script 'quorum: the holder gets its fence again' quorum_acquire '/if last.since/d' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
-script 'quorum: a fence is made of the common time' quorum_acquire '/^now = proposed$/d' \
+script 'quorum: a fence is made of the common time' quorum_acquire 's/floor, proposed)/floor, now)/' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
 script 'quorum: a time that is far ahead makes no fence' quorum_acquire 's/ or proposed > now + tolerance//' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
-script 'quorum: only the holder is raised' quorum_raise '/^if holder ~= token/d' \
+script 'quorum: only the holder is raised' quorum_raise '/^if value ~= token/d' \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
 script 'quorum: no fence is lowered' quorum_raise '/>= wanted + 0/d' \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
 script 'quorum: a raised fence is kept for longer' quorum_raise 's/ + (wanted - old_fence) . 1048.576//' \
   script_rules_test GrantRules.RaisedFenceIsKeptLonger
-script 'quorum: a release notifies the waiters' insert/free_key "s/call('PUBLISH', channel, waiting\[2\])/waiting = nil/" \
+script 'quorum: a release notifies the waiters' lib/announce_free 's/channel, numsub.2./channel, 0/' \
   script_rules_test QuorumScripts.NotificationCarriesWaiterCount
-script 'quorum: only the holder releases' quorum_release '/^if holder and holder ~= token/d' \
+script 'quorum: only the holder releases' quorum_release '/^if value and value ~= token/d' \
   script_rules_test QuorumScripts.OnlyHolderReleases
-script 'quorum: a lost lease is restored' quorum_renew "s/^local set = call('SET', key, token, 'NX', 'PX', ttl)/local set = {}/" \
+script 'quorum: a lost lease is restored' quorum_renew 's/^return must(.*/return 2/' \
   script_rules_test QuorumScripts.RenewalRestoresLostLeaseWithItsFence
-script 'quorum: a lease is not restored without a fence' quorum_renew "/^if its_fence == '0'/d" \
+script 'quorum: a lease is not restored without a fence' quorum_renew "/^if fence == '0'/d" \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a lease is not restored after a release or break' quorum_renew "/^if mark == '-'/d" \
+script 'quorum: a lease is not restored after a release or break' quorum_renew '/^if last.spent/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a lease is not restored after a newer grant' quorum_renew '/return {0, now_text, old_fence}/d' \
+script 'quorum: a lease is not restored after a newer grant' quorum_renew '/now_text, last.fence}/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 script 'quorum: a lease is not restored too late' quorum_renew '/return {0, now_text} end/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a break spends the token' quorum_break 's/^-- insert spend_token$//' \
+script 'quorum: a break spends the token' quorum_break '/^spend_token/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 
 # --- The loop ---
