@@ -1,6 +1,8 @@
 // The simulated Redis and a real one get the same bytes at the same times. Replies, messages and data must agree.
 #include <fmt/core.h>
 
+#include <array>
+
 #include "plan/against_server.hpp"
 #include "standalone.hpp"
 #include "store/quorum/quorum_commands.hpp"
@@ -130,7 +132,11 @@ class RedisModel {
   }
 
   void encode_script(Dice& dice) {
-    const std::string token = std::to_string(dice.one_of(4));
+    const std::uint64_t number = dice.one_of(4);
+    const std::string channel = std::to_string(number);
+    constexpr std::array shares{"+r", "+1/2", "+1/3", "+2/3", ""};
+    const std::string token =
+        seed_ % 4 == 2 ? fmt::format("{:016}.{:032}{}", 0, number, shares[(seed_ + number) % shares.size()]) : channel;
     const Deadline deadline{};
     connection_.clock.on_sample(deadline, deadline, simulated_.now - (dice.chance(8) ? 10'000'000 : 0));
     const FencingToken fence{pick<std::uint64_t>(dice, {0, 5, 1'887'436'800'100'000, 1'887'436'900'000'001})};
@@ -138,10 +144,10 @@ class RedisModel {
     const bool flag = dice.chance(50);
     AcquireRequest request{.key = key, .token = token, .ttl = ttl, .holder = "host:1"};
     std::string entry;
-    QueueEntry::write(entry, token, request, lifetime, token);
+    QueueEntry::write(entry, token, request, lifetime, channel);
     if (dice.chance(5)) request.floor = fence;
     const WaiterWords waiter{pick(dice, {"q", "q", "p", "l"}), entry, flag ? 0 : beginning, lifetime,
-                             dice.chance(80) ? std::string_view(token) : "-"};
+                             dice.chance(80) ? std::string_view(channel) : "-"};
 
     if (seed_ % 4 == 1) {
       switch (dice.one_of(6)) {
@@ -189,7 +195,7 @@ class RedisModel {
     }
   }
 
-  const std::uint64_t seed_;  // a quarter of the sequences have plain commands, and a quarter are a quorum's
+  const std::uint64_t seed_;  // modulo 4: with plain commands, a quorum's, with shares, exclusive
   const HelperNames names_{key};
   Standalone simulated_;
   std::string frame_;
