@@ -50,6 +50,12 @@ class QueueCrashes : public QueueFaults {
       room[go + seat] = -1;
     }
   }
+  // Waits until the holder has left the room, or the next attempt's holder would count as a second one.
+  void end_turn(std::size_t seat) {
+    room[released + seat] = 1;
+    EXPECT_TRUE(eventually([&] { return room[go + seat] == 0; }));
+    raw.del(key);
+  }
   void again(int count) {
     for (std::size_t seat = 0; seat < static_cast<std::size_t>(count); ++seat) {
       room[released + seat] = room[acquired_at + seat] = room[go + seat] = 0;
@@ -69,7 +75,7 @@ class QueueCrashes : public QueueFaults {
     room[released + 2] = 1;
     EXPECT_TRUE(eventually([&] { return has_it(1); }, 10s)) << "the next one never came";
     const Millis wait = took(1, at);
-    raw.del(key);
+    end_turn(1);
     return wait;
   }
 };
@@ -87,7 +93,7 @@ TEST_F(QueueCrashes, NextWaiterAcquiresWhenCrashedHolderExpires) {
     EXPECT_TRUE(eventually([&] { return has_it(1); }));
     const Millis wait = took(1, at);
     EXPECT_GE(wait, remaining - 5ms);
-    raw.del(key);
+    end_turn(1);
     return wait - remaining;
   });
   EXPECT_IN_TIME(over, 100ms);
