@@ -15,6 +15,8 @@ namespace {
 constexpr long nanos_per_second = 1'000'000'000;
 constexpr time_t max_seconds = 4'000'000'000;  // more could overflow
 
+bool in_leak_check = false;
+
 Duration to_duration(const timespec& time) { return Duration(time.tv_sec * nanos_per_second + time.tv_nsec); }
 
 Duration read_clock(clockid_t clock) {
@@ -57,7 +59,13 @@ int usleep(useconds_t micros) {
   return 0;
 }
 
-int sched_yield() noexcept { return usleep(10); }
+// LeakSanitizer asks this before its check at exit, in which it yields while the allocator is locked.
+int __lsan_is_turned_off() {  // NOLINT(bugprone-reserved-identifier,readability-identifier-naming)
+  in_leak_check = true;
+  return 0;
+}
+
+int sched_yield() noexcept { return in_leak_check ? 0 : usleep(10); }
 
 int getentropy(void* buffer, std::size_t size) {
   if (scheduler == nullptr) return REDLEASE_REAL(getentropy)(buffer, size);
