@@ -60,7 +60,7 @@ int usleep(useconds_t micros) {
 }
 
 // LeakSanitizer asks this before its check at exit, in which it yields while the allocator is locked.
-int __lsan_is_turned_off() {  // NOLINT(bugprone-reserved-identifier,readability-identifier-naming)
+[[gnu::weak]] int __lsan_is_turned_off() {  // NOLINT(bugprone-reserved-identifier,readability-identifier-naming)
   in_leak_check = true;
   return 0;
 }
