@@ -379,12 +379,12 @@ mutant 'a waiter that ends while queued is unsubscribed' store/redis/subscriber.
 
 # --- The Renewer ---
 mutant 'the renewals of an ended lease are cancelled' service/renewer.cpp '/entry.renewals.cancel();/d' \
-  renewer_rules_test RenewerRules.ReleaseCancelsQueuedRenewal
+  renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' service/renewer_requests.cpp \
   '/>= near_the_end/s/clock_.now()/renewal.counted_from/' \
-  renewer_rules_test RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
+  renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
 mutant 'a queued renewal is not sent once its lease is lost' service/renewer_step.cpp '/entry.renewals.cancel();/d' \
-  renewer_rules_test RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
+  renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.cpp \
@@ -401,19 +401,19 @@ mutant 'a request that may be executed after the release is withdrawn' lease/lea
 
 # --- Fork ---
 mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \
-  fork_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
+  process_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
 mutant 'a child closes the sockets of its parent' os/fork.cpp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
-  fork_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
+  process_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
 mutant 'the slot of a socket that a fork closed is not given to another socket' os/fork.cpp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
-  fork_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
+  process_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
 mutant 'a socket is shut down before it is closed' os/fork.cpp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
-  fork_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
+  process_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
 mutant 'a child does not renew the lease of its parent' lease/lease_state.cpp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
-  fork_lease_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
+  process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 mutant 'a child does not release the lease of its parent' lease/lease_state.cpp \
   '/State::release(bool/,/^}/s/context.in_forked_child() || //' \
-  fork_lease_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
+  process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
 mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (at_the_end \&\& /if (false \&\& /' \
@@ -435,42 +435,42 @@ mutant 'an acknowledgement counts only from a server that has the lease' store/r
 
 # --- Quorum ---
 mutant 'a late refusal withdraws nothing after a later renewal' store/quorum/quorum_renew.cpp 's/ && !superseded//' \
-  quorum_client_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
+  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
 mutant 'a late refusal withdraws the lease from the minority' store/quorum/quorum_renew.cpp \
   's/ && grants_.may_be_renewed_after(.*)//' \
-  quorum_client_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
+  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
 mutant 'a server that does not sync while it saves may lose leases' store/quorum/quorum_dialer.cpp \
   's/ && reply.field("no-appendfsync-on-rewrite") != "yes"//' \
-  quorum_client_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
+  quorum_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
 mutant 'a server may have forgotten leases if its previous run did not write all to disk' store/quorum/quorum_nodes.cpp 's/(who.forgets || own.forgets)/who.forgets/' \
-  quorum_client_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
+  quorum_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
 mutant 'a lease is restored where others have requested it' store/quorum/quorum_renew.cpp '/connection->post(encode_repair/d' \
-  quorum_client_test QuorumGuard.LeaseIsRestoredDespiteWaiter
+  quorum_test QuorumGuard.LeaseIsRestoredDespiteWaiter
 mutant 'a lease restored at a quarantined server counts at once' store/quorum/quorum_renew.cpp \
   's/return quarantined ? Ballot::Vote::yes : /return /' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
+  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
 mutant 'a stale lease at a quarantined server does not end a renewed one' store/quorum/quorum_renew.cpp \
   's/ || !quarantined) return/ || true) return/' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
+  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
 mutant 'a quarantined server does not refuse a release' store/quorum/quorum_release.cpp \
   's/const bool minority = .*/const bool minority = false;/' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
+  quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
 mutant 'a quorum reads the fence of a lease that another Client acquired' store/quorum/quorum_renew.cpp \
   '/co_return co_await adopt(/d' \
-  quorum_client_test QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
+  quorum_test_real QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
 mutant 'the first renewal of a quorum reaches all servers' store/quorum/quorum_renew.cpp \
   's/requests.send_all(encode);/requests.send_all(encode, only(0) | only(1));/' \
-  quorum_client_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
+  quorum_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
 mutant 'a server restarted after the last reply of its previous run' store/quorum/fan_out.cpp '/nodes.on_alive(/d' \
-  quorum_client_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
+  quorum_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
 mutant 'URLs without a vote are checked again' store/quorum/fan_out.cpp '/nodes.recheck_twins(now);/d' \
-  quorum_client_test QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
+  quorum_test_real QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
 mutant 'a connection to the former server of a URL has no vote' store/quorum/quorum_nodes.cpp '/before the votes change/d' \
-  quorum_client_test QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
+  quorum_test_real QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
 mutant 'an unreachable URL does not keep another from voting' store/quorum/quorum_nodes.cpp '/leads_to(nodes_\[node\], {});/d' \
-  quorum_client_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
+  quorum_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
 mutant 'a quarantined server grants nothing' store/quorum/quorum_acquire.cpp '/out.refusal = servers_.nodes.quarantined(/d' \
-  quorum_client_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
+  quorum_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
 
 # --- Sentinels ---
 mutant 'the sentinel with the highest epoch is trusted' wire/primary_tracker.cpp 's/ranges::max_element/ranges::min_element/' \

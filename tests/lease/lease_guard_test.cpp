@@ -121,20 +121,6 @@ TEST_F(LeaseGuards, StopTokenObtainedAfterLossIsStopped) {
   EXPECT_TRUE(eventually([&] { return guard.stop_token().stop_requested(); }));
 }
 
-TEST_F(LeaseGuards, ThrowingOnLostCallbackIsHarmless) {
-  std::atomic<bool> thrown{false};
-  LeaseOptions options{.ttl = 10s};
-  options.on_lost = [&](LossCause) {
-    thrown = true;
-    throw std::runtime_error("the user's");
-  };
-  const LeaseGuard guard(client, key, options);
-  pass_deadline(guard);
-  EXPECT_FALSE(guard.held());
-  EXPECT_TRUE(eventually([&] { return thrown.load(); }));
-  EXPECT_THROW(guard.ensure_held(), LeaseLost);
-}
-
 TEST_F(LeaseGuards, GuardCanBeQueriedConcurrently) {
   std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
@@ -214,14 +200,6 @@ TEST_F(LeaseGuards, AMovedGuardHoldsAndTheOtherIsEmpty) {
   EXPECT_FALSE(truth.exists(key + "over")) << "what it held before was not released";
   EXPECT_TRUE(over.held());
   EXPECT_FALSE(stop.stop_requested());
-}
-
-TEST_F(LeaseGuards, GuardCanBeStoredInContainer) {
-  std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 20; ++i) guards.emplace_back(client, key + std::to_string(i));
-  for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
-  guards.clear();
-  EXPECT_FALSE(truth.exists(key + "0"));
 }
 
 TEST_F(LeaseGuards, GuardTakesOverHeldLease) {

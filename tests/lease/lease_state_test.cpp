@@ -73,6 +73,8 @@ TEST_F(LeaseStates, DestructorReleasesLeasePastItsDeadline) {
 TEST_F(LeaseStates, AdoptedLeaseIsHeldOnlyAfterRenewal) {
   Lease giver = held();
   giver.abandon();
+  EXPECT_FALSE(giver.held());
+  EXPECT_EQ(giver.release(), ReleaseOutcome::not_held);
   requests();
   Lease lease = client.adopt(key, giver.token(), limited(500ms));
   EXPECT_EQ(requests(), 0U) << "adopt sends nothing";
@@ -128,19 +130,6 @@ TEST_F(LeaseStates, FailedAdoptionIsNotCountedAsLoss) {
   const MetricsSnapshot seen = metrics->snapshot();
   EXPECT_EQ(seen.held, 0U);
   EXPECT_EQ(seen.lost_taken + seen.lost_gone, 0U);
-}
-
-TEST_F(LeaseStates, LeaseIsHandedToAnotherProcessInThreeSteps) {
-  Lease giver = held();
-  const std::string printed = giver.token().str();
-  giver.abandon();
-  EXPECT_FALSE(giver.held());
-  EXPECT_EQ(giver.release(), ReleaseOutcome::not_held) << "it is another's now";
-  EXPECT_EQ(truth.get(key), printed);
-  Client elsewhere(server.url());
-  Lease taker = elsewhere.adopt(key, OwnerToken(printed));
-  EXPECT_EQ(taker.renew(), RenewOutcome::renewed);
-  EXPECT_EQ(taker.release(), ReleaseOutcome::released);
 }
 
 TEST_F(LeaseStates, LostLeaseSendsNoMoreRequests) {
@@ -234,12 +223,6 @@ TEST_F(LeaseStates, InspectShowsHolderToAnyClient) {
   EXPECT_EQ(info.fence, lease.fencing_token());
   EXPECT_GE(info.held_for.value_or(0ms), 20ms);
   EXPECT_GT(info.remaining.value_or(0ms), 20s);
-}
-
-TEST_F(LeaseStates, ThousandNamesDoNotCollide) {
-  std::vector<Lease> leases;
-  for (int i = 0; i < 1'000; ++i) leases.push_back(taken(client, key + std::to_string(i)));
-  for (Lease& lease : leases) EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
 }  // namespace

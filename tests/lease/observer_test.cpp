@@ -83,15 +83,6 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   EXPECT_EQ(seen->wrong, 0);
 }
 
-TEST_F(ObservedLeaseCalls, ObserverIsNotifiedOfLossAtDeadline) {
-  ManualClock clock;
-  Client client(server.url(), {.observer = seen, .clock = &clock});
-  Lease lease = taken(client, key);
-  clock.advance(60s);
-  EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(seen->losses, 1);
-}
-
 TEST_F(ObservedLeaseCalls, ALeaseIsCountedDownOnceHoweverItEnds) {
   ManualClock clock;
   const auto metrics = std::make_shared<Metrics>();

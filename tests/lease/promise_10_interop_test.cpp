@@ -36,7 +36,7 @@ TEST_P(Promise10Interop, KeyHoldsOnlyTokenWithTtl) {
 }
 
 TEST_P(Promise10Interop, LeaseLeavesOnlyHelperKeyBehind) {
-  taken(client, key).release();
+  taken(client, key, limited(10s)).release();
   EXPECT_EQ(truth.keys("*" + key + "*"), std::vector<std::string>{meta_of(key)});
 }
 
@@ -53,16 +53,16 @@ TEST_P(Promise10Interop, HelperKeysShareSlotAndPrefixOfLeaseKey) {
 
 TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(plain_lock(key, "plain"));
-  const Busy busy = busy_of(client.try_acquire(key));
+  const Busy busy = busy_of(client.try_acquire(key, limited(10s)));
   EXPECT_EQ(busy.holder, "") << "it is not one of ours";
   ASSERT_TRUE(busy.remaining);
   EXPECT_GT(*busy.remaining, 30s);
   EXPECT_TRUE(plain_unlock(key, "plain"));
-  EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
 }
 
 TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
-  Lease lease = taken(client, key);
+  Lease lease = taken(client, key, limited(10s));
   EXPECT_FALSE(plain_lock(key, "plain"));
   EXPECT_FALSE(plain_unlock(key, "plain"));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
@@ -72,7 +72,7 @@ TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
 
 TEST_P(Promise10Interop, EmptyValueCountsAsForeignLock) {
   truth.command({"SET", key, "", "PX", "60000"});
-  EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(truth.get(key), "");
 }
 
@@ -84,7 +84,7 @@ TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
   EXPECT_EQ(info.holder, "");
   EXPECT_EQ(info.label, "");
   EXPECT_EQ(info.held_for, std::nullopt);
-  EXPECT_EQ(busy_of(client.try_acquire(key)).holder, "");
+  EXPECT_EQ(busy_of(client.try_acquire(key, limited(10s))).holder, "");
   ours.abandon();
 }
 
@@ -109,13 +109,13 @@ TEST_P(Promise10Interop, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
 }
 
 TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
-  Lease lease = taken(client, key);
+  Lease lease = taken(client, key, limited(10s));
   truth.del(meta_of(key));
   truth.command({"RPUSH", meta_of(key), "v"});
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
-  const Error error = error_of(client.try_acquire(key));
+  const Error error = error_of(client.try_acquire(key, limited(10s)));
   EXPECT_EQ(error.code, Errc::not_a_lease);
   EXPECT_TRUE(contains(error.detail, "lease:meta")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
@@ -134,10 +134,10 @@ TEST_P(Promise10Interop, BreakLeaseTakesAPlainLockButNoLongText) {
 
 TEST_P(Promise10Interop, ScriptsTouchOnlyDeclaredKeys) {
   Monitor monitor(server.url());
-  Lease lease = taken(client, key);
+  Lease lease = taken(client, key, limited(10s));
   lease.renew();
   (void)client.inspect(key);
-  Lease adopted = client.adopt(key, lease.token());
+  Lease adopted = client.adopt(key, lease.token(), limited(10s));
   adopted.renew();
   adopted.abandon();
   lease.release();
@@ -150,9 +150,9 @@ TEST_P(Promise10Interop, ScriptsTouchOnlyDeclaredKeys) {
 }
 
 TEST_P(Promise10Interop, EachCallIsOneRequest) {
-  taken(client, key).renew();
+  taken(client, key, limited(10s)).renew();
   Monitor monitor(server.url());
-  Lease lease = taken(client, key);
+  Lease lease = taken(client, key, limited(10s));
   lease.renew();
   lease.release();
   std::vector<std::string> names;

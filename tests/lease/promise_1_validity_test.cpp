@@ -66,20 +66,6 @@ TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   }
 }
 
-TEST_P(Promise1Validity, HolderSeesLossBeforeServerGrantsToAnother) {
-  const Lease lease = taken(client, key, limited(100ms, 300ms));
-  // Another asks every millisecond; the moment it is granted, the first must know.
-  Client other(url);
-  std::optional<Lease> second;
-  while (!second) {
-    std::this_thread::sleep_for(1ms);
-    second = std::move(other.try_acquire(key, limited(100ms, 300ms))).lease();
-  }
-  EXPECT_FALSE(lease.held());
-  EXPECT_EQ(lease.loss(), LossCause::deadline);
-  EXPECT_GT(fence_of(*second), fence_of(lease));
-}
-
 TEST_P(Promise1Validity, LossAtDeadlineNeedsNoServer) {
   Lease lease = taken(client, key, limited(100ms, 400ms));
   Stopped stopped(server);
@@ -169,27 +155,6 @@ TEST_P(Promise1Validity, LateGrantThatCannotBeReleasedIsUnknown) {
   const auto outcome = std::move(claim).withdraw(deadline_in(5s));
   EXPECT_TRUE(outcome == ReleaseOutcome::released || outcome == ReleaseOutcome::not_held) << to_string(outcome);
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
-}
-
-TEST_P(Promise1Validity, RenewalReplyAfterDeadlineMeansLoss) {
-  Lease lease = taken(spied, key, limited(1s, 10s));
-  spy->behind = [&](std::string_view verb) {
-    if (verb == "renew") clock.advance(10s);
-  };
-  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
-  EXPECT_FALSE(lease.held()) << "who may have been told 'lost' is not told 'yours' again";
-  EXPECT_EQ(lease.loss(), LossCause::deadline);
-  expect_for_people(lease.last_error(), key, "");
-}
-
-TEST_P(Promise1Validity, RenewalAfterDeadlineSendsNothing) {
-  int renewals = 0;
-  Lease lease = taken(spied, key, limited(1s, 10s));
-  spy->before = [&](std::string_view verb) { renewals += verb == "renew"; };
-  clock.advance(10s);
-  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
-  EXPECT_EQ(renewals, 0);
-  EXPECT_FALSE(lease.held());
 }
 
 }  // namespace

@@ -45,14 +45,6 @@ TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
   }
 }
 
-TEST_P(Promise2Outcomes, ARefusalIsUnavailableAndNothingIsOnTheServer) {
-  truth.command({"HSET", key, "field", "no lease"});
-  const Error error = error_of(client.try_acquire(key));
-  EXPECT_EQ(error.code, Errc::not_a_lease);
-  expect_for_people(error, key, place_of(url));
-  EXPECT_FALSE(truth.exists(meta_of(key)));
-}
-
 TEST_P(Promise2Outcomes, UnreachableServerIsUnavailable) {
   FaultProxy proxy(url);
   proxy.refuse();

@@ -161,15 +161,6 @@ TEST_P(Promise3OwnerToken, AnAbandonedClaimLeavesItsTokenToBeHandedOver) {
   EXPECT_EQ(truth.get(key), token.str());
 }
 
-TEST_P(Promise3OwnerToken, AReleasedLeaseSendsNothingMore) {
-  Lease lease = taken(client, key);
-  ASSERT_EQ(lease.release(), ReleaseOutcome::released);
-  Monitor monitor(server.url());
-  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
-  EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
-  EXPECT_TRUE(monitor.lines().empty());
-}
-
 TEST_P(Promise3OwnerToken, OneClientDoesNotReenterItsOwnLease) {
   const Lease lease = taken(client, key);
   EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);

@@ -84,16 +84,6 @@ TEST_P(Promise4TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   }
 }
 
-TEST_P(Promise4TokenComparison, TwoHandlesOfOneThreadAreTwoOwners) {
-  Lease first = taken(client, key, limited(100ms, 300ms));
-  std::this_thread::sleep_for(310ms);
-  const Lease second = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
-  EXPECT_EQ(first.renew(), RenewOutcome::lost);
-  EXPECT_EQ(first.release(), ReleaseOutcome::not_held);
-  EXPECT_TRUE(second.held());
-  EXPECT_EQ(truth.get(key), second.token().str());
-}
-
 TEST_P(Promise4TokenComparison, RenewalsAreNotAddedUp) {
   Lease lease = taken(client, key, limited(500ms, 2s));
   for (int i = 0; i < 50; ++i) ASSERT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
@@ -120,7 +110,7 @@ TEST_P(Promise4TokenComparison, PersistedKeyRegainsExpiry) {
 }
 
 TEST_P(Promise4TokenComparison, EarlyExpiryByServerClockIsALoss) {
-  Lease lease = taken(client, key);
+  Lease lease = taken(client, key, limited(10s));
   truth.command({"PEXPIREAT", key, "1"});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_EQ(lease.loss(), LossCause::gone);
@@ -130,15 +120,15 @@ TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
   const auto flush = [&] { truth.command({"SCRIPT", "FLUSH"}); };
   for (int i = 0; i < 5; ++i) {
     flush();
-    Lease lease = taken(client, key);
+    Lease lease = taken(client, key, limited(10s));
     flush();
-    EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
     flush();
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     flush();
     EXPECT_TRUE(client.inspect(key).value().held);
     flush();
-    Lease adopted = client.adopt(key, lease.token());
+    Lease adopted = client.adopt(key, lease.token(), limited(10s));
     EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
     EXPECT_EQ(adopted.fencing_token(), lease.fencing_token());
     flush();

@@ -2,7 +2,6 @@
 #include <thread>
 
 #include "promise_support.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -23,7 +22,7 @@ TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan)
   Stopped stopped(server);
   const Stopwatch watch;
   std::optional<Claim> claim = claim_of(client.try_acquire(key, limited(300ms)));
-  EXPECT_IN_TIME(watch.elapsed_ms(), 350ms);
+  EXPECT_LE(watch.elapsed_ms(), 350ms);
   EXPECT_GE(watch.elapsed_ms(), 299ms);
   claim.reset();
   stopped.go_on();
@@ -174,7 +173,7 @@ TEST_P(Promise6UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
   Stopped stopped(server);
   const Stopwatch watch;
   EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 250ms);
+  EXPECT_LE(watch.elapsed_ms(), 250ms);
   EXPECT_FALSE(lease.held());
   expect_for_people(lease.last_error(), key, "");
   stopped.go_on();
@@ -186,7 +185,7 @@ TEST_P(Promise6UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
   Client fresh(url);
   const Stopwatch watch;
   const Error error = error_of(fresh.try_acquire(key, limited(200ms)));
-  EXPECT_IN_TIME(watch.elapsed_ms(), 250ms);
+  EXPECT_LE(watch.elapsed_ms(), 250ms);
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, place_of(url));
 }

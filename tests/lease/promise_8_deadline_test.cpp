@@ -3,7 +3,6 @@
 
 #include "promise_support.hpp"
 #include "support/foreground.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -23,7 +22,7 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
       harm();
       const Stopwatch watch;
       call(lease);
-      EXPECT_IN_TIME(watch.elapsed_ms(), maximum) << what;
+      EXPECT_LE(watch.elapsed_ms(), maximum) << what;
       proxy.cut_all();  // a stalled connection that recovers would be used, although its replacement is the newest
     };
     const std::string free = key + "free";
@@ -64,7 +63,7 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   Client fresh(proxy.url());
   const Stopwatch watch;
   const Error error = error_of(fresh.try_acquire(key, limited(100ms)));
-  EXPECT_IN_TIME(watch.elapsed_ms(), 150ms);
+  EXPECT_LE(watch.elapsed_ms(), 150ms);
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, place_of(proxy.url()));
 }
@@ -103,10 +102,7 @@ TEST_P(Promise8OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
   proxy.on_newest(late);
   EXPECT_EQ(lease.renew(), RenewOutcome::unknown);
   truth.command({"SET", key, "another", "PX", "60000"});
-  RenewOutcome next = lease.renew();
-  // A new connection may take longer than 100 ms.
-  while (next == RenewOutcome::unknown || next == RenewOutcome::unavailable) next = lease.renew();
-  EXPECT_EQ(next, RenewOutcome::lost) << "it believed the first renewal's answer";
+  EXPECT_EQ(lease.renew(), RenewOutcome::lost) << "it believed the first renewal's answer";
   EXPECT_EQ(lease.loss(), LossCause::taken);
 }
 
@@ -120,7 +116,7 @@ TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond
       const Stopwatch watch;
       const Error error = call();
       EXPECT_GE(watch.elapsed_ms(), 900ms) << what;
-      EXPECT_IN_TIME(watch.elapsed_ms(), 1'010ms) << what;
+      EXPECT_LE(watch.elapsed_ms(), 1'010ms) << what;
       EXPECT_TRUE(contains(error.detail, where)) << error.detail;
     });
   };
@@ -136,23 +132,13 @@ TEST_P(Promise8OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   Client nobody(proxy.url());
   const Stopwatch watch;
   EXPECT_EQ(error_of(nobody.try_acquire(key, limited(5s))).code, Errc::connect_failed);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
-}
-
-TEST_P(Promise8OneDeadlinePerCall, SlowReplyWithinTimeoutSucceeds) {
-  Faults slow;
-  slow.up.delay = 50ms;
-  slow.down.delay = 50ms;
-  proxy.on_new(slow);
-  Client fresh(proxy.url());
-  const AcquireResult result = fresh.try_acquire(key, limited(10s));
-  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+  EXPECT_LE(watch.elapsed_ms(), 1s);
 }
 
 TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   const Stopwatch watch;
   const Lease lease = lease_of(client.acquire(key, {.wait = 10s}));
-  EXPECT_IN_TIME(watch.elapsed(), 2ms);
+  EXPECT_LE(watch.elapsed(), 2ms);
 }
 
 }  // namespace

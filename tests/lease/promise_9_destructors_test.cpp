@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "promise_support.hpp"
-#include "support/in_time.hpp"
+#include "support/monitor.hpp"
 
 namespace redlease {
 namespace {
@@ -17,7 +17,7 @@ class Promise9Destructors : public OverBothWays {
   static void expect_within_one_op_timeout(const char* what, Destroy destroy) {
     const Stopwatch watch;
     destroy();
-    EXPECT_IN_TIME(watch.elapsed_ms(), op_timeout + 200ms) << what;
+    EXPECT_LE(watch.elapsed_ms(), op_timeout + 50ms) << what;
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise9Destructors, both_ways, name_of);
@@ -86,13 +86,19 @@ TEST_P(Promise9Destructors, AClaimOutlivesItsClientAndStillWithdraws) {
 }
 
 TEST_P(Promise9Destructors, DestroyingLostLeaseCostsNothing) {
-  std::optional<Lease> lease = taken(client, key, limited(1s));
-  truth.del(key);
-  ASSERT_EQ(lease->renew(), RenewOutcome::lost);
-  const Stopped stopped(server);
-  const Stopwatch watch;
-  lease.reset();
-  EXPECT_IN_TIME(watch.elapsed_ms(), 900ms) << "nothing was left to send";
+  for (const std::string fate : {"gone", "taken", "released", "abandoned"}) {
+    std::optional<Lease> lease = taken(client, key + fate);
+    if (fate == "gone") truth.del(key + fate);
+    if (fate == "taken") truth.set(key + fate, "another's");
+    if (fate == "released") (void)lease->release();
+    if (fate == "abandoned") lease->abandon();
+    ASSERT_EQ(lease->renew(), RenewOutcome::lost);
+    Monitor monitor(server.url());
+    const Stopwatch watch;
+    lease.reset();
+    EXPECT_LT(watch.elapsed(), 1ms) << fate;
+    EXPECT_TRUE(monitor.lines().empty()) << fate;
+  }
 }
 
 TEST_P(Promise9Destructors, NothingIsPrintedAndNoSignalIsRaised) {

@@ -4,7 +4,6 @@
 #include "promise_support.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "service/listener.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -31,7 +30,7 @@ class BlockingAcquire : public OverBothWays {
       source.request_stop();
     });
     call(source.get_token());
-    EXPECT_IN_TIME(watch.elapsed_ms(), 550ms);
+    EXPECT_LE(watch.elapsed_ms(), 550ms);
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
@@ -46,7 +45,7 @@ TEST_P(BlockingAcquire, WaiterAcquiresReleasedLease) {
   });
   const Lease next = lease_of(other.acquire(key, long_wait(10s)));
   EXPECT_GE(watch.elapsed_ms(), 199ms);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
+  EXPECT_LE(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
   EXPECT_GT(fence_of(next), fence_of(lease));
 }
 
@@ -55,7 +54,7 @@ TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
   hold(300ms);
   const Lease lease = lease_of(client.acquire(key, long_wait(10s)));
   EXPECT_GE(watch.elapsed_ms(), 299ms);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 360ms);
+  EXPECT_LE(watch.elapsed_ms(), 360ms);
 }
 
 TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
@@ -63,7 +62,7 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   const Stopwatch watch;
   EXPECT_GT(busy_of(client.acquire(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
   EXPECT_GE(watch.elapsed_ms(), 270ms);  // it ends 20 ms and two round trips early
-  EXPECT_IN_TIME(watch.elapsed_ms(), 300ms);
+  EXPECT_LE(watch.elapsed_ms(), 300ms);
   EXPECT_EQ(truth.get(key), "another");
 }
 
@@ -102,7 +101,7 @@ TEST_P(BlockingAcquire, EachCallHasItsOwnWait) {
     const Stopwatch watch;
     EXPECT_NE(client.acquire(key, long_wait(wait)).outcome(), AcquireOutcome::acquired);
     EXPECT_GE(watch.elapsed_ms(), wait - 100ms);
-    EXPECT_IN_TIME(watch.elapsed_ms(), wait);
+    EXPECT_LE(watch.elapsed_ms(), wait);
   }
 }
 
@@ -166,13 +165,6 @@ TEST_P(BlockingAcquire, StoppedWaiterNeverAcquiresLater) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(BlockingAcquire, PermanentErrorEndsWaitImmediately) {
-  truth.command({"HSET", key, "f", "v"});
-  const Stopwatch watch;
-  EXPECT_EQ(error_of(client.acquire(key, long_wait(forever))).code, Errc::not_a_lease);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
-}
-
 TEST_P(BlockingAcquire, WaitContinuesAfterRefusedConnection) {
   FaultProxy proxy(url);
   proxy.refuse();
@@ -223,7 +215,7 @@ TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   const Stopwatch watch;
   {
     const Claim claim = claim_of(doubtful.acquire(key, long_wait(1'500ms, 500ms)));
-    EXPECT_IN_TIME(watch.elapsed_ms(), 2s);
+    EXPECT_LE(watch.elapsed_ms(), 2s);
     EXPECT_EQ(truth.get(key), claim.token().str());
   }
   proxy.heal();

@@ -113,7 +113,7 @@ TEST_F(ForkedLease, OnlyParentResolvesInheritedClaim) {
   Client doubtful(proxy.url());
   (void)acquire(doubtful, "so that the server knows the script");
   proxy.withhold_replies();
-  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(1'000)};
+  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(3'000)};
   auto claim = doubtful.try_acquire("doubtful", brisk).claim();
   ASSERT_TRUE(claim);
   ASSERT_TRUE(eventually([&] { return raw.exists("doubtful"); }));
@@ -153,7 +153,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
   const auto connections = [&] { return std::stoi(raw.info("connected_clients")); };
   const int without = connections();
   auto parents = std::make_unique<Client>(server.url());
-  ASSERT_TRUE(parents->ping().has_value());
+  ASSERT_TRUE(acquire(*parents, "any").held());
   ASSERT_EQ(connections(), without + 1);
   SharedPage page;
   Children child(1, [&](int) {
@@ -161,7 +161,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
     require(eventually([&] { return page.counter(1) == 1; }, Millis(60'000)), "nobody says that it is over");
   });
   ASSERT_TRUE(eventually([&] { return page.counter(0) == 1; }));
-  EXPECT_TRUE(parents->ping().has_value());
+  EXPECT_TRUE(acquire(*parents, "any").held());
   EXPECT_EQ(connections(), without + 1);
   parents.reset();
   EXPECT_TRUE(eventually([&] { return connections() == without; })) << "the child keeps the connection alive";

@@ -15,6 +15,8 @@ namespace redlease::inline v0 {
 
 // So long that no load of the machine is taken for a loss.
 inline const LeaseOptions lasting{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
+// A ManualClock that advances by this much makes a renewal of such a lease due.
+inline constexpr Millis lasting_renewal{240'000};
 
 inline void require(bool truth, const std::string& what) {
   if (!truth) throw std::runtime_error(what);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "in_child.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/children.hpp"
@@ -54,11 +55,11 @@ class PluginLoading : public ::testing::TestWithParam<int> {
 };
 
 TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
-  Client host(server.unix_url());
   const auto run_all = [&] {
+    Client host(server.unix_url());
     const Plugin first(REDLEASE_TEST_PLUGIN, GetParam());
     const Plugin second(REDLEASE_TEST_PLUGIN_TOO, GetParam());
-    LeaseGuard guard(host, "hosts", LeaseOptions{.ttl = Millis(600'000)});
+    LeaseGuard guard(host, "hosts", lasting);
     for (const std::string& url : {server.unix_url(), server.url()}) {
       EXPECT_EQ(first.run(url, "plugins"), 1);
       EXPECT_EQ(second.run(url, "plugins"), 1);
@@ -77,7 +78,7 @@ TEST_P(PluginLoading, PluginLoadsWorksAndUnloadsRepeatedly) {
     EXPECT_EQ(run_children(1, [](int) {}), std::vector<int>{0}) << "fork() after dlclose()";
   }
   EXPECT_EQ(entries("/proc/self/fd"), files);
-  EXPECT_EQ(entries("/proc/self/task"), threads);
+  EXPECT_TRUE(eventually([&] { return entries("/proc/self/task") <= threads; }));
 }
 
 INSTANTIATE_TEST_SUITE_P(Flags, PluginLoading,

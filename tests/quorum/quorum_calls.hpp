@@ -32,16 +32,6 @@ class MachineDelay {
   }};
 };
 
-/// The time that a call took, less what the machine was late.
-template <class Call>
-Millis fair_time(Call call) {
-  const MachineDelay delay;
-  const Stopwatch watch;
-  call();
-  const auto taken = watch.elapsed();
-  return std::chrono::duration_cast<Millis>(std::max(taken - 2 * delay.total(), LeaseClock::duration::zero()));
-}
-
 /// What went wrong, as text; empty if the lease was acquired.
 inline std::string failure_of(AcquireResult result) {
   return std::move(result).match(
@@ -53,12 +43,5 @@ inline std::string failure_of(AcquireResult result) {
 inline bool mentions(const std::string& text, const std::string& what) { return text.find(what) != text.npos; }
 
 inline std::string text_of(const Error& error) { return error.code.message() + ": " + error.detail; }
-
-template <class T>
-T median(std::vector<T> values) {
-  const auto middle = values.begin() + static_cast<std::ptrdiff_t>(values.size() / 2);
-  std::nth_element(values.begin(), middle, values.end());
-  return *middle;
-}
 
 }  // namespace redlease::inline v0

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "process/in_child.hpp"
 #include "quorum_calls.hpp"
 #include "store/redis/key_names.hpp"
 #include "support/children.hpp"
@@ -16,39 +17,28 @@ class QuorumClient : public ::testing::Test {
   Client client{servers.url(), without_quarantine()};
 };
 
-void require(bool what, const std::string& text) {
-  if (!what) throw std::runtime_error(text);
-}
-
 TEST_F(QuorumClient, MinHoldOutlastsTheRelease) {
   const Stopwatch watch;
   auto lease = client.try_acquire("job", {.min_hold = Millis(600)}).lease();
   ASSERT_TRUE(lease);
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
-  const std::string failure = failure_of(client.try_acquire("job"));
-  if (watch.elapsed() < Millis(550)) {
-    EXPECT_EQ(failure, "busy");
-  }
+  EXPECT_EQ(failure_of(client.try_acquire("job")), "busy");
   EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(5'000)})), "");
   EXPECT_GE(watch.elapsed(), Millis(600));
 }
 
-TEST_F(QuorumClient, AnotherProcessAdoptsTheLease) {
+TEST_F(QuorumClient, AnotherClientAdoptsTheLease) {
   auto lease = client.try_acquire("job").lease();
   ASSERT_TRUE(lease && servers.renew_until_all_hold(*lease));
   const OwnerToken token = lease->token();
   const FencingToken fence = *lease->fencing_token();
   lease->abandon();
-  EXPECT_EQ(run_children(1,
-                         [&](int) {
-                           Client heir(servers.url(), without_quarantine());
-                           Lease adopted = heir.adopt("job", token);
-                           require(adopted.renew() == RenewOutcome::renewed, text_of(adopted.last_error()));
-                           require(adopted.fencing_token() == fence, "another fence");
-                           require(failure_of(heir.try_acquire("job")) == "busy", "not held");
-                           require(adopted.release() == ReleaseOutcome::released, text_of(adopted.last_error()));
-                         }),
-            std::vector<int>{0});
+  Client heir(servers.url(), without_quarantine());
+  Lease adopted = heir.adopt("job", token);
+  EXPECT_EQ(adopted.renew(), RenewOutcome::renewed) << text_of(adopted.last_error());
+  EXPECT_EQ(adopted.fencing_token(), fence);
+  EXPECT_EQ(failure_of(heir.try_acquire("job")), "busy");
+  EXPECT_EQ(adopted.release(), ReleaseOutcome::released) << text_of(adopted.last_error());
   EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(5'000)})), "");
 }
 
@@ -88,20 +78,20 @@ TEST_F(QuorumClient, ThePrefixIsPartOfTheKeys) {
 }
 
 TEST_F(QuorumClient, AForkedChildHasConnectionsOfItsOwnAndNoLease) {
-  auto lease = client.try_acquire("job").lease();
+  auto lease = client.try_acquire("job", lasting).lease();
   ASSERT_TRUE(lease);
   const auto statuses = run_children(4, [&](int i) {
     require(!lease->held(), "the child holds the lease");
-    require(failure_of(client.try_acquire("job")) == "busy", "not busy");
+    require(failure_of(client.try_acquire("job", lasting)) == "busy", "not busy");
     for (int round = 0; round < 20; ++round) {
-      const std::string failure = failure_of(client.try_acquire("child-" + std::to_string(i)));
+      const std::string failure = failure_of(client.try_acquire("child-" + std::to_string(i), lasting));
       require(failure.empty(), failure);
     }
   });
   EXPECT_EQ(statuses, std::vector<int>(4, 0));
   EXPECT_EQ(lease->renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
-  EXPECT_EQ(failure_of(client.try_acquire("job")), "");
+  EXPECT_EQ(failure_of(client.try_acquire("job", lasting)), "");
 }
 
 // Each server's answer to a raise says that it does not know the script.
@@ -115,7 +105,7 @@ TEST_F(QuorumClient, ServersThatForgetTheScriptsAreSentThemAgain) {
       // Each grants another fence, so they are raised.
       raw.set(meta, std::to_string(fence += 1'000) + " another 0 ");
     }
-    auto lease = client.try_acquire("job").lease();
+    auto lease = client.try_acquire("job", lasting).lease();
     ASSERT_TRUE(lease) << "in round " << i;
     EXPECT_EQ(lease->release(), ReleaseOutcome::released);
   }

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "lease/promise_support.hpp"
 #include "quorum_calls.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -58,47 +58,17 @@ std::vector<Fault> all_faults() {
   };
 }
 
-// Acquires, renews and releases, each within its limit.
-void expect_cycle(Client& client, const std::string& key) {
-  const LeaseOptions options{.ttl = Millis(10'000), .op_timeout = op_timeout};
-  std::optional<Lease> lease;
-  const Millis limit = op_timeout + Millis(5);
-  EXPECT_IN_TIME(fair_time([&] {
-                   AcquireResult result = client.try_acquire(key, options);
-                   if (result.outcome() != AcquireOutcome::acquired) {
-                     ADD_FAILURE() << failure_of(std::move(result));
-                   } else {
-                     lease = std::move(result).lease();
-                   }
-                 }),
-                 limit);
-  ASSERT_TRUE(lease);
-  EXPECT_IN_TIME(fair_time([&] { EXPECT_EQ(lease->renew(), RenewOutcome::renewed) << text_of(lease->last_error()); }),
-                 limit);
-  EXPECT_IN_TIME(
-      fair_time([&] { EXPECT_EQ(lease->release(), ReleaseOutcome::released) << text_of(lease->last_error()); }), limit);
-}
-
-LeaseClock::duration cycle_time(Client& client) {
+// Acquires, renews and releases.
+void expect_cycle(Client& client, Millis limit = op_timeout) {
   const Stopwatch watch;
-  auto lease = client.try_acquire("timed", {.op_timeout = op_timeout}).lease();
-  if (!lease || lease->renew() != RenewOutcome::renewed || lease->release() != ReleaseOutcome::released) {
-    ADD_FAILURE() << "a cycle failed";
-  }
-  return watch.elapsed();
+  Lease lease = testing_support::lease_of(client.try_acquire("job", {.ttl = Millis(10'000), .op_timeout = op_timeout}));
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << text_of(lease.last_error());
+  EXPECT_EQ(lease.release(), ReleaseOutcome::released) << text_of(lease.last_error());
+  EXPECT_LE(watch.elapsed_ms(), limit);
 }
 
-// Compares with a healthy quorum in turns, so that a busy machine hinders both.
 void expect_no_cost(Client& client) {
-  static QuorumServers healthy_servers;
-  Client healthy(healthy_servers.url(), without_quarantine());
-  std::vector<LeaseClock::duration> faulty, well;
-  for (int i = 0; i < 150 && !::testing::Test::HasFailure(); ++i) {
-    well.push_back(cycle_time(healthy));
-    faulty.push_back(cycle_time(client));
-  }
-  constexpr Millis tolerance{20};  // for a busy machine; to wait for a bad server would cost far more
-  EXPECT_IN_TIME(median(faulty), 2 * median(well) + tolerance);
+  for (int i = 0; i < 20; ++i) expect_cycle(client, Millis(5));
 }
 
 class QuorumServerFaults : public ::testing::TestWithParam<Fault> {
@@ -108,26 +78,24 @@ class QuorumServerFaults : public ::testing::TestWithParam<Fault> {
 };
 
 TEST_P(QuorumServerFaults, KnownFaultyMinorityAddsNoDelay) {
-  expect_cycle(client, "job");
+  expect_cycle(client);
   for (const std::size_t bad : {4U, 1U}) {
     GetParam().begin(servers[bad]);
-    for (int i = 0; i < 3; ++i) expect_cycle(client, "job");
+    for (int i = 0; i < 3; ++i) expect_cycle(client);
     expect_no_cost(client);
   }
 }
 
 TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes) {
   const Fault& fault = GetParam();
-  expect_cycle(client, "job");
+  expect_cycle(client);
   for (const std::size_t bad : {0U, 2U, 3U}) fault.begin(servers[bad]);
-  if (fault.reason.empty()) return expect_cycle(client, "job");
+  if (fault.reason.empty()) return expect_cycle(client);
   // What was sent before the fault was known may have been executed.
   for (int i = 0; i < 3; ++i) {
-    std::string failure;
-    EXPECT_IN_TIME(fair_time([&] {
-                     failure = failure_of(client.try_acquire("job-" + std::to_string(i), {.op_timeout = op_timeout}));
-                   }),
-                   op_timeout + Millis(5));
+    const Stopwatch watch;
+    const std::string failure = failure_of(client.try_acquire("job-" + std::to_string(i), {.op_timeout = op_timeout}));
+    EXPECT_LE(watch.elapsed_ms(), op_timeout + Millis(5));
     for (const std::size_t bad : {0U, 2U, 3U}) {
       const auto named = failure.find(servers[bad].socket_path());
       EXPECT_NE(named, std::string::npos) << failure;
@@ -136,11 +104,9 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
         EXPECT_NE(failure.find(fault.reason, named), std::string::npos) << failure;
       }
     }
-    // On a busy machine the good ones may not answer in time either.
     if (failure.find("2 of 5 servers granted it") != std::string::npos) {
       EXPECT_EQ(failure.find(servers[1].socket_path(), failure.find("are needed")), std::string::npos) << failure;
     }
-    if (i == 0) std::cout << failure << '\n';
   }
   for (const std::size_t bad : {0U, 2U, 3U}) fault.end(servers[bad]);
   EXPECT_TRUE(eventually([&] { return client.try_acquire("job", {.op_timeout = op_timeout}).lease().has_value(); }));
@@ -163,6 +129,7 @@ TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
         while (LeaseClock::now() < end) {
           auto lease = client.try_acquire("job-" + std::to_string(i % 2), options).lease();
           if (lease) (void)lease->renew();
+          std::this_thread::sleep_for(Millis(5));
         }
       });
     }
@@ -207,7 +174,7 @@ TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
   }
   {
     Client client(quorum_of(urls), without_quarantine());
-    for (int i = 0; i < 3; ++i) expect_cycle(client, "job");
+    for (int i = 0; i < 3; ++i) expect_cycle(client);
     expect_no_cost(client);
   }
   links[0]->on_new(slow_link());

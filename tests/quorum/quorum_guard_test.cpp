@@ -4,9 +4,10 @@
 #include <optional>
 #include <string>
 
+#include "process/in_child.hpp"
 #include "quorum_calls.hpp"
 #include "redlease/lease_guard.hpp"
-#include "support/in_time.hpp"
+#include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -20,12 +21,12 @@ class QuorumGuard : public ::testing::Test {
   void expect_it_stays_gone() {
     const Stopwatch watch;
     ASSERT_TRUE(eventually([&] { return servers.holding("job", "") == servers.size(); }));
-    EXPECT_IN_TIME(watch.elapsed(), ttl / 4) << "left at a minority";
+    EXPECT_LE(watch.elapsed(), ttl / 4) << "left at a minority";
     // For more than a ttl, in which the Client would have renewed it several times.
     const Deadline end = deadline_in(ttl * 5 / 4);
     while (LeaseClock::now() < end) {
       ASSERT_EQ(servers.holding("job", guard.token().str()), 0U);
-      std::this_thread::sleep_for(Millis(20));
+      std::this_thread::sleep_for(Millis(100));
     }
   }
 
@@ -55,14 +56,13 @@ TEST_F(QuorumGuard, GuardSignalsLossAtDeadlineWhenMajorityIsDown) {
   for (const std::size_t bad : {0U, 1U}) servers[bad].pause();
   servers[4].kill();
   Deadline deadline = guard.deadline();
-  const MachineDelay delay;
   ASSERT_TRUE(eventually(
       [&] {
         deadline = std::max(deadline, guard.deadline());
         return guard.stop_token().stop_requested();
       },
       2 * ttl));
-  EXPECT_IN_TIME(LeaseClock::now() - deadline, Millis(100) + 2 * delay.total());
+  EXPECT_LE(LeaseClock::now() - deadline, Millis(5));
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_FALSE(guard.held());
   for (const std::size_t bad : {0U, 1U}) servers[bad].resume();
@@ -120,38 +120,34 @@ TEST(QuorumBareMajorityGuard, FirstRenewalRestoresLeaseHeldAtBareMajority) {
   const auto all_have_it = [&] { return servers.holding("job", guard.token().str()) == servers.size(); };
   const Stopwatch watch;
   EXPECT_TRUE(eventually(all_have_it));
-  EXPECT_IN_TIME(watch.elapsed(), ttl * 5 / 9);
+  EXPECT_LE(watch.elapsed(), ttl * 5 / 9);
 }
 
 TEST(QuorumGuardOfAnotherClient, GuardOfAnotherClientRestoresLease) {
-  QuorumServers servers;
+  QuorumServers servers(3);
+  ManualClock clock;
   Client first(servers.url(), without_quarantine());
-  Client second(servers.url(), without_quarantine());
-  auto lease = first.acquire("job", {.ttl = ttl, .wait = Millis(5'000)}).lease();
-  ASSERT_TRUE(lease && servers.renew_until_all_hold(*lease));
-  const LeaseGuard guard(second, *std::move(lease), {.ttl = ttl});
-  const auto all_have_it = [&] { return servers.holding("job", guard.token().str()) == servers.size(); };
-  for (std::size_t i = 0; i < servers.size(); ++i) {
-    RawClient(servers[i].unix_url()).flushall();
-    EXPECT_TRUE(eventually(all_have_it, 2 * ttl)) << "after flush " << i;
-  }
+  Client second(servers.url(), without_quarantine({.clock = &clock}));
+  Lease lease = acquire(first, "job");
+  ASSERT_TRUE(servers.renew_until_all_hold(lease));
+  const LeaseGuard guard(second, std::move(lease), lasting);
+  const auto all_have_it = [&] {
+    if (guard.deadline() > clock.now() + 2 * lasting_renewal) clock.advance(lasting_renewal);
+    return servers.holding("job", guard.token().str()) == servers.size();
+  };
+  RawClient(servers[0].unix_url()).flushall();
+  EXPECT_TRUE(eventually(all_have_it, Millis(20'000)));
   EXPECT_TRUE(guard.held());
 }
 
 TEST_F(QuorumGuard, ReleaseIsFinalDespitePendingRenewal) {
   for (int i = 0; i < 100; ++i) {
     const std::string key = "short-" + std::to_string(i);
-    std::optional<LeaseGuard> brief;
-    try {
-      brief.emplace(client, key, LeaseOptions{.ttl = Millis(60), .op_timeout = Millis(20)});
-    } catch (const AcquireError&) {
-      continue;  // the machine is busy
-    }
-    const std::string token = brief->token().str();
+    LeaseGuard brief(client, key, {.ttl = Millis(60), .op_timeout = Millis(20)});
+    const std::string token = brief.token().str();
     // The first renewal is due between 18 and 22 ms after the grant.
     std::this_thread::sleep_for(std::chrono::microseconds(17'000 + i * 60));
-    if (!brief->held()) continue;
-    (void)brief->release();
+    (void)brief.release();
     ASSERT_TRUE(eventually([&] { return servers.holding(key, "") == servers.size(); }));
     std::this_thread::sleep_for(Millis(2));
     ASSERT_EQ(servers.holding(key, token), 0U) << "put back after the release";

@@ -131,8 +131,7 @@ TEST_F(QuorumLocalQueue, WaiterTimedOutBeforeItsTurnReportsBusy) {
   FutureFence first = enqueue();
   LeaseOptions options{.ttl = 60s, .wait = 300ms};
   options.op_timeout = 10s;
-  // On a busy machine the last request of a wait may get no reply in time.
-  EXPECT_TRUE(eventually([&] { return failure_of(client.acquire("job", options)) == "busy"; }));
+  EXPECT_EQ(failure_of(client.acquire("job", options)), "busy");
   held.reset();
   EXPECT_TRUE(first.get());
 }

@@ -79,7 +79,6 @@ TEST(QuorumQuarantine, AServerThatDoesNotSyncWhileItSavesMayForget) {
 TEST(QuorumQuarantine, ARestartThatSwitchesSyncingOnMayHaveForgotten) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   for (std::size_t i = 0; i < 3; ++i) RawClient(servers[i].unix_url()).config_set("appendfsync", "everysec");
-  // Longer than two servers take to restart on a busy machine.
   Client client(servers.url(), {.quarantine = Millis(6'000)});
   ASSERT_EQ(failure_of(client.acquire("job", {.ttl = longest_ttl, .wait = Millis(20'000)})), "");
   for (const std::size_t i : {0U, 1U}) servers[i].restart_with_data();

@@ -14,7 +14,6 @@
 #include "quorum_servers.hpp"
 #include "redlease/lease_guard.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -73,7 +72,7 @@ TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
   const Deadline acquired_at = LeaseClock::now();
   EXPECT_FALSE(guard.held());
   ASSERT_TRUE(eventually([&] { return stopped_at.load() != Deadline::max(); }));
-  EXPECT_IN_TIME(stopped_at.load() - acquired_at, 0ms);
+  EXPECT_LT(stopped_at.load(), acquired_at);
   EXPECT_GT(next.fencing_token(), guard.fencing_token());
   EXPECT_NE(here.client().try_acquire("job", {.op_timeout = 300ms}).outcome(), AcquireOutcome::acquired);
 }

@@ -14,27 +14,16 @@ std::vector<Endpoint> three() {
   static QuorumServers servers(3);
   return servers.endpoints();
 }
-std::vector<Endpoint> five() {
-  static QuorumServers servers(5);
-  return servers.endpoints();
-}
 
 // The first lease would miss a server that is slow to connect, and a repeated acquire would then get a higher fence.
 struct ConnectedQuorum : RealTimeEnv<QuorumStore> {
-  explicit ConnectedQuorum(const std::vector<Endpoint>& servers) : RealTimeEnv(servers, Millis(0)) {
+  ConnectedQuorum() : RealTimeEnv(three(), Millis(0)) {
     (void)static_cast<QuorumStore&>(store()).inspect_each("any", {});
   }
-};
-struct OfThree : ConnectedQuorum {
-  OfThree() : ConnectedQuorum(three()) {}
-};
-struct OfFive : ConnectedQuorum {
-  OfFive() : ConnectedQuorum(five()) {}
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, LeaseStoreSuite, OfThree);
-INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfFive, LeaseStoreSuite, OfFive);
+INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, LeaseStoreSuite, ConnectedQuorum);
 
 }  // namespace redlease

@@ -1,14 +1,13 @@
 // Waiting for a lease of a quorum.
 #include <gtest/gtest.h>
 
-#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "quorum_calls.hpp"
+#include "redlease/lease_guard.hpp"
 #include "support/children.hpp"
-#include "support/in_time.hpp"
 #include "support/shared_page.hpp"
 
 namespace redlease::inline v0 {
@@ -18,51 +17,20 @@ constexpr int waiters = 8;
 constexpr int turns = 7;
 constexpr Millis hold{5};
 
-// Between a release and the next grant, in shared memory.
-class Gaps {
- public:
-  void acquired() {
-    const std::int64_t released = page_.counter(0);
-    if (released == 0) return;
-    const std::int64_t place = page_.counter(1)++;
-    page_.counter(2 + static_cast<std::size_t>(place)) = now() - released;
-  }
-  void releases() { page_.counter(0) = now(); }
-  std::int64_t count() { return page_.counter(1); }
-  Millis middle() {
-    std::vector<std::int64_t> all;
-    for (std::int64_t i = 0; i < count(); ++i) all.push_back(page_.counter(2 + static_cast<std::size_t>(i)));
-    return std::chrono::duration_cast<Millis>(LeaseClock::duration(median(all)));
-  }
-  SharedPage& page() { return page_; }
-
- private:
-  static std::int64_t now() { return LeaseClock::now().time_since_epoch().count(); }
-  SharedPage page_;
-};
-
-void take_turns(Client& client, Gaps& gaps) {
-  for (int i = 0; i < turns; ++i) {
-    AcquireResult result = client.acquire("turn", {.ttl = Millis(30'000), .wait = Millis(30'000)});
-    if (result.outcome() != AcquireOutcome::acquired) throw std::runtime_error(failure_of(std::move(result)));
-    const auto lease = std::move(result).lease();
-    gaps.acquired();
-    gaps.page().enter();
-    std::this_thread::sleep_for(hold);
-    gaps.page().leave();
-    gaps.releases();
-  }
-}
-
 class QuorumWaiting : public ::testing::Test {
  protected:
-  void expect_turns(const std::string& among) {
-    EXPECT_EQ(gaps.page().entries(), static_cast<std::uint64_t>(waiters * turns));
-    EXPECT_EQ(gaps.page().violations(), 0U);
-    ASSERT_EQ(gaps.count(), waiters * turns - 1);
-    std::cout << "hand-off among " << among << ", p50: " << gaps.middle().count() << " ms\n";
-    RecordProperty("hand_off_ms", static_cast<int>(gaps.middle().count()));
-    EXPECT_IN_TIME(gaps.middle(), Millis(75));
+  void take_turns(Client& client) {
+    for (int i = 0; i < turns; ++i) {
+      const LeaseGuard guard(client, "turn", {.wait = Millis(30'000), .op_timeout = Millis(10'000)});
+      page.enter();
+      std::this_thread::sleep_for(hold);
+      page.leave();
+    }
+  }
+
+  void expect_turns() {
+    EXPECT_EQ(page.entries(), static_cast<std::uint64_t>(waiters * turns));
+    EXPECT_EQ(page.violations(), 0U);
     expect_nothing_left();
   }
 
@@ -77,43 +45,30 @@ class QuorumWaiting : public ::testing::Test {
   }
 
   QuorumServers servers;
-  Gaps gaps;
+  SharedPage page;
 };
 
 TEST_F(QuorumWaiting, ProcessesAllGetTheirTurns) {
   const auto statuses = run_children(waiters, [&](int) {
     Client client(servers.url(), without_quarantine());
-    take_turns(client, gaps);
+    take_turns(client);
   });
   EXPECT_EQ(statuses, std::vector<int>(waiters, 0));
-  expect_turns("processes");
+  expect_turns();
 }
 
 TEST_F(QuorumWaiting, ThreadsAllGetTheirTurns) {
   Client client(servers.url(), without_quarantine());
-  std::atomic<int> failures{0};
-  {
-    std::vector<std::jthread> threads;
-    for (int i = 0; i < waiters; ++i) {
-      threads.emplace_back([&] {
-        try {
-          take_turns(client, gaps);
-        } catch (const std::runtime_error& e) {
-          std::cerr << e.what() << '\n';
-          ++failures;
-        }
-      });
-    }
-  }
-  EXPECT_EQ(failures, 0);
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < waiters; ++i) threads.emplace_back([&] { EXPECT_NO_THROW(take_turns(client)); });
+  threads.clear();
   // A release that a slow server did not answer is repeated 1.1 s later, with the next request.
   EXPECT_TRUE(eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); }));
-  expect_turns("threads");
+  expect_turns();
 }
 
 TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
   Client client(servers.url(), without_quarantine());
-  std::vector<LeaseClock::duration> gaps_of_one;
   for (int i = 0; i < 7; ++i) {
     auto lease = client.try_acquire("turn").lease();
     ASSERT_TRUE(lease);
@@ -126,9 +81,8 @@ TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
     const Deadline released = LeaseClock::now();
     EXPECT_EQ(lease->release(), ReleaseOutcome::released);
     waiter.join();
-    gaps_of_one.push_back(acquired.load() - released);
+    EXPECT_LE(acquired.load() - released, Millis(20));
   }
-  EXPECT_IN_TIME(median(gaps_of_one), Millis(75));
   expect_nothing_left();
 }
 
@@ -142,11 +96,10 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
     std::string failure;
     std::jthread waiter([&] { failure = failure_of(client.acquire("turn", {.wait = forever}, stop.get_token())); });
     std::this_thread::sleep_for(Millis(400));
-    EXPECT_IN_TIME(fair_time([&] {
-                     stop.request_stop();
-                     waiter.join();
-                   }),
-                   Millis(50));
+    const Stopwatch watch;
+    stop.request_stop();
+    waiter.join();
+    EXPECT_LE(watch.elapsed_ms(), Millis(50));
     // If the stop comes while a request is on its way, its outcome is unknown.
     EXPECT_TRUE(failure.starts_with("unknown") || failure.find("a stop was requested") != std::string::npos) << failure;
     if (one_is_hung) servers[2].resume();
@@ -175,7 +128,6 @@ TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
     const long long asked = commands() - before;
     stop.request_stop();
     threads.clear();
-    std::cout << waiters << " waiters caused " << asked << " commands in a second\n";
     // Each asks about 5 times a second, and a request takes a few commands. While the hung server could make up a
     // majority, each asks up to 6 times in a row.
     EXPECT_LT(asked, waiters * 5 * 12 * (one_is_hung ? 6 : 1));

@@ -20,29 +20,24 @@ std::string refusal(Client& client, Lease lease) {
 class CrossClientLease : public OnItsOwnServer {};
 
 TEST_F(CrossClientLease, TransferredLeaseKeepsKeyDespiteOtherPrefix) {
-  for (const auto& [first, second] : std::vector<std::pair<std::string, std::string>>{
+  for (const auto& [one, two] : std::vector<std::pair<std::string, std::string>>{
            {"one:", "two:"}, {"", "two:"}, {"one:", ""}, {"one:", "one:"}, {"", "k"}}) {
-    SCOPED_TRACE(first + " and " + second);
-    unless_stalled(100ms, [&, one = first, two = second]() -> std::string {
-      truth.flushall();
-      Client giver(server.url(), {.key_prefix = one});
-      Client taker(server.unix_url(), {.key_prefix = two});
-      Lease lease = taken(giver, key, with_ttl(900ms));
-      const std::string token = lease.token().str();
-      const auto fence = lease.fencing_token();
-      LeaseGuard guard(taker, std::move(lease), with_ttl(900ms));
-      for (const Stopwatch watch; watch.elapsed_ms() < 1'500ms;) {
-        if (!guard.held()) return "lost";
-        if (truth.get(one + key) != token) return "not at its key";
-        pause_for(10ms);
-      }
-      EXPECT_EQ(guard.key().str(), key);
-      EXPECT_EQ(guard.token().str(), token);
-      EXPECT_EQ(guard.fencing_token(), fence);
-      EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-      EXPECT_FALSE(truth.exists(one + key));
-      return "";
-    });
+    SCOPED_TRACE(one + " and " + two);
+    truth.flushall();
+    Client giver(server.url(), {.key_prefix = one});
+    Client taker(server.unix_url(), {.key_prefix = two});
+    Lease lease = taken(giver, key, with_ttl(900ms));
+    const std::string token = lease.token().str();
+    const auto fence = lease.fencing_token();
+    LeaseGuard guard(taker, std::move(lease), with_ttl(900ms));
+    pause_for(3s);
+    EXPECT_TRUE(guard.held());
+    EXPECT_EQ(truth.get(one + key), token);
+    EXPECT_EQ(guard.key().str(), key);
+    EXPECT_EQ(guard.token().str(), token);
+    EXPECT_EQ(guard.fencing_token(), fence);
+    EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+    EXPECT_FALSE(truth.exists(one + key));
   }
 }
 

@@ -18,6 +18,9 @@ inline std::string this_threads_name() {
 inline bool on_the_thread_that_renews() { return this_threads_name() == "redlease-renew"; }
 inline bool on_a_thread_of_the_library() { return this_threads_name().starts_with("redlease-"); }
 
+// Both ways to be notified of a loss.
+enum class By { stop_token, on_lost };
+
 // Every event by one function.
 struct AllEvents : Observer {
   virtual void event(std::string_view method, const Event&) noexcept = 0;

@@ -1,6 +1,8 @@
 // What a program may do when it is told of a loss, on whichever thread that is.
 #include <random>
 
+#include "handed_in.hpp"
+#include "process/in_child.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
 
@@ -8,9 +10,6 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
-
-// Both ways of being told.
-enum class By { stop_token, on_lost };
 
 class OnLostReentrancy : public ::testing::TestWithParam<By> {
  protected:
@@ -20,16 +19,19 @@ class OnLostReentrancy : public ::testing::TestWithParam<By> {
       acting();
       over = true;
     };
-    LeaseOptions options = watched(1'500ms);
+    LeaseOptions options = lasting;
+    options.renew = false;
     if (GetParam() == By::on_lost) options.on_lost = [act](LossCause) { act(); };
     const std::scoped_lock lock(mutex);
     guard.emplace(guarded(client, key, options));
     if (GetParam() == By::stop_token) stop.emplace(guard->stop_token(), act);
+    clock.advance(lasting.ttl);
   }
   bool soon() {
     return eventually([&] { return over.load(); }) && done;
   }
 
+  ManualClock clock;
   RedisServer& server{shared_server()};
   RawClient truth{server.url()};
   const std::string key{fresh_key()};
@@ -42,19 +44,19 @@ INSTANTIATE_TEST_SUITE_P(By, OnLostReentrancy, ::testing::Values(By::stop_token,
                          [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyGuard) {
-  Client client(server.unix_url());
+  Client client(server.unix_url(), {.clock = &clock});
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
     guard.reset();
     done = true;
   });
   ASSERT_TRUE(soon());
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_TRUE(client.ping().has_value());
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_TRUE(reachable(client));
 }
 
 TEST_P(OnLostReentrancy, OnLostMayReleaseGuard) {
-  Client client(server.unix_url());
+  Client client(server.unix_url(), {.clock = &clock});
   std::atomic<ReleaseOutcome> outcome{};
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
@@ -63,11 +65,11 @@ TEST_P(OnLostReentrancy, OnLostMayReleaseGuard) {
   });
   ASSERT_TRUE(soon());
   EXPECT_EQ(outcome, ReleaseOutcome::not_held);
-  EXPECT_FALSE(truth.exists(key));
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
 
 TEST_P(OnLostReentrancy, OnLostMayAcquireAnotherLease) {
-  Client client(server.unix_url());
+  Client client(server.unix_url(), {.clock = &clock});
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
     guard.emplace(guarded(client, key + "next", with_ttl(30s)));
@@ -80,7 +82,7 @@ TEST_P(OnLostReentrancy, OnLostMayAcquireAnotherLease) {
 }
 
 TEST_P(OnLostReentrancy, OnLostMayMoveAssignGuard) {
-  Client client(server.unix_url());
+  Client client(server.unix_url(), {.clock = &clock});
   hold(client, [&] {
     const std::scoped_lock lock(mutex);
     *guard = guarded(client, key + "next", with_ttl(30s));
@@ -90,7 +92,7 @@ TEST_P(OnLostReentrancy, OnLostMayMoveAssignGuard) {
 }
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyClient) {
-  std::optional<Client> client(std::in_place, server.unix_url());
+  std::optional<Client> client(std::in_place, server.unix_url(), ClientOptions{.clock = &clock});
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
     client.reset();
@@ -104,7 +106,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyClient) {
 }
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyClientThenGuard) {
-  std::optional<Client> client(std::in_place, server.unix_url());
+  std::optional<Client> client(std::in_place, server.unix_url(), ClientOptions{.clock = &clock});
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
     client.reset();
@@ -115,7 +117,7 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyClientThenGuard) {
 }
 
 TEST_P(OnLostReentrancy, OnLostMayDestroyGuardThenClient) {
-  std::optional<Client> client(std::in_place, server.unix_url());
+  std::optional<Client> client(std::in_place, server.unix_url(), ClientOptions{.clock = &clock});
   hold(*client, [&] {
     const std::scoped_lock lock(mutex);
     guard.reset();
@@ -128,73 +130,63 @@ TEST_P(OnLostReentrancy, OnLostMayDestroyGuardThenClient) {
 TEST(OnLost, SlowOnLostDelaysNoOtherLossSignal) {
   ManualClock clock;
   Client client("memory:", {.clock = &clock});
-  unless_stalled(10ms, [&]() -> std::string {
-    std::atomic<int> finished{0};
-    std::vector<std::unique_ptr<LossRecorder>> loss;
-    std::vector<LeaseGuard> guards;
-    std::vector<std::unique_ptr<StopTime>> stops;
-    for (int i = 0; i < 20; ++i) {
-      LeaseOptions options = watched(10s);
-      loss.push_back(std::make_unique<LossRecorder>());
-      if (i == 7) {
-        options.on_lost = [&](LossCause) {
-          pause_for(2s);
-          ++finished;
-        };
-      } else {
-        options.on_lost = loss.back()->recorder();
-      }
-      guards.push_back(guarded(client, "lease " + std::to_string(i), options));
-      stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
+  std::atomic<int> finished{0};
+  std::vector<std::unique_ptr<LossRecorder>> loss;
+  std::vector<LeaseGuard> guards;
+  std::vector<std::unique_ptr<StopTime>> stops;
+  for (int i = 0; i < 20; ++i) {
+    LeaseOptions options = watched(10s);
+    loss.push_back(std::make_unique<LossRecorder>());
+    if (i == 7) {
+      options.on_lost = [&](LossCause) {
+        pause_for(2s);
+        ++finished;
+      };
+    } else {
+      options.on_lost = loss.back()->recorder();
     }
-    const Deadline begun = LeaseClock::now();
-    clock.advance(10s);
-    std::string fault;
-    for (std::size_t i = 0; i < loss.size(); ++i) {
-      if (!eventually([&] { return stops[i]->stopped() && (i == 7 || loss[i]->times == 1); })) return "not told";
-      fault += fault_of("a stop", stops[i]->at(), begun, 250ms);
-      if (i != 7) fault += fault_of("an on_lost", loss[i]->at, begun, 250ms);
-    }
-    EXPECT_EQ(finished, 0) << "they waited for the slow one";
-    const Stopwatch watch;
-    guards.clear();  // waits for the slow one, which uses what dies with this scope
-    EXPECT_EQ(finished, 1);
-    return fault;
-  });
+    guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+    stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
+  }
+  const Deadline begun = LeaseClock::now();
+  clock.advance(10s);
+  for (std::size_t i = 0; i < loss.size(); ++i) {
+    ASSERT_TRUE(eventually([&] { return stops[i]->stopped() && (i == 7 || loss[i]->times == 1); }));
+    EXPECT_EQ(fault_of("a stop", stops[i]->at(), begun, 250ms), "");
+    if (i == 7) continue;
+    EXPECT_EQ(fault_of("an on_lost", loss[i]->at, begun, 250ms), "");
+  }
+  EXPECT_EQ(finished, 0) << "they waited for the slow one";
+  guards.clear();  // waits for the slow one, which uses what dies with this scope
+  EXPECT_EQ(finished, 1);
 }
 
 TEST(OnLost, ManySlowCallbacksDelayNoStopRequest) {
   constexpr int crowd = 300;
   ManualClock clock;
   Client client("memory:", {.clock = &clock});
-  unless_stalled(50ms, [&]() -> std::string {
-    std::atomic<bool> over{false};
-    std::atomic<int> begun{0}, finished{0};
-    std::vector<LeaseGuard> guards;
-    std::vector<std::unique_ptr<StopTime>> stops;
-    for (int i = 0; i < crowd; ++i) {
-      LeaseOptions options = watched(10s);
-      options.on_lost = [&](LossCause) {
-        ++begun;
-        while (!over) pause_for(5ms);
-        ++finished;
-      };
-      guards.push_back(guarded(client, "lease " + std::to_string(i), options));
-      stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
-    }
-    const Deadline at = LeaseClock::now();
-    clock.advance(10s);
-    std::string fault;
-    for (const auto& stop : stops) {
-      if (!eventually([&] { return stop->stopped(); }, 5s)) fault = "not stopped";
-      if (fault.empty()) fault = fault_of("a stop", stop->at(), at, 500ms);
-    }
-    EXPECT_EQ(finished, 0);
-    over = true;
-    EXPECT_TRUE(eventually([&] { return finished == crowd; })) << "those that had to wait came to nothing";
-    EXPECT_EQ(begun, crowd);
-    return fault;
-  });
+  std::atomic<bool> over{false};
+  std::atomic<int> begun{0}, finished{0};
+  std::vector<LeaseGuard> guards;
+  std::vector<std::unique_ptr<StopTime>> stops;
+  for (int i = 0; i < crowd; ++i) {
+    LeaseOptions options = watched(10s);
+    options.on_lost = [&](LossCause) {
+      ++begun;
+      while (!over) pause_for(5ms);
+      ++finished;
+    };
+    guards.push_back(guarded(client, "lease " + std::to_string(i), options));
+    stops.push_back(std::make_unique<StopTime>(guards.back().stop_token()));
+  }
+  const Deadline at = LeaseClock::now();
+  clock.advance(10s);
+  pause_for(500ms);
+  for (const auto& stop : stops) EXPECT_EQ(fault_of("a stop", stop->at(), at, 500ms), "");
+  EXPECT_EQ(finished, 0);
+  over = true;
+  EXPECT_TRUE(eventually([&] { return finished == crowd; })) << "those that had to wait came to nothing";
+  EXPECT_EQ(begun, crowd);
 }
 
 TEST(OnLost, ThrowingOnLostIsHarmless) {

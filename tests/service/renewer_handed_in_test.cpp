@@ -6,7 +6,6 @@
 #include "process/in_child.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
-#include "short_memory.hpp"
 #include "support/sanitized.hpp"
 
 namespace redlease {
@@ -56,39 +55,37 @@ TEST(OnLostCaptures, CapturesAreNeverDestroyedOnRenewerThread) {
 }
 
 TEST(OnLostCaptures, SlowCaptureDestructorDelaysNoRenewal) {
-  unless_stalled(100ms, []() -> std::string {
-    std::atomic<int> misplaced{0}, over{0};
-    std::atomic<bool> all_taken{false};
-    Client client("memory:");
-    const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
-    std::vector<std::optional<LeaseGuard>> guards(40);
-    for (std::size_t i = 0; i < guards.size(); ++i) {
-      LeaseOptions options = watched(300ms);
-      options.on_lost = [&, i, captured = std::make_shared<Captured>(misplaced, 1'500ms)](LossCause) {
-        while (!all_taken) pause_for(1ms);
-        guards[i].reset();
-        ++over;
-      };
-      guards[i].emplace(guarded(client, "lease " + std::to_string(i), options));
-    }
-    all_taken = true;
-    const Stopwatch watch;
-    while (watch.elapsed_ms() < 2'500ms) {
-      if (!other.held()) return "the other was lost";
-      pause_for(5ms);
-    }
-    return over == 40 && misplaced == 0 ? "" : "not told, or where it should not be";
-  });
+  std::atomic<int> misplaced{0}, over{0};
+  std::atomic<bool> all_taken{false};
+  Client client("memory:");
+  const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
+  std::vector<std::optional<LeaseGuard>> guards(40);
+  for (std::size_t i = 0; i < guards.size(); ++i) {
+    LeaseOptions options = watched(300ms);
+    options.on_lost = [&, i, captured = std::make_shared<Captured>(misplaced, 1'500ms)](LossCause) {
+      while (!all_taken) pause_for(1ms);
+      guards[i].reset();
+      ++over;
+    };
+    guards[i].emplace(guarded(client, "lease " + std::to_string(i), options));
+  }
+  all_taken = true;
+  pause_for(2'500ms);
+  EXPECT_TRUE(other.held());
+  EXPECT_EQ(over, 40);
+  EXPECT_EQ(misplaced, 0);
 }
 
 // An object of a thread's own, which takes long to die.
 struct SlowToGo {
   static inline std::atomic<int> going{0}, gone{0};
+  static inline std::atomic<bool> may_go{false};
   bool used{false};
   ~SlowToGo() {
     if (!used) return;
     ++going;
-    pause_for(2s);
+    while (!may_go) pause_for(1ms);
+    pause_for(100ms);
     ++gone;
   }
 };
@@ -96,24 +93,24 @@ thread_local SlowToGo slow_to_go;
 
 TEST(OnLostThreadExit, SlowCallbackThreadExitDelaysNoRenewalOrLoss) {
   const auto before = threads();
-  unless_stalled(100ms, []() -> std::string {
-    SlowToGo::going = SlowToGo::gone = 0;
-    Client client("memory:");
-    const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
-    LeaseOptions options = watched(50ms);
+  {
+    ManualClock clock;
+    Client client("memory:", {.clock = &clock});
+    const LeaseGuard other(client, "other", lasting);
+    LeaseOptions options = watched(10s);
     options.on_lost = [](LossCause) { slow_to_go.used = true; };
-    const LeaseGuard first = guarded(client, "first", options);
-    if (!eventually([] { return SlowToGo::going == 1; })) return "the thread never ends";
+    const LeaseGuard first(client, "first", options);
+    clock.advance(10s);
+    EXPECT_TRUE(eventually([] { return SlowToGo::going == 1; }, 20s));
     LossRecorder loss;
     options.on_lost = loss.recorder();
-    const LeaseGuard second = guarded(client, "second", options);
-    while (SlowToGo::gone == 0) {
-      if (!other.held()) return "the other was lost";
-      pause_for(5ms);
-    }
-    return fault_of("the second on_lost", loss.at, second.deadline(), 500ms);
-  });
-  EXPECT_EQ(SlowToGo::gone, SlowToGo::going) << "it outlives its Client";
+    const LeaseGuard second(client, "second", options);
+    const Deadline deadline = other.deadline();
+    clock.advance(lasting_renewal);
+    EXPECT_TRUE(eventually([&] { return loss.times == 1 && other.deadline() > deadline; }));
+    SlowToGo::may_go = true;
+  }
+  EXPECT_EQ(SlowToGo::gone, 1) << "it outlives its Client";
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
@@ -143,38 +140,6 @@ TEST(OnLost, OnLostMayOwnLastClientReferenceDuringManyLosses) {
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(OnLost, OnLostIsDeferredUntilThreadCanStart) {
-  ManualClock clock;
-  Client client("memory:", {.clock = &clock});
-  std::atomic<int> loss{0}, misplaced{0};
-  std::atomic<bool> busy{false}, go_on{false};
-  // One thread stands by for losses. The first keeps it, and no other can be started to stand by.
-  LeaseOptions options = watched(5s);
-  options.on_lost = [&](LossCause) {
-    busy = true;
-    EXPECT_TRUE(eventually([&] { return go_on.load(); }));
-  };
-  const LeaseGuard first = guarded(client, "first", options);
-  options = watched(10s);
-  options.on_lost = [&](LossCause) {
-    misplaced += on_the_thread_that_renews();
-    ++loss;
-  };
-  const LeaseGuard second = guarded(client, "second", options);
-  ShortMemory memory(ShortMemory::For::the_library, 1, 1min);
-  clock.advance(5s);
-  ASSERT_TRUE(eventually([&] { return busy.load(); }));
-  clock.advance(5s);
-  ASSERT_TRUE(eventually([&] { return second.loss() && memory.came(); }));
-  pause_for(50ms);
-  EXPECT_EQ(loss, 0);
-  memory.end();
-  EXPECT_TRUE(eventually([&] { return loss == 1; }));
-  EXPECT_EQ(misplaced, 0);
-  go_on = true;
-}
-
-enum class By { stop_token, on_lost };
 class ConcurrentOnLost : public ::testing::TestWithParam<By> {};
 INSTANTIATE_TEST_SUITE_P(By, ConcurrentOnLost, ::testing::Values(By::stop_token, By::on_lost),
                          [](const auto& of) { return of.param == By::on_lost ? "OnLost" : "StopToken"; });

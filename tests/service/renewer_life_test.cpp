@@ -5,7 +5,6 @@
 #include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -36,7 +35,7 @@ TEST_F(RenewerLifecycle, GuardDestructorsShareOneTimeoutOnHungServer) {
     const Stopped stopped(server);
     const Stopwatch watch;
     guards.clear();
-    EXPECT_IN_TIME(watch.elapsed_ms(), 1'000ms);
+    EXPECT_LE(watch.elapsed_ms(), 1'000ms);
   }
   EXPECT_TRUE(eventually([&] {
     return std::ranges::none_of(truth.keys(), [](const std::string& name) { return name.find("lease:") == name.npos; });
@@ -49,9 +48,9 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   ASSERT_TRUE(reachable(client));
   { const Lease unkept = taken(client, key); }
   EXPECT_EQ(renewers(), 0);
-  std::optional<LeaseGuard> one(guarded(client, key + "1", with_ttl(2s)));
+  std::optional<LeaseGuard> one(guarded(client, key + "1", with_ttl(60s)));
   EXPECT_TRUE(eventually([] { return renewers() == 1; }));
-  std::optional<LeaseGuard> two(guarded(client, key + "2", with_ttl(2s)));
+  std::optional<LeaseGuard> two(guarded(client, key + "2", with_ttl(60s)));
   one.reset();
   pause_for(1'300ms);
   EXPECT_EQ(renewers(), 1);
@@ -60,7 +59,7 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   EXPECT_TRUE(eventually([] { return renewers() == 0; }, 10s));
   EXPECT_GT(watch.elapsed_ms(), 700ms) << "the next lease would have to start another";
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
-  const LeaseGuard again = guarded(client, key + "1", with_ttl(2s));
+  const LeaseGuard again = guarded(client, key + "1", with_ttl(5s));
   const int renewals = events->renewals;
   EXPECT_TRUE(eventually([&] { return events->renewals > renewals; }));
   EXPECT_EQ(renewers(), 1);
@@ -137,51 +136,40 @@ INSTANTIATE_TEST_SUITE_P(Where, ClientShutdown, ::testing::Values(Server::up, Se
 
 TEST_P(ClientShutdown, ClientShutsDownPromptlyAndLeasesAreLostAtDeadline) {
   FaultProxy proxy(server.url());
-  Millis took = 1h;
-  for (int i = 0; i < 3 && took > op_timeout + 200ms; ++i) {
-    proxy.refuse(false);
-    truth.flushall();
-    std::optional<Client> client(std::in_place, proxy.url());
-    ASSERT_TRUE(reachable(*client));
-    std::vector<LeaseGuard> guards;
-    LeaseOptions options{.ttl = ttl, .op_timeout = op_timeout};
-    LossRecorder loss;
-    options.on_lost = loss.recorder();
-    for (int n = 0; n < 100; ++n) guards.push_back(guarded(*client, key + std::to_string(n), options));
-    const std::stop_token asked_before = guards.front().stop_token();
-    std::optional<Stopped> stopped;
-    if (GetParam() == Server::stands_still) stopped.emplace(server);
-    if (GetParam() == Server::gone) {
-      proxy.refuse();
-      proxy.cut_all();
-    }
-    if (GetParam() != Server::up) pause_for(400ms);  // renewals are failing
-    const Stopwatch watch;
-    client.reset();
-    took = watch.elapsed_ms();
-    stopped.reset();
-    proxy.refuse(false);
-
-    // Released as long as they are held; lost at the deadline, as whoever asks is told.
-    LeaseGuard& first = guards.front();
-    LeaseGuard& second = guards[1];
-    const bool in_time = second.held();
-    const ReleaseOutcome outcome = second.release();
-    if (in_time && GetParam() != Server::stands_still) {
-      EXPECT_TRUE(outcome == ReleaseOutcome::released || LeaseClock::now() > second.deadline()) << to_string(outcome);
-      EXPECT_FALSE(truth.exists(second.key().str()));
-    }
-    EXPECT_TRUE(eventually([&] { return !first.held(); }));
-    EXPECT_GE(LeaseClock::now(), first.deadline());
-    EXPECT_EQ(first.loss(), LossCause::deadline);
-    EXPECT_TRUE(first.stop_token().stop_requested());
-    EXPECT_TRUE(asked_before.stop_requested());
-    EXPECT_GE(loss.times, 1);
-    guards.clear();
-    EXPECT_LE(loss.times, 100);
-    EXPECT_TRUE(eventually([&] { return truth.keys(key + "*").size() <= 100; }));
+  std::optional<Client> client(std::in_place, proxy.url());
+  ASSERT_TRUE(reachable(*client));
+  std::vector<LeaseGuard> guards;
+  LeaseOptions options{.ttl = ttl, .op_timeout = op_timeout};
+  LossRecorder loss;
+  options.on_lost = loss.recorder();
+  for (int n = 0; n < 100; ++n) guards.push_back(guarded(*client, key + std::to_string(n), options));
+  const std::stop_token asked_before = guards.front().stop_token();
+  std::optional<Stopped> stopped;
+  if (GetParam() == Server::stands_still) stopped.emplace(server);
+  if (GetParam() == Server::gone) {
+    proxy.refuse();
+    proxy.cut_all();
   }
-  EXPECT_IN_TIME(took, op_timeout + 200ms);
+  if (GetParam() != Server::up) pause_for(400ms);  // renewals are failing
+  const Stopwatch watch;
+  client.reset();
+  EXPECT_LE(watch.elapsed_ms(), op_timeout + 50ms);
+  stopped.reset();
+  proxy.refuse(false);
+
+  // Released as long as they are held; lost at the deadline, as whoever asks is told.
+  LeaseGuard& first = guards.front();
+  LeaseGuard& second = guards[1];
+  EXPECT_EQ(second.release(), ReleaseOutcome::released);
+  EXPECT_FALSE(truth.exists(second.key().str()));
+  EXPECT_TRUE(eventually([&] { return !first.held(); }));
+  EXPECT_GE(LeaseClock::now(), first.deadline());
+  EXPECT_EQ(first.loss(), LossCause::deadline);
+  EXPECT_TRUE(first.stop_token().stop_requested());
+  EXPECT_TRUE(asked_before.stop_requested());
+  EXPECT_GE(loss.times, 1);
+  guards.clear();
+  EXPECT_LE(loss.times, 100);
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 // Leases that are lost: who learns of it, when, and what happens no more.
 #include "process/in_child.hpp"
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 #include "support/shared_page.hpp"
 
@@ -75,45 +74,42 @@ TEST_F(LostLease, LeaseIsLostIfServerRestartsEmpty) {
 }
 
 TEST_F(LostLease, LongServerPauseStopsWorkAtDeadlineBeforeNextGrant) {
-  unless_stalled(10ms, [&]() -> std::string {
-    truth.flushall();
-    Client client(server.url());
-    LossRecorder loss;
-    LeaseGuard guard = guarded(client, key, reporting_to(loss, 1s));
-    const StopTime stop(guard.stop_token());
-    Contender next(server.unix_url(), key);
-    pause_for(500ms);  // it was renewed at least once
-    Deadline deadline;
-    {
-      const Stopped stopped(server);
-      deadline = guard.deadline();
-      pause_for(1'100ms);
-      EXPECT_FALSE(guard.held());
-    }
-    if (!eventually([&] { return next.has_it() && loss.times > 0; })) return "nobody got it, or nobody was told";
-    EXPECT_GT(next.at(), deadline);
+  Client client(server.url());
+  LossRecorder loss;
+  LeaseGuard guard = guarded(client, key, reporting_to(loss, 1s));
+  const StopTime stop(guard.stop_token());
+  Contender next(server.unix_url(), key);
+  pause_for(500ms);  // it was renewed at least once
+  Deadline deadline;
+  {
+    const Stopped stopped(server);
+    deadline = guard.deadline();
+    pause_for(1'100ms);
     EXPECT_FALSE(guard.held());
-    EXPECT_EQ(guard.loss(), LossCause::deadline);
-    // What the stopped server had been sent by the loser takes nothing from the next.
-    pause_for(300ms);
-    EXPECT_EQ(truth.get(key), next.token());
-    EXPECT_EQ(loss.times, 1);
-    if (stop.at() > next.at()) return "the other was first";
-    return fault_of("the stop", stop.at(), deadline);
-  });
+  }
+  ASSERT_TRUE(eventually([&] { return next.has_it() && loss.times > 0; }));
+  EXPECT_GT(next.at(), deadline);
+  EXPECT_FALSE(guard.held());
+  EXPECT_EQ(guard.loss(), LossCause::deadline);
+  // What the stopped server had been sent by the loser takes nothing from the next.
+  pause_for(300ms);
+  EXPECT_EQ(truth.get(key), next.token());
+  EXPECT_EQ(loss.times, 1);
+  EXPECT_LT(stop.at(), next.at());
+  EXPECT_EQ(fault_of("the stop", stop.at(), deadline), "");
 }
 
 // In a process of its own, which is stopped in the middle of it all.
 TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
-  enum : std::size_t { holds, taken_by_another, loss_observed, stopped_at, wrong };
-  for (int round = 0; round < 4; ++round) {
+  enum : std::size_t { holds, taken_by_another, loss_observed, wrong };
+  for (int round = 0; round < 2; ++round) {
     SharedPage page;
     const std::string mine = key + std::to_string(round);
     Children holder(1, [&](int) {
       Client client(server.url());
       const LeaseGuard guard = guarded(client, mine, with_ttl(1'200ms));
       const StopTime stop(guard.stop_token());
-      for (const Stopwatch watch; watch.elapsed_ms() < 20s;) {
+      for (;;) {
         const bool another_has_it = page.counter(taken_by_another) == 1;
         bool says_yes = true;
         if (round % 2 == 0) {
@@ -127,28 +123,21 @@ TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
         }
         if (says_yes && another_has_it) ++page.counter(wrong);
         if (!says_yes) ++page.counter(loss_observed);
-        if (stop.stopped()) {
-          page.counter(stopped_at) = stop.at().time_since_epoch().count();
-          if (another_has_it) return;
-        }
+        if (stop.stopped() && another_has_it) return;
         page.counter(holds) = 1;
       }
     });
     ASSERT_TRUE(eventually([&] { return page.counter(holds) == 1; }, 10s));
     pause_for(Millis(450 + 52 * round));
-    ASSERT_EQ(page.counter(loss_observed), 0) << "lost before the test began";
     ASSERT_EQ(::kill(holder.pid(0), SIGSTOP), 0);
     Client client(server.unix_url());
     const Lease next = lease_of(client.acquire(mine, {.ttl = 30s, .wait = 10s}));
     page.counter(taken_by_another) = 1;
     pause_for(50ms);
-    const Deadline woken = LeaseClock::now();
     ASSERT_EQ(::kill(holder.pid(0), SIGCONT), 0);
     EXPECT_EQ(holder.wait(15s), std::vector<int>{0});
     EXPECT_EQ(page.counter(wrong), 0) << "it said yes while another had it";
     EXPECT_GT(page.counter(loss_observed), 0);
-    const Deadline stopped(LeaseClock::duration(page.counter(stopped_at).load()));
-    EXPECT_IN_TIME(stopped - woken, 1s) << "the work went on";
     EXPECT_EQ(truth.get(mine), next.token().str());
   }
 }

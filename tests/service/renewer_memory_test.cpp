@@ -9,41 +9,32 @@ namespace {
 using namespace testing_support;
 
 TEST_F(KeptLease, LeaseSurvivesLossOfOthersOnSameClient) {
-  unless_stalled(100ms, [&]() -> std::string {
-    truth.flushall();
-    Client client(server.url(), {.observer = events});
-    std::vector<LeaseGuard> guards;
-    for (int i = 0; i < 20; ++i) guards.push_back(guarded(client, key + std::to_string(i), with_ttl(600ms)));
-    truth.del(key + "3");
-    truth.command({"SET", key + "7", "another's", "PX", "60000"});
-    truth.command({"HSET", "hash", "not", "a lease"});
-    truth.command({"RENAME", "hash", key + "11"});  // at once, or a renewal may find it gone
-    pause_for(1'500ms);
-    for (std::size_t i = 0; i < guards.size(); ++i) {
-      const auto loss = guards[i].loss();
-      const auto expected = i == 3              ? std::optional(LossCause::gone)
-                            : i == 7 || i == 11 ? std::optional(LossCause::taken)
-                                                : std::nullopt;
-      if (loss != expected) return "lease " + std::to_string(i) + " was" + (loss ? "" : " not") + " lost";
-    }
-    return "";
-  });
+  Client client(server.url(), {.observer = events});
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 20; ++i) guards.push_back(guarded(client, key + std::to_string(i), with_ttl(600ms)));
+  truth.del(key + "3");
+  truth.command({"SET", key + "7", "another's", "PX", "60000"});
+  truth.del(key + "11");
+  truth.command({"HSET", key + "11", "not", "a lease"});
+  pause_for(1'500ms);
+  for (std::size_t i = 0; i < guards.size(); ++i) {
+    const auto loss = guards[i].loss();
+    const auto expected = i == 3              ? std::optional(LossCause::gone)
+                          : i == 7 || i == 11 ? std::optional(LossCause::taken)
+                                              : std::nullopt;
+    EXPECT_EQ(loss, expected) << i;
+  }
 }
 
 TEST(LeasesInMemory, InMemoryLeasesAreRenewed) {
   const auto events = std::make_shared<RenewerEvents>();
   for (const char* url : {"memory:", "memory:shared"}) {
-    unless_stalled(60ms, [&]() -> std::string {
-      Client client(url, {.observer = events});
-      LeaseGuard guard = guarded(client, "lease", with_ttl(300ms));
-      for (const Stopwatch watch; watch.elapsed_ms() < 1'500ms;) {
-        if (!guard.held()) return "lost";
-        pause_for(5ms);
-      }
-      EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::busy);
-      EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-      return "";
-    });
+    Client client(url, {.observer = events});
+    LeaseGuard guard = guarded(client, "lease", with_ttl(300ms));
+    pause_for(1'500ms);
+    EXPECT_TRUE(guard.held());
+    EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(guard.release(), ReleaseOutcome::released);
   }
 }
 

@@ -3,9 +3,9 @@
 #include <set>
 
 #include "handed_in.hpp"
+#include "process/in_child.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -35,49 +35,38 @@ struct Slow : AllEvents {
 TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
   const RedisServer server;
   FaultProxy proxy(server.url());
-  unless_stalled(100ms, [&]() -> std::string {
-    proxy.refuse(false);
-    RawClient(server.url()).flushall();
-    const auto slow = std::make_shared<Slow>(1'500ms);
-    Client client(proxy.url(), {.observer = slow});
-    Lease connected = taken(client, "connected");
-    const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
-    const LeaseGuard lost = guarded(client, "lost", watched(1'200ms));
-    const StopTime stop(lost.stop_token());
-    pause_for(400ms);  // it is told of the first renewal by now
-    proxy.cut_all();   // and will be of a new connection
-    for (const Stopwatch watch; watch.elapsed_ms() < 3s;) {
-      if (!other.held()) return "the other was lost";
-      pause_for(5ms);
-    }
-    EXPECT_EQ(slow->misplaced, 0);
-    EXPECT_GT(slow->times("renewed"), 0);
-    return fault_of("the stop", stop.at(), lost.deadline());
-  });
+  const auto slow = std::make_shared<Slow>(1'500ms);
+  Client client(proxy.url(), {.observer = slow});
+  Lease connected = taken(client, "connected");
+  const LeaseGuard other = guarded(client, "other", with_ttl(900ms));
+  const LeaseGuard lost = guarded(client, "lost", watched(1'200ms));
+  const StopTime stop(lost.stop_token());
+  pause_for(400ms);  // it is told of the first renewal by now
+  proxy.cut_all();   // and will be of a new connection
+  pause_for(3s);
+  EXPECT_TRUE(other.held());
+  EXPECT_EQ(slow->misplaced, 0);
+  EXPECT_GT(slow->times("renewed"), 0);
+  EXPECT_EQ(fault_of("the stop", stop.at(), lost.deadline()), "");
 }
 
 TEST(SlowObserverDelivery, SlowObserverDelaysShutdownAtMostOneEventAndOpTimeout) {
   ManualClock clock;
   const auto slow = std::make_shared<Slow>(300ms);
-  const Millis took = best_of_three(1'000ms, [&] {
-    std::vector<LeaseGuard> guards;
-    std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = slow, .clock = &clock});
-    for (int i = 0; i < 100; ++i) {
-      guards.emplace_back(*client, "lease " + std::to_string(i),
-                          LeaseOptions{.ttl = 10s, .op_timeout = 500ms, .renew = false});
-    }
-    clock.advance(10s);
-    const int before = slow->times("lost");
-    EXPECT_TRUE(eventually([&] { return slow->times("lost") > before; }));
-    const Stopwatch watch;
-    client.reset();
-    const Millis end = watch.elapsed_ms();
-    const int calls = slow->times("lost");
-    pause_for(350ms);
-    EXPECT_EQ(slow->times("lost"), calls) << "behind its Client's end";
-    return end;
-  });
-  EXPECT_IN_TIME(took, 1'000ms);
+  std::vector<LeaseGuard> guards;
+  std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = slow, .clock = &clock});
+  for (int i = 0; i < 100; ++i) {
+    guards.emplace_back(*client, "lease " + std::to_string(i),
+                        LeaseOptions{.ttl = 10s, .op_timeout = 500ms, .renew = false});
+  }
+  clock.advance(10s);
+  EXPECT_TRUE(eventually([&] { return slow->times("lost") > 0; }));
+  const Stopwatch watch;
+  client.reset();
+  EXPECT_LE(watch.elapsed_ms(), 810ms);
+  const int calls = slow->times("lost");
+  pause_for(350ms);
+  EXPECT_EQ(slow->times("lost"), calls) << "behind its Client's end";
 }
 
 TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
@@ -145,6 +134,7 @@ class EndsTheClient final : public AllEvents {
 
 class BackgroundClientShutdown : public ::testing::TestWithParam<const char*> {
  protected:
+  ManualClock clock;
   RedisServer server;
   FaultProxy proxy{server.url()};
 };
@@ -163,9 +153,12 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     std::vector<LeaseGuard> guards;
     {
       auto client = std::make_unique<Client>(
-          proxy.url(), ClientOptions{.observer = std::make_shared<EndsTheClient>(report, method, true)});
+          proxy.url(),
+          ClientOptions{
+              .drift = 0, .observer = std::make_shared<EndsTheClient>(report, method, true), .clock = &clock});
       ASSERT_TRUE(reachable(*client));
-      LeaseOptions options{.ttl = 1'200ms, .on_lost = [&](LossCause) { ++calls; }};
+      LeaseOptions options = lasting;
+      options.on_lost = [&](LossCause) { ++calls; };
       for (int i = 0; i < 50; ++i) {
         options.renew = method != "orphan_withdrawn";
         guards.push_back(guarded(*client, std::to_string(round) + "/" + std::to_string(i), options));
@@ -175,6 +168,7 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     if (method == "lost") RawClient(server.url()).flushall();
     if (method == "renew_failed") proxy.refuse();
     if (method == "renew_failed" || method == "connected") proxy.cut_all();
+    clock.advance(method == "orphan_withdrawn" ? lasting.ttl : lasting_renewal);
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
     pause_for(20ms);
     guards.clear();

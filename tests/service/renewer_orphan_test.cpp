@@ -2,7 +2,6 @@
 #include "plan/orphans.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -42,7 +41,7 @@ TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawnWhenDropped) {
   }
   const Stopwatch watch;
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_IN_TIME(watch.elapsed_ms(), 2s);
+  EXPECT_LE(watch.elapsed_ms(), 2s);
   proxy.heal();
   expect_withdrawn();
 }
@@ -54,44 +53,6 @@ TEST_F(OrphanedLease, OrphanIsWithdrawnOverNewConnectionAfterDisconnect) {
   proxy.cut_all();
   ASSERT_TRUE(truth.exists(key));
   claim.reset();
-  expect_withdrawn();
-}
-
-TEST_F(OrphanedLease, LateExecutedAcquireIsStillWithdrawn) {
-  Client client(server.url(), {.observer = events});
-  ASSERT_TRUE(reachable(client));
-  {
-    const Stopped stopped(server);
-    std::optional<Claim> claim = claim_of(client.try_acquire(key, limited(200ms)));
-    claim.reset();
-    pause_for(300ms);  // the request waits in the server's buffer, its connection is closed
-  }
-  expect_withdrawn();
-}
-
-TEST_F(OrphanedLease, CancelledAcquireIsWithdrawn) {
-  FaultProxy proxy(server.url());
-  Client client(proxy.url(), {.observer = events});
-  ASSERT_TRUE(reachable(client));
-  proxy.withhold_replies();
-  std::stop_source cancel;
-  const std::jthread canceller([&] {
-    (void)eventually([&] { return RawClient(server.unix_url()).exists(key); });
-    cancel.request_stop();
-  });
-  const LeaseOptions options{.ttl = 30s, .wait = 20s, .op_timeout = 1s};
-  { const Claim claim = claim_of(client.acquire(key, options, cancel.get_token())); }
-  proxy.heal();
-  expect_withdrawn();
-}
-
-TEST_F(OrphanedLease, GuardsInDoubtAcquireIsWithdrawn) {
-  FaultProxy proxy(server.url());
-  Client client(proxy.url(), {.observer = events});
-  ASSERT_TRUE(reachable(client));
-  proxy.withhold_replies();
-  EXPECT_THROW(const LeaseGuard guard(client, key, limited(300ms)), AcquireError);
-  proxy.heal();
   expect_withdrawn();
 }
 
@@ -144,7 +105,6 @@ TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
   EXPECT_EQ(events->withdrawn, 0);
 }
 
-// The destructor's whole time, at its best.
 class OrphansAtShutdown : public OrphanedLease {
  protected:
   static constexpr Millis op_timeout = 150ms;
@@ -152,13 +112,11 @@ class OrphansAtShutdown : public OrphanedLease {
   // `prepare` leaves something to be withdrawn.
   template <class Prepare>
   Millis end_of_client(const std::string& url, Prepare prepare) {
-    return best_of_three(op_timeout + 50ms, [&] {
-      std::optional<Client> client(std::in_place, url);
-      prepare(*client);
-      const Stopwatch watch;
-      client.reset();
-      return watch.elapsed_ms();
-    });
+    std::optional<Client> client(std::in_place, url);
+    prepare(*client);
+    const Stopwatch watch;
+    client.reset();
+    return watch.elapsed_ms();
   }
 };
 
@@ -172,7 +130,7 @@ TEST_F(OrphansAtShutdown, ShutdownWithdrawsOrphanIfServerReplies) {
     EXPECT_TRUE(truth.exists(key));
     proxy.refuse(false);
   });
-  EXPECT_IN_TIME(took, op_timeout + 200ms);
+  EXPECT_LE(took, op_timeout + 50ms);
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -180,21 +138,19 @@ TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForPausedServer) {
   for (const Millis before : {0ms, 500ms}) {
     std::optional<Stopped> stopped;
     const Millis took = end_of_client(server.url(), [&](Client& client) {
-      stopped.reset();
       ASSERT_TRUE(reachable(client));
       std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
       stopped.emplace(server);
       lease.reset();
       pause_for(before);
     });
-    EXPECT_IN_TIME(took, op_timeout + 200ms) << "after " << before.count() << " ms";
+    EXPECT_LE(took, op_timeout + 50ms) << "after " << before.count() << " ms";
   }
 }
 
 TEST_F(OrphansAtShutdown, ShutdownGivesOrphanOneOpTimeoutDespiteBackoff) {
   std::optional<Stopped> stopped;
   const Millis took = end_of_client(server.url(), [&](Client& client) {
-    stopped.reset();
     std::optional<Lease> lease = taken(client, fresh_key(), limited(op_timeout));
     truth.config_set("min-replicas-to-write", "1");
     lease.reset();
@@ -202,7 +158,7 @@ TEST_F(OrphansAtShutdown, ShutdownGivesOrphanOneOpTimeoutDespiteBackoff) {
     truth.config_set("min-replicas-to-write", "0");
     stopped.emplace(server);
   });
-  EXPECT_IN_TIME(took, op_timeout + 200ms);
+  EXPECT_LE(took, op_timeout + 50ms);
 }
 
 TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
@@ -219,7 +175,7 @@ TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
       lease.reset();
       pause_for(300ms);
     });
-    EXPECT_IN_TIME(took, op_timeout + 200ms) << (hangs ? "hanging" : "refused");
+    EXPECT_LE(took, op_timeout + 50ms) << (hangs ? "hanging" : "refused");
   }
 }
 

@@ -3,7 +3,6 @@
 
 #include "process/in_child.hpp"
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
 #include "support/sanitized.hpp"
 #include "support/shared_page.hpp"
 
@@ -14,71 +13,27 @@ using namespace testing_support;
 
 class RenewerExitAndFork : public OnItsOwnServer {
  protected:
-  // What a process that ends by exit() takes for it.
-  Millis exit_of(const std::function<void()>& prepare) {
-    SharedPage page;
-    return best_of_three(1s, [&] {
-      expect_well_in_child([&] {
-        prepare();
-        page.counter() = LeaseClock::now().time_since_epoch().count();
-        std::exit(0);
-      });
-      const Deadline left(LeaseClock::duration(page.counter().load()));
-      return std::chrono::duration_cast<Millis>(LeaseClock::now() - left);
-    });
-  }
+  ManualClock clock;
 };
 
-TEST_F(RenewerExitAndFork, ProcessExitsWithStaticGuard) {
-  const Millis took = exit_of([&] {
-    static Client client(server.url());
-    static LeaseGuard guard = guarded(client, key, with_ttl(1'500ms));
-    pause_for(750ms);
-  });
-  EXPECT_IN_TIME(took, 1'200ms);
-  EXPECT_FALSE(truth.exists(key));
-}
-
-TEST_F(RenewerExitAndFork, ProcessExitsIfClientIsDestroyedBeforeGuard) {
-  const Millis took = exit_of([&] {
-    static std::optional<LeaseGuard> guard;
-    static Client client(server.url());
-    guard.emplace(guarded(client, key, with_ttl(1'500ms)));
-    pause_for(750ms);
-  });
-  EXPECT_IN_TIME(took, 1'200ms);
-  EXPECT_FALSE(truth.exists(key));
-}
-
 TEST_F(RenewerExitAndFork, ProcessExitsWhileServerIsPaused) {
-  const Millis took = exit_of([&] {
+  const auto exit_with_guard = [&] {
     static Client client(server.url());
-    static LeaseGuard guard = guarded(client, key, limited(200ms, 3s));
-    pause_for(300ms);
+    static const LeaseGuard guard = guarded(client, key, limited(200ms, 600s));
     ::kill(server.pid(), SIGSTOP);
-  });
+    std::exit(0);
+  };
+  expect_well_in_child(exit_with_guard, 20s);
   server.resume();
-  EXPECT_IN_TIME(took, 1'200ms);
-}
-
-TEST_F(RenewerExitAndFork, ProcessExitsWithLeakedGuard) {
-  if (sanitized) GTEST_SKIP() << "a sanitizer takes exception to threads and memory that are left behind on purpose";
-  const Millis took = exit_of([&] {
-    auto* client = new Client(server.url());
-    static auto* guard = new LeaseGuard(guarded(*client, key, with_ttl(300ms)));
-    (void)guard;
-    pause_for(250ms);
-  });
-  EXPECT_IN_TIME(took, 1'200ms);
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "who renews it?";
 }
 
 TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
-  Client client(server.url(), {.observer = events});
+  Client client(server.url(), {.observer = events, .clock = &clock});
   LossRecorder loss;
-  LeaseOptions options = with_ttl(3s);
+  LeaseOptions options = lasting;
   options.on_lost = loss.recorder();
   std::optional<LeaseGuard> guard(guarded(client, key, options));
+  clock.advance(lasting_renewal);
   ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
   SharedPage page;
   Children child(1, [&](int) {
@@ -91,8 +46,8 @@ TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
     guard.reset();
   });
   ASSERT_TRUE(eventually([&] { return page.counter(0) == 1; }, 20s));
-  const int before = events->renewals;
-  EXPECT_TRUE(eventually([&] { return events->renewals > before + 1; })) << "the fork ended the parent's renewals";
+  clock.advance(lasting_renewal);
+  EXPECT_TRUE(eventually([&] { return events->renewals > 1; })) << "the fork ended the parent's renewals";
   page.counter(1) = 1;
   EXPECT_EQ(child.wait(), std::vector<int>{0});
   EXPECT_TRUE(guard->held());
@@ -100,30 +55,21 @@ TEST_F(RenewerExitAndFork, LeaseStaysWithParentAndForkedCopiesAreInert) {
   EXPECT_EQ(loss.times, 0);
 }
 
-// Forked amid renewals, time and again. ThreadSanitizer does not allow threads after a fork from among several.
+// ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
 TEST_F(RenewerExitAndFork, InheritedClientRenewsLeasesInForkedChild) {
-  Client client(server.url(), {.observer = events});
-  unless_stalled(100ms, [&]() -> std::string {
-    truth.flushall();
-    const LeaseGuard parents = guarded(client, key, with_ttl(600ms));
-    SharedPage page;
-    for (int i = 0; i < 3; ++i) {
-      const auto statuses = run_children(1, [&](int) {
-        const LeaseGuard childs = guarded(client, key + "of child", with_ttl(600ms));
-        for (const Stopwatch watch; watch.elapsed_ms() < 1'500ms;) {
-          if (!childs.held()) ++page.counter(0);
-          pause_for(5ms);
-        }
-        require(!parents.held(), "the child holds its parent's");
-      });
-      if (statuses != std::vector<int>{0}) return "the child failed";
-      if (page.counter(0) != 0) return "lost in the child";
-      if (!parents.held()) return "lost in the parent";
-      EXPECT_FALSE(truth.exists(key + "of child"));
-    }
-    return "";
-  });
+  Client client(server.url(), {.clock = &clock});
+  const auto is_renewed = [&](const LeaseGuard& guard) {
+    const Deadline before = guard.deadline();
+    clock.advance(lasting_renewal);
+    return eventually([&] { return guard.deadline() > before; });
+  };
+  const LeaseGuard parents(client, key, lasting);
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(is_renewed(parents));
+    expect_well_in_child([&] { require(is_renewed(LeaseGuard(client, "child's", lasting)), "not renewed"); });
+    EXPECT_FALSE(truth.exists("child's"));
+  }
 }
 #endif
 

@@ -23,40 +23,35 @@ class ReleasedLease : public OnItsOwnServer {
 TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
   FaultProxy proxy(server.url());
   for (const bool request_late : {true, false}) {
-    unless_stalled(30ms, [&]() -> std::string {
-      truth.flushall();
-      proxy.heal();
-      LossRecorder loss;
-      LeaseOptions options = with_ttl(1'500ms);
-      options.on_lost = loss.recorder();
-      Client client(proxy.url(), {.observer = events});
-      const int renewals = events->renewals;
-      LeaseGuard guard = guarded(client, key, options);
-      const StopTime stop(guard.stop_token());
-      if (!eventually([&] { return events->renewals > renewals; })) return "never renewed";
-      // The newest connection is the renewer's; releases take another.
-      Faults late;
-      (request_late ? late.up : late.down).delay = 300ms;
-      proxy.on_newest(late);
-      const auto sent = proxy.newest().up_received;
-      if (!eventually([&] { return proxy.newest().up_received > sent; })) return "no second renewal";
-      const auto answered = proxy.newest().down;
-      const Stopwatch watch;
-      const ReleaseOutcome outcome = guard.release();
-      const Millis took = watch.elapsed_ms();
-      if (outcome != ReleaseOutcome::released) return "not released: " + guard.last_error().detail;
-      EXPECT_FALSE(truth.exists(key));
-      if (took > 150ms) return "the release waited " + std::to_string(took.count()) + " ms";
-      if (!eventually([&] { return proxy.newest().down > answered; })) return "the renewal was never answered";
-      pause_for(100ms);
-      EXPECT_FALSE(truth.exists(key)) << "the renewal has undone it";
-      EXPECT_EQ(loss.times, 0);
-      EXPECT_FALSE(stop.stopped());
-      EXPECT_EQ(guard.loss(), std::nullopt);
-      EXPECT_EQ(events->losses, 0);
-      EXPECT_EQ(events->renewals, renewals + 1);
-      return "";
-    });
+    truth.flushall();
+    proxy.heal();
+    LossRecorder loss;
+    LeaseOptions options = with_ttl(1'500ms);
+    options.on_lost = loss.recorder();
+    Client client(proxy.url(), {.observer = events});
+    const int renewals = events->renewals;
+    LeaseGuard guard = guarded(client, key, options);
+    const StopTime stop(guard.stop_token());
+    ASSERT_TRUE(eventually([&] { return events->renewals > renewals; }));
+    // The newest connection is the renewer's; releases take another.
+    Faults late;
+    (request_late ? late.up : late.down).delay = 300ms;
+    proxy.on_newest(late);
+    const auto sent = proxy.newest().up_received;
+    ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > sent; }));
+    const auto answered = proxy.newest().down;
+    const Stopwatch watch;
+    ASSERT_EQ(guard.release(), ReleaseOutcome::released);
+    EXPECT_LE(watch.elapsed_ms(), 5ms);
+    EXPECT_FALSE(truth.exists(key));
+    ASSERT_TRUE(eventually([&] { return proxy.newest().down > answered; }));
+    pause_for(100ms);
+    EXPECT_FALSE(truth.exists(key)) << "the renewal has undone it";
+    EXPECT_EQ(loss.times, 0);
+    EXPECT_FALSE(stop.stopped());
+    EXPECT_EQ(guard.loss(), std::nullopt);
+    EXPECT_EQ(events->losses, 0);
+    EXPECT_EQ(events->renewals, renewals + 1);
   }
 }
 
@@ -80,20 +75,17 @@ TEST_F(ReleasedLease, RenewalsStopHoweverLeaseEnds) {
   };
   for (const auto& way : ways) {
     const auto& name = way.first;
-    unless_stalled(50ms, [&]() -> std::string {
-      const int before = events->renewals;
-      LeaseGuard guard = guarded(client, key, with_ttl(ttl));
-      const std::string token = guard.token().str();
-      if (!eventually([&] { return events->renewals > before; })) return "never renewed";
-      if (said_of(monitor, token).empty()) return "the test sees no renewals";
-      way.second(std::move(guard));
-      monitor.clear();
-      EXPECT_FALSE(truth.exists(key)) << name;
-      pause_for(ttl);
-      EXPECT_EQ(said_of(monitor, token), "") << name;
-      EXPECT_FALSE(truth.exists(key)) << name;
-      return "";
-    });
+    const int before = events->renewals;
+    LeaseGuard guard = guarded(client, key, with_ttl(ttl));
+    const std::string token = guard.token().str();
+    ASSERT_TRUE(eventually([&] { return events->renewals > before; }));
+    ASSERT_FALSE(said_of(monitor, token).empty()) << "the test sees no renewals";
+    way.second(std::move(guard));
+    monitor.clear();
+    EXPECT_FALSE(truth.exists(key)) << name;
+    pause_for(ttl);
+    EXPECT_EQ(said_of(monitor, token), "") << name;
+    EXPECT_FALSE(truth.exists(key)) << name;
   }
   EXPECT_EQ(events->losses, 0);
 }
@@ -114,20 +106,13 @@ TEST_F(ReleasedLease, AbandonedLeaseIsLeftToExpire) {
 TEST_F(ReleasedLease, HandedOverLeaseIsRenewedByAdoptingGuard) {
   Client giver(server.url());
   Client taker(server.unix_url(), {.observer = events});
-  unless_stalled(100ms, [&]() -> std::string {
-    truth.flushall();
-    Lease lease = taken(giver, key, with_ttl(600ms));
-    lease.abandon();
-    const LeaseGuard guard(taker, taker.adopt(key, lease.token()), with_ttl(600ms));
-    const int before = events->renewals;
-    for (const Stopwatch watch; watch.elapsed_ms() < 2s;) {
-      if (!guard.held()) return "lost";
-      EXPECT_LE(truth.pttl(key), 600);
-      pause_for(10ms);
-    }
-    EXPECT_EQ(guard.fencing_token(), lease.fencing_token());
-    return events->renewals > before + 3 ? "" : "hardly renewed";
-  });
+  Lease lease = taken(giver, key, with_ttl(600ms));
+  lease.abandon();
+  const LeaseGuard guard(taker, taker.adopt(key, lease.token()), with_ttl(600ms));
+  pause_for(2s);
+  EXPECT_TRUE(guard.held());
+  EXPECT_LE(truth.pttl(key), 600);
+  EXPECT_EQ(guard.fencing_token(), lease.fencing_token());
 }
 
 class TakenOverLease : public ReleasedLease {

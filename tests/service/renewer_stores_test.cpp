@@ -1,6 +1,5 @@
 // Keeping on a store of the program's own, and leases of very different options on one Client.
 #include <cstdlib>
-#include <ctime>
 
 #include "handed_in.hpp"
 #include "process/in_child.hpp"
@@ -46,40 +45,33 @@ class PonderousStore final : public SpyStore {
 };
 
 TEST(CustomStoreRenewal, CustomStoreMayBeSlowOnEveryCall) {
-  unless_stalled(100ms, []() -> std::string {
-    const auto store = std::make_shared<PonderousStore>();
-    Client client(store);
-    std::vector<LeaseGuard> guards;
-    for (int i = 0; i < 10; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), with_ttl(2s)));
-    pause_for(3s);
-    EXPECT_EQ(store->misplaced, 0);
-    for (const LeaseGuard& guard : guards) {
-      if (!guard.held()) return "lost";
-    }
-    return "";
-  });
+  const auto store = std::make_shared<PonderousStore>();
+  Client client(store);
+  std::vector<LeaseGuard> guards;
+  for (int i = 0; i < 10; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), with_ttl(2s)));
+  pause_for(3s);
+  EXPECT_EQ(store->misplaced, 0);
+  for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
 }
 
 TEST(CustomStoreRenewal, BlockedStoreDelaysNoSignalAndRenewalsResume) {
-  unless_stalled(100ms, []() -> std::string {
-    const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
-    std::atomic<bool> still{false};
-    store->before = [&](std::string_view verb) {
-      while (still && verb == "renew") pause_for(1ms);
-    };
-    Client client(store);
-    const LeaseGuard lost = guarded(client, "lost", with_ttl(900ms));
-    const LeaseGuard lasting = guarded(client, "lasting", with_ttl(6s));
-    const StopTime stop(lost.stop_token());
-    still = true;
-    const bool stopped = eventually([&] { return stop.stopped(); }, 4s);
-    pause_for(500ms);
-    still = false;
-    if (!stopped) return "no signal";
-    const Deadline deadline = lasting.deadline();
-    if (!eventually([&] { return lasting.deadline() > deadline; }, 4s)) return "the other is not renewed any more";
-    return fault_of("the stop", stop.at(), lost.deadline());
-  });
+  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
+  std::atomic<bool> still{false};
+  store->before = [&](std::string_view verb) {
+    while (still && verb == "renew") pause_for(1ms);
+  };
+  Client client(store);
+  const LeaseGuard lost = guarded(client, "lost", with_ttl(900ms));
+  const LeaseGuard other = guarded(client, "other", with_ttl(6s));
+  const StopTime stop(lost.stop_token());
+  still = true;
+  const bool stopped = eventually([&] { return stop.stopped(); }, 4s);
+  pause_for(500ms);
+  still = false;
+  ASSERT_TRUE(stopped);
+  const Deadline deadline = other.deadline();
+  ASSERT_TRUE(eventually([&] { return other.deadline() > deadline; }, 4s));
+  EXPECT_EQ(fault_of("the stop", stop.at(), lost.deadline()), "");
 }
 
 class MixedTtlLeases : public OnItsOwnServer {};
@@ -88,21 +80,14 @@ class MixedTtlLeases : public OnItsOwnServer {};
 // is lost first can wait, not as the one that can wait longest.
 TEST_F(MixedTtlLeases, ShortLeaseDoesNotInheritLongestConnectTimeout) {
   FaultProxy proxy(server.url());
-  unless_stalled(50ms, [&]() -> std::string {
-    truth.flushall();
-    Client client(proxy.url(), {.observer = events});
-    const LeaseGuard long_timeout = guarded(client, key + "patient", with_ttl(30s));
-    const int before = events->renewals;
-    const LeaseGuard hasty = guarded(client, key + "hasty", with_ttl(900ms));
-    if (!eventually([&] { return events->renewals > before; })) return "never renewed";
-    proxy.on_next(black_hole());
-    proxy.cut_all();
-    for (const Stopwatch watch; watch.elapsed_ms() < 2s;) {
-      if (!hasty.held()) return "lost";
-      pause_for(5ms);
-    }
-    return "";
-  });
+  Client client(proxy.url(), {.observer = events});
+  const LeaseGuard long_timeout = guarded(client, key + "patient", with_ttl(30s));
+  const LeaseGuard hasty = guarded(client, key + "hasty", with_ttl(900ms));
+  ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
+  proxy.on_next(black_hole());
+  proxy.cut_all();
+  pause_for(2s);
+  EXPECT_TRUE(hasty.held());
 }
 
 // A renewal fails, the next try is more than a second away.
@@ -114,9 +99,9 @@ TEST_F(MixedTtlLeases, LeasesCostNothingDuringReconnectBackoff) {
   proxy.cut_all();
   const LeaseGuard guard(client, std::move(lease), with_ttl(60s));  // is renewed at once
   ASSERT_TRUE(eventually([&] { return events->failed_renewals > 0; }));
-  const auto begun = std::clock();
+  const auto begun = process_cpu_time();
   pause_for(1s);
-  EXPECT_LT(std::clock() - begun, CLOCKS_PER_SEC / 4) << "of processor time";
+  EXPECT_LT(process_cpu_time() - begun, 10ms);
 }
 
 // What OpenSSL cleans up at exit is still in use then.
@@ -130,7 +115,7 @@ TEST(LeasesOverTls, LeakedTlsLeasesDoNotDisturbProcessExit) {
       static auto* client = new Client(server.url(), server.options());
       static auto* guards = new std::vector<LeaseGuard>;
       require(reachable(*client), "no server");  // the handshake may take longer than such leases last
-      for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, "lease " + std::to_string(n), with_ttl(600ms)));
+      for (int n = 0; n < 20; ++n) guards->push_back(guarded(*client, std::to_string(20 * i + n), with_ttl(600ms)));
       std::thread([&] {  // so that the exit meets a handshake
         for (int n = 0; n < 10'000; ++n) (void)Client(server.url(), server.options()).ping();
       })

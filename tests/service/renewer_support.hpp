@@ -1,7 +1,7 @@
 #pragma once
 // What the tests of keeping leases stand on.
 #include <atomic>
-#include <cstdlib>
+#include <ctime>
 #include <fstream>
 #include <functional>
 #include <map>
@@ -17,12 +17,6 @@
 #include "support/temp_dir.hpp"
 
 namespace redlease::testing_support {
-
-// REDLEASE_LONG=1 takes the long way where there is one.
-inline bool long_run() {
-  const char* value = std::getenv("REDLEASE_LONG");
-  return value != nullptr && std::string_view(value) == "1";
-}
 
 // When a token was stopped.
 class StopTime {
@@ -54,34 +48,12 @@ struct LossRecorder {
 // Counts what the keeping of leases tells.
 struct RenewerEvents : Observer {
   std::atomic<int> renewals{0}, failed_renewals{0}, losses{0}, withdrawn{0}, given_up{0}, connections{0};
-  std::atomic<LeaseClock::rep> min_slack{LeaseClock::duration::max().count()};
 
-  void renewed(const Event& e) noexcept override {
-    ++renewals;
-    LeaseClock::rep minimum = min_slack;
-    while (e.slack.count() < minimum && !min_slack.compare_exchange_weak(minimum, e.slack.count())) {
-    }
-  }
+  void renewed(const Event&) noexcept override { ++renewals; }
   void renew_failed(const Event&) noexcept override { ++failed_renewals; }
   void lost(const Event&) noexcept override { ++losses; }
   void orphan_withdrawn(const Event& e) noexcept override { ++(e.error == nullptr ? withdrawn : given_up); }
   void connected(const Event& e) noexcept override { connections += e.error == nullptr; }
-};
-
-// Threads that never rest.
-class Load {
- public:
-  explicit Load(int threads) {
-    for (int i = 0; i < threads; ++i) {
-      crew_.emplace_back([](const std::stop_token& stop) {
-        std::atomic<unsigned> work{0};
-        while (!stop.stop_requested()) ++work;
-      });
-    }
-  }
-
- private:
-  std::vector<std::jthread> crew_;
 };
 
 // How long the machine let a thread wait that does next to nothing. Where that is long, nobody can be on time.
@@ -141,7 +113,14 @@ inline std::string fault_of(std::string_view what, Deadline at, Deadline due, Mi
 
 inline void pause_for(LeaseClock::duration d) { std::this_thread::sleep_for(d); }
 
-// Of this process. A sanitizer's own comes with the first.
+// std::clock() would bypass the simulated kernel.
+inline std::chrono::nanoseconds process_cpu_time() {
+  timespec time{};
+  ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time);
+  return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+// Of this process, so only for tests in real time. A sanitizer's own comes with the first.
 inline std::ptrdiff_t threads() {
   std::thread([] {}).join();
   return entries("/proc/self/task");
@@ -208,17 +187,13 @@ class OnItsOwnServer : public ::testing::Test {
 
 class KeptLease : public OnItsOwnServer {
  protected:
-  // "" if it is kept for so long, the server's own expiry bounded all the while.
-  std::string renewed_for(LeaseGuard& guard, Millis ttl, LeaseClock::duration time) {
-    const Deadline end = deadline_in(time);
-    while (LeaseClock::now() < end) {
-      if (!guard.held()) return "lost: " + std::string(guard.loss() ? to_string(*guard.loss()) : "?");
-      const auto left = truth.pttl(key);
-      if (left == -1) return "the key never expires";
-      if (left > ttl.count()) return "the key lives for " + std::to_string(left) + " ms";
-      pause_for(5ms);
+  void expect_renewed_for(const LeaseGuard& guard, Millis ttl, LeaseClock::duration time) {
+    for (const Stopwatch watch; watch.elapsed() < time; pause_for(20ms)) {
+      ASSERT_TRUE(guard.held());
+      ASSERT_GT(truth.pttl(key), 0);
+      ASSERT_LE(truth.pttl(key), ttl.count());
     }
-    return guard.stop_token().stop_requested() ? "told to stop though held" : "";
+    EXPECT_FALSE(guard.stop_token().stop_requested());
   }
 };
 

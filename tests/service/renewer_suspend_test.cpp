@@ -1,24 +1,6 @@
-// A machine that is suspended while leases are kept. In an executable of its own, which brings its clock_gettime: the
-// clock that runs through a suspend leaps, and all others, those of timeouts among them, stay behind.
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-
+// A machine that is suspended while leases are kept: LeaseClock leaps, and the clock of timeouts stays behind.
 #include "renewer_support.hpp"
-#include "support/in_time.hpp"
-
-namespace {
-
-std::atomic<std::int64_t> seconds_suspended{0};
-
-}  // namespace
-
-// Found before the C library's.
-extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
-  const auto result = static_cast<int>(::syscall(SYS_clock_gettime, clock, time));
-  if (clock == CLOCK_BOOTTIME) time->tv_sec += seconds_suspended;
-  return result;
-}
+#include "sim/kernel/kernel.hpp"
 
 namespace redlease {
 namespace {
@@ -28,7 +10,7 @@ using std::chrono::steady_clock;
 
 class HostSuspend : public OnItsOwnServer {
  protected:
-  static void suspend(std::chrono::seconds time) { seconds_suspended += time.count(); }
+  static void suspend(std::chrono::seconds time) { sim::Host::current().time_suspended += time; }
 };
 
 TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
@@ -47,7 +29,7 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   EXPECT_FALSE(guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_TRUE(eventually([&] { return stop.stopped() && loss.times == 1; }));
-  EXPECT_IN_TIME(steady_clock::now() - resumed, 1'500ms);
+  EXPECT_LE(steady_clock::now() - resumed, 1'010ms);
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_EQ(loss.cause, LossCause::deadline);
 
@@ -66,7 +48,7 @@ TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {
   const auto resumed = steady_clock::now();
   EXPECT_TRUE(guard.held());
   EXPECT_TRUE(eventually([&] { return events->renewals > before; }));
-  EXPECT_IN_TIME(steady_clock::now() - resumed, 1'500ms);
+  EXPECT_LE(steady_clock::now() - resumed, 1'010ms);
   EXPECT_TRUE(guard.held());
   EXPECT_FALSE(guard.stop_token().stop_requested());
   EXPECT_GT(guard.deadline() - LeaseClock::now(), 50s);
@@ -77,9 +59,7 @@ TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
   Client client(server.url());
   std::atomic<bool> over{false};
   std::jthread waiter([&] {
-    AcquireResult result = client.acquire(key, {.ttl = 30s, .wait = 60s});
-    // Leaving the queue has 25 ms. On a busy machine the reply may take longer.
-    if (result.outcome() == AcquireOutcome::unknown) result = claim_of(std::move(result)).retry(5s);
+    const AcquireResult result = client.acquire(key, {.ttl = 30s, .wait = 60s});
     EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
     over = true;
   });
@@ -87,7 +67,7 @@ TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
   suspend(61s);
   const auto resumed = steady_clock::now();
   EXPECT_TRUE(eventually([&] { return over.load(); }, 20s));
-  EXPECT_IN_TIME(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
+  EXPECT_LE(steady_clock::now() - resumed, 6s) << "more than a heartbeat";
   EXPECT_FALSE(truth.exists(queue_of(key)));
 }
 

@@ -73,6 +73,7 @@ class Host {
   /// A packet takes the latencies of both hosts, and a random part of their jitters. 50 us each, but 0 at 127.0.0.1.
   Duration latency{0}, jitter{0};
   unsigned short_io_percent{0};  ///< of its calls of send() and recv() transfer only a part
+  Duration time_suspended{0};    ///< only LeaseClock counts it, and no timeout does
 
  private:
   explicit Host(std::string address);

@@ -21,6 +21,7 @@ Duration to_duration(const timespec& time) { return Duration(time.tv_sec * nanos
 
 Duration read_clock(clockid_t clock) {
   if (clock == CLOCK_PROCESS_CPUTIME_ID || clock == CLOCK_THREAD_CPUTIME_ID) return scheduler->cpu_time;
+  if (clock == CLOCK_BOOTTIME) return Host::current().monotonic_time() + Host::current().time_suspended;
   const bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
   return is_wall ? Host::current().wall_time() : Host::current().monotonic_time();
 }
