@@ -10,7 +10,7 @@ add_subdirectory(package)
 
 set(left_out "")
 if(NOT REDLEASE_TEST_ALL)
-  set(left_out "Left out: the optional tests (package, peers, cookbook, dashboard, terminal, long). \
+  set(left_out "Left out: the optional tests (Asio, package, peers, cookbook, dashboard, terminal, long). \
 scripts/test --all or -DREDLEASE_TEST_ALL=ON adds them.")
 endif()
 if(REDLEASE_BUILD_TOOL AND NOT TARGET redlease_tool)
@@ -118,7 +118,7 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease async safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
 add_subdirectory(sim)  # the other folders link its libraries
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
   if(NOT folder STREQUAL "sim")

@@ -2,7 +2,7 @@
 # which cover every topology, link a copy of the library that has AddressSanitizer. No test is compiled or run twice.
 # None of them may depend on support/sanitized.hpp, since their own sources have no sanitizer.
 set(asan_programs
-  cluster_failover_test cluster_test faults_test lease_test queue_test
+  cluster_failover_test cluster_test faults_test front_contract_test lease_test queue_test
   quorum_test redis_store_test replica_acks_test sentinel_suite_test sentinel_test)
 
 get_target_property(sources redlease SOURCES)
@@ -22,4 +22,13 @@ foreach(program IN LISTS asan_programs)
       target_link_libraries(${target} PRIVATE redlease_asan)
     endif()
   endforeach()
+endforeach()
+
+# The asynchronous front is partly compiled into its users' coroutines, so these programs have the sanitizer themselves.
+foreach(program async_test asio_test boost_asio_test)
+  if(TARGET ${program} OR REDLEASE_TEST_ALL)  # then a missing Asio is an error
+    target_compile_options(${program} PRIVATE -fsanitize=address -fno-omit-frame-pointer)
+    set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
+    target_link_libraries(${program} PRIVATE redlease_asan)
+  endif()
 endforeach()

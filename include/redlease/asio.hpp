@@ -13,6 +13,10 @@
 #include <asio/strand.hpp>
 #include <asio/use_awaitable.hpp>
 
+#ifndef ASIO_HAS_CO_AWAIT
+#error "redlease needs Asio's coroutines. For Asio 1.22 with clang++, add -DASIO_HAS_CO_AWAIT -DASIO_HAS_STD_COROUTINE"
+#endif
+
 namespace redlease::inline v0::inline standalone_asio::asio_detail {
 namespace net = ::asio;
 }

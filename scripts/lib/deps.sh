@@ -9,7 +9,10 @@ packaging_packages="dpkg-dev:dpkg-shlibdeps file:file git:git lowdown:lowdown"
 test_packages="libgtest-dev:- liblua5.1-0-dev:- openssl:openssl"
 example_packages="libsqlite3-dev:-"
 cookbook_packages="libpq-dev:- libuv1-dev:- postgresql:-"
-optional_test_packages="$peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
+# Debian 12's default Boost is too old.
+boost_package=$(grep -qsx VERSION_CODENAME=bookworm /etc/os-release && echo libboost1.81-dev || echo libboost-dev)
+asio_packages="libasio-dev:- $boost_package:-"
+optional_test_packages="$asio_packages $peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
   libbenchmark-dev:- libspdlog-dev:- prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 docs_packages="doxygen:doxygen"
 coverage_packages="gcovr:gcovr"

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "async/event_loop.hpp"
 #include "quorum/quorum_calls.hpp"
 #include "redlease/fenced.hpp"
 #include "redlease/lease_guard.hpp"
@@ -40,6 +41,27 @@ struct Size {
 struct Process {
   Client client, witness;
   const MachineDelay delay{Millis(1)};  // a long wait would hide much if each tick counted
+};
+
+// An AsyncGuard with the members of a LeaseGuard that a Player uses.
+class AsyncHolding : public AsyncGuard {
+ public:
+  AsyncHolding(AsyncGuard guard, testing_support::AsyncCaller& caller)
+      : AsyncGuard(std::move(guard)), caller_(caller) {}
+
+  ReleaseOutcome release() {
+    const Deadline end = deadline();
+    loss_ = AsyncGuard::loss();
+    const ReleaseOutcome outcome = caller_.release(static_cast<AsyncGuard&&>(*this));
+    if (!loss_ && outcome == ReleaseOutcome::not_held)
+      loss_ = LeaseClock::now() < end ? LossCause::gone : LossCause::deadline;
+    return outcome;
+  }
+  std::optional<LossCause> loss() const { return loss_; }  // after release()
+
+ private:
+  testing_support::AsyncCaller& caller_;
+  std::optional<LossCause> loss_;
 };
 
 class Player {
@@ -98,10 +120,36 @@ class Player {
 
   void take_a_turn() {
     if (dice_.one_in(8)) write_late();
+    if (role_ == Role::async) return take_an_async_turn();
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
     acquire("acquire", std::max(config_.op_timeout, options.wait), arena_[Arena::highest_fence],
             [&] { return client_.acquire(config_.key, options); });
+  }
+
+  void take_an_async_turn() {
+    testing_support::AsyncCaller caller(client_);
+    const AsyncOptions options{
+        .ttl = config_.ttl, .wait = dice_.up_to(3 * config_.ttl), .op_timeout = config_.op_timeout};
+    const std::int64_t known = arena_[Arena::highest_fence];
+    std::optional<AsyncResult> result;
+    std::stop_source stop;
+    diary_.ask(config_.key);
+    caller.leases->acquire(config_.key, options, stop.get_token(), testing_support::into(result));
+    if (dice_.one_in(4)) {
+      caller.loop.has_work(dice_.up_to(Millis(30)));
+      if (dice_.one_in(2)) return diary_.note(Diary::unclear);  // the loop ends, perhaps with a grant in it
+      stop.request_stop();
+    }
+    timed("asynchronous acquire", std::max(config_.op_timeout, options.wait), [&] { return caller.loop.await(result); })
+        .match(
+            [&](AsyncGuard guard) {
+              AsyncHolding holding(std::move(guard), caller);
+              late_ = on_grant(holding, holding.fencing_token(), known);
+              stay(holding, *late_);
+            },
+            [&](const Busy&) { refused(Board::busy); }, [&](const Unknown&) { unknown(); },
+            [&](const Unavailable& why) { unavailable(why); });
   }
 
   // `known`: the highest fence before the lease was first asked for.
@@ -111,17 +159,23 @@ class Player {
     timed(what, limit, call)
         .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
                [&](Claim claim) {
-                 diary_.note(Diary::unclear);
-                 arena_.board.add(Board::unknown);
+                 unknown();
                  settle(std::move(claim), known);
                },
-               [&](const Unavailable& why) {
-                 if (why.error.code == Errc::unsupported) {
-                   ++arena_[Arena::no_reason];
-                   fmt::print(stderr, "{}: {}\n", config_.key, why.error.detail);
-                 }
-                 refused(Board::unavailable);
-               });
+               [&](const Unavailable& why) { unavailable(why); });
+  }
+
+  void unknown() {
+    diary_.note(Diary::unclear);
+    arena_.board.add(Board::unknown);
+  }
+
+  void unavailable(const Unavailable& why) {
+    if (why.error.code == Errc::unsupported) {
+      ++arena_[Arena::no_reason];
+      fmt::print(stderr, "{}: {}\n", config_.key, why.error.detail);
+    }
+    refused(Board::unavailable);
   }
 
   void refused(Board::Count why) {
@@ -166,13 +220,18 @@ class Player {
 
   static std::uint64_t fence_of(const Lease& lease) { return to_integer(*lease.fencing_token()); }
 
-  void hold(Lease lease, std::int64_t known) {
-    const auto number = static_cast<std::int64_t>(fence_of(lease));
-    arena_.board.still_inside(seat_, lease.deadline());
-    diary_.note(Diary::granted, lease.deadline(), config_.key, fence_of(lease));
+  template <class Holding>
+  Write on_grant(const Holding& holding, FencingToken fence, std::int64_t known) {
+    const auto number = static_cast<std::int64_t>(to_integer(fence));
+    arena_.board.still_inside(seat_, holding.deadline());
+    diary_.note(Diary::granted, holding.deadline(), config_.key, to_integer(fence));
     if (number <= known - std::chrono::microseconds(config_.fence_error).count()) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, number);
-    const Write mine{lease.token().str(), *lease.fencing_token()};
+    return {holding.token().str(), fence};
+  }
+
+  void hold(Lease lease, std::int64_t known) {
+    const Write mine = on_grant(lease, *lease.fencing_token(), known);
     if (role_ != Role::guard) {
       stay(lease, mine);
     } else {
@@ -214,7 +273,7 @@ class Player {
       }
       std::this_thread::sleep_for(look_around);
     }
-    if constexpr (std::is_same_v<Holding, LeaseGuard>) {
+    if constexpr (!std::is_same_v<Holding, Lease>) {
       if (!holding.held()) await_signal(holding);
     }
     give_back(holding);
@@ -246,7 +305,8 @@ class Player {
     }
   }
 
-  void await_signal(const LeaseGuard& guard) {
+  template <class Guard>
+  void await_signal(const Guard& guard) {
     const auto before = delay_.total();
     const Stopwatch watch;
     const std::stop_token stop_token = guard.stop_token();

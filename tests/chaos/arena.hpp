@@ -18,6 +18,7 @@ inline constexpr Millis time_for_all{300'000};
 
 enum class Role : std::uint8_t {
   guard,   ///< waits, and lets the Client renew the lease
+  async,   ///< as guard, through an AsyncClient; it also cancels waits and drops grants
   waiter,  ///< waits, and renews by itself
   tries,   ///< asks once, again and again
   plain,   ///< SET NX PX and compare-and-delete, without redlease

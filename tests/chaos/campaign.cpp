@@ -63,11 +63,11 @@ class Round {
     const bool plain = deployment.plain_server() != nullptr;
     // The many wait in a queue. The few do not, since a plain client gets no turn beside a queue.
     const std::array roles{
-        std::vector{Role::guard, Role::guard, Role::guard, Role::waiter, Role::waiter, Role::waiter, Role::tries,
+        std::vector{Role::guard, Role::guard, Role::async, Role::waiter, Role::waiter, Role::waiter, Role::tries,
                     Role::tries, Role::tool},
         std::vector{Role::tries, Role::tries, plain ? Role::plain : Role::guard, plain ? Role::plain : Role::guard}};
     const std::array thread_roles{
-        std::vector{Role::guard, Role::guard, Role::guard, Role::waiter, Role::waiter, Role::waiter, Role::tries},
+        std::vector{Role::guard, Role::async, Role::async, Role::waiter, Role::waiter, Role::waiter, Role::tries},
         std::vector(7, Role::tries)};
     for (std::size_t i = 0; i < keys.size(); ++i) {
       ContestConfig config = deployment.config(lossy);

@@ -14,18 +14,17 @@ namespace redlease::testing_support {
 
 inline auto all_topologies() { return ::testing::Values("single", "sentinel", "cluster", "quorum"); }
 
-/// Starts the topology that the parameter names. It has no replicas, and a short pause marks no server as down.
-class TopologyTest : public ::testing::TestWithParam<std::string> {
- protected:
-  TopologyTest() {
-    if (GetParam() == "sentinel") {
+/// Starts the topology of that name. It has no replicas, and a short pause marks no server as down.
+struct Topology {
+  explicit Topology(const std::string& name) {
+    if (name == "sentinel") {
       const SentinelGroup::Lines config{.sentinel = {"sentinel down-after-milliseconds mymaster 15000"}};
       url_ = group_.emplace(0, config).url();
       servers_.push_back(&group_->server(0));
-    } else if (GetParam() == "cluster") {
+    } else if (name == "cluster") {
       url_ = cluster_.emplace(3, false, nullptr, std::vector<std::string>{"cluster-node-timeout 15000"}).url();
       for (std::size_t i = 0; i < 3; ++i) servers_.push_back(&cluster_->node(i));
-    } else if (GetParam() == "quorum") {
+    } else if (name == "quorum") {
       for (int i = 0; i < 3; ++i) servers_.push_back(&plain_.emplace_back());
       url_ = fmt::format("quorum:{},{},{}", plain_[0].url(), plain_[1].url(), plain_[2].url());
     } else {
@@ -39,6 +38,11 @@ class TopologyTest : public ::testing::TestWithParam<std::string> {
   std::deque<RedisServer> plain_;
   std::vector<RedisServer*> servers_;  ///< those that store leases
   std::string url_;
+};
+
+class TopologyTest : public ::testing::TestWithParam<std::string>, protected Topology {
+ protected:
+  TopologyTest() : Topology(GetParam()) {}
 };
 
 }  // namespace redlease::testing_support

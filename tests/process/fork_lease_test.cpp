@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "async/event_loop.hpp"
 #include "in_child.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
@@ -17,6 +18,7 @@
 #include "support/children.hpp"
 #include "support/monitor.hpp"
 #include "support/raw_client.hpp"
+#include "support/sanitized.hpp"
 #include "support/shared_page.hpp"
 #include "support/sleepless.hpp"
 
@@ -205,6 +207,23 @@ TEST_F(ForkedLease, SharedMemoryStoreIsEmptyInTheChild) {
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(memory.try_acquire("parents", lasting).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+}
+
+TEST(ForkAsync, ChildLeavesTheParentsLeaseAndTakesItsOwn) {
+  if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
+  const AsyncOptions options{.ttl = lasting.ttl, .op_timeout = lasting.op_timeout};
+  const RedisServer server;
+  std::optional<Client> client(server.url());
+  testing_support::AsyncCaller parent(*client);
+  std::optional<AsyncGuard> guard = parent.hold("parent", options);
+  expect_well_in_child([&] {
+    guard.reset();
+    parent.leases.reset();
+    testing_support::AsyncCaller child(*client);
+    require(child.release(child.hold("child", options)) == ReleaseOutcome::released, "not released");
+    client.reset();
+  });
+  EXPECT_EQ(parent.release(*std::move(guard)), ReleaseOutcome::released);
 }
 
 }  // namespace

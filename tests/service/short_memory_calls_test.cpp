@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "async/event_loop.hpp"
 #include "renewer_support.hpp"
 #include "short_memory.hpp"
 #include "support/children.hpp"
@@ -99,6 +100,19 @@ TEST_F(OutOfMemoryCalls, RenewReportsOutOfMemoryWithReason) {
     EXPECT_EQ(outcome == RenewOutcome::renewed, !error.code) << to_string(outcome) << ": " << error.detail;
     EXPECT_EQ(outcome == RenewOutcome::lost, !lease->held());
   });
+}
+
+TEST(OutOfMemoryAsync, EachOperationCompletesAndLeavesNoLease) {
+  for (int first = 1;; ++first) {
+    SCOPED_TRACE(first);
+    Client client("memory:");
+    AsyncCaller caller(client);
+    ShortMemory memory(ShortMemory::For::the_library, first);
+    if (auto guard = caller.acquire("key", {.ttl = 1h, .op_timeout = 50ms}).guard()) caller.release(*std::move(guard));
+    memory.end();
+    ASSERT_TRUE(eventually([&] { return !client.inspect("key").value().held; }, 60s));
+    if (!memory.came()) return;
+  }
 }
 
 TEST_F(OutOfMemoryCalls, ReleaseReportsOutOfMemoryWithReason) {

@@ -1,0 +1,32 @@
+set(test_in_one_process TRUE)  # they share the topologies
+redlease_test(front_contract_test contract_test.cpp ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
+unset(test_in_one_process)
+redlease_test(async_test callback_test.cpp coroutine_test.cpp)
+redlease_test(async_time_test VIRTUAL_TIME time_test.cpp)
+if(NOT REDLEASE_TEST_ALL)
+  return()
+endif()
+
+find_path(ASIO_INCLUDE_DIR asio.hpp)
+find_package(Boost 1.81 CONFIG QUIET)
+if(NOT ASIO_INCLUDE_DIR OR NOT Boost_FOUND)
+  message(STATUS "AsioClient is not tested: that needs Asio and Boost 1.81")
+  return()
+endif()
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_compile_options(-Wno-tsan -Wno-mismatched-new-delete)  # about Asio's fences and its coroutine frames
+endif()
+set(test_in_one_process TRUE)  # their tests have the same names
+redlease_test(asio_test asio_run_test.cpp asio_test.cpp)
+target_include_directories(asio_test SYSTEM PRIVATE ${ASIO_INCLUDE_DIR})
+target_compile_definitions(asio_test PRIVATE ASIO_HAS_CO_AWAIT ASIO_HAS_STD_COROUTINE)
+redlease_test(boost_asio_test asio_run_test.cpp asio_test.cpp)
+target_compile_definitions(boost_asio_test PRIVATE REDLEASE_TEST_BOOST)
+target_link_libraries(boost_asio_test PRIVATE Boost::headers)
+
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  add_test(NAME AsioRun.RefusesCaptureThatWouldBeFreedTwice COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
+    -I${PROJECT_SOURCE_DIR}/include -I${ASIO_INCLUDE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/refused_capture.cpp)
+  set_tests_properties(AsioRun.RefusesCaptureThatWouldBeFreedTwice PROPERTIES
+    PASS_REGULAR_EXPRESSION "static assertion failed: async_run: g.. 12 destroys")
+endif()

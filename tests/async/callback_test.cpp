@@ -1,0 +1,219 @@
+// AsyncClient with callbacks: outcomes, and that no lease stays without an owner.
+#include <memory>
+#include <thread>
+
+#include "async/fixture.hpp"
+#include "lease/promise_support.hpp"
+#include "redlease/store/memory_store.hpp"
+#include "redlease/testing/fault_proxy.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "support/raw_client.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+using AsyncCallback = AsyncTest;
+using AsyncOwnership = AsyncTest;
+
+// A lease that the program never saw is freed at once all the same.
+constexpr AsyncOptions with_min_hold{.ttl = 1h, .op_timeout = 15min, .min_hold = 1h};
+
+std::string matched(AsyncResult result) {
+  return std::move(result).match([](AsyncGuard) { return "acquired"; }, [](const Busy&) { return "busy"; },
+                                 [](const Unknown&) { return "unknown"; },
+                                 [](const Unavailable&) { return "unavailable"; });
+}
+
+TEST_F(AsyncCallback, MoveOnlyHandlerRunsOnceAndIsDestroyedOnTheLoop) {
+  const auto calls = std::make_shared<int>(0);
+  leases->acquire(key, no_wait, [calls, one = std::make_unique<int>(1)](AsyncResult) { *calls += *one; });
+  const auto completion = loop.take();
+  EXPECT_EQ(*calls, 0);
+  completion();
+  EXPECT_EQ(*calls, 1);
+  EXPECT_EQ(calls.use_count(), 1);
+  leases.reset();
+  client.reset();
+  EXPECT_FALSE(loop.has_work());
+}
+
+TEST_F(AsyncCallback, KnownOutcomesStayApart) {
+  AsyncResult first = acquire(key, no_wait);
+  EXPECT_EQ(matched(acquire(key, no_wait)), "busy");
+  EXPECT_EQ(matched(std::move(first)), "acquired");
+  RawClient(server.url()).command({"LPUSH", "list", "x"});
+  AsyncResult refused = acquire("list", long_wait);
+  EXPECT_EQ(refused.error().code, Errc::not_a_lease);
+  EXPECT_EQ(matched(std::move(refused)), "unavailable");
+}
+
+TEST_F(AsyncCallback, InvalidArgumentsThrowBeforeAnythingStarts) {
+  EXPECT_THROW(leases->acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
+  EXPECT_THROW((void)leases->acquire(key, {.wait = -1ms}), std::invalid_argument);
+  EXPECT_THROW(leases->acquire(key, {}, std::function<void(AsyncResult)>()), std::invalid_argument);
+  EXPECT_THROW(AsyncClient(*client, nullptr), std::invalid_argument);
+  client.reset();
+  EXPECT_FALSE(loop.has_work());
+  EXPECT_EQ(info().fence, FencingToken{0});
+}
+
+TEST_F(AsyncCallback, AssignmentReleasesAndEmptiesTheSource) {
+  AsyncGuard guard = hold(key, no_wait), source = hold("second", no_wait);
+  guard = std::move(source);
+  EXPECT_TRUE(becomes_free());
+  EXPECT_EQ(release(std::move(source)), ReleaseOutcome::not_held);  // NOLINT(bugprone-use-after-move)
+  EXPECT_EQ(release(std::move(guard)), ReleaseOutcome::released);
+}
+
+// The server lacks the release script, so the release is sent twice.
+TEST_F(AsyncCallback, AcquireFollowsQueuedReleaseOnFreshServer) {
+  std::optional<AsyncGuard> guard = hold(key, no_wait);
+  server.pause();
+  guard.reset();
+  leases->acquire(key, no_wait, into(result));
+  EXPECT_FALSE(loop.has_work(50ms));
+  server.resume();
+  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::acquired);
+}
+
+// A call that waited for the server would take longer than a test may.
+TEST_F(AsyncCallback, NoCallWaitsForStoppedServer) {
+  std::optional<AsyncGuard> dropped = hold(key, no_wait), released = hold("second", no_wait);
+  std::optional<ReleaseOutcome> outcome;
+  std::stop_source stop;
+  server.pause();
+  EXPECT_TRUE(dropped->held() && !dropped->stop_token().stop_requested());
+  dropped.reset();
+  leases->release(*std::move(released), into(outcome));
+  leases->acquire("third", long_wait, stop.get_token(), into(result));
+  EXPECT_FALSE(loop.has_work(50ms));
+  stop.request_stop();
+  EXPECT_PRED1(is_cancellation, loop.await(result).error().code);
+  leases.reset();
+  EXPECT_EQ(loop.await(outcome), ReleaseOutcome::unknown);
+  server.resume();
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, StopThatCrossesTheGrantIsUnknownAndWithdrawn) {
+  FaultProxy proxy(server.url());
+  Client proxied(proxy.url());
+  AsyncCaller caller(proxied);
+  caller.release(caller.hold(key, no_wait));
+  proxy.withhold_replies();
+  std::stop_source stop;
+  caller.leases->acquire(key, with_min_hold, stop.get_token(), into(result));
+  EXPECT_TRUE(detail::eventually([&] { return info().held; }, 60s));
+  stop.request_stop();
+  EXPECT_EQ(matched(caller.loop.await(result)), "unknown");
+  proxy.heal();
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, StopAfterTheDecisionDeliversTheGrant) {
+  std::stop_source stop;
+  leases->acquire(key, no_wait, stop.get_token(), into(result));
+  const auto completion = loop.take();
+  stop.request_stop();
+  completion();
+  EXPECT_EQ(release(loop.await(result).guard().value()), ReleaseOutcome::released);
+}
+
+TEST_F(AsyncOwnership, HandlerThatThrowsReleases) {
+  leases->acquire(key, no_wait, [](const AsyncResult&) { throw std::range_error("handler"); });
+  const auto completion = loop.take();
+  EXPECT_THROW(completion(), std::range_error);
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, CompletionThatIsDestroyedReleases) {
+  leases->acquire(key, with_min_hold, into(result));
+  loop.take();
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, PostThatThrowsReleasesAndDestroysTheHandler) {
+  auto closed = std::make_shared<AsyncClient>(*client, [](const auto&) { throw std::runtime_error("closed"); });
+  const std::weak_ptr<AsyncClient> weak = closed;
+  closed->acquire(key, with_min_hold, [closed](AsyncResult) { ADD_FAILURE(); });
+  closed.reset();
+  EXPECT_TRUE(detail::eventually([&] { return weak.expired(); }, 60s));
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, LastCopyOfAsyncClientCompletesItsWaitsAtOnce) {
+  const LeaseGuard holder = occupy();
+  AsyncClient(*leases).acquire(key, long_wait, into(result));
+  ASSERT_TRUE(queue_becomes(1));
+  leases.reset();
+  ASSERT_TRUE(loop.has_work());
+  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+  EXPECT_TRUE(queue_becomes(0));
+  client.reset();
+  EXPECT_FALSE(loop.has_work());
+}
+
+TEST_F(AsyncOwnership, DestroyedClientCancelsPendingAndLaterAcquires) {
+  const LeaseGuard holder = occupy();
+  leases->acquire(key, long_wait, into(result));
+  ASSERT_TRUE(queue_becomes(1));
+  client.reset();
+  EXPECT_PRED1(is_cancellation, loop.await(result).error().code);
+  EXPECT_TRUE(queue_becomes(0));
+  EXPECT_EQ(acquire("later", no_wait).error().code, Errc::cancelled);
+}
+
+TEST_F(AsyncOwnership, DestroyedClientRevokesUndeliveredGrant) {
+  leases->acquire(key, with_min_hold, into(result));
+  const auto completion = loop.take();
+  client.reset();
+  EXPECT_FALSE(info().held);
+  completion();
+  EXPECT_EQ(result->error().code, Errc::cancelled);
+}
+
+TEST_F(AsyncOwnership, GuardThatOutlivesItsClientReleases) {
+  std::optional<AsyncGuard> guard = hold(key, no_wait);
+  client.reset();
+  guard.reset();
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, ObserverMayDestroyTheClient) {
+  struct Destroyer : Observer {
+    void acquired(const Event&) noexcept override { client.reset(); }
+    std::optional<Client> client;
+  };
+  const auto observer = std::make_shared<Destroyer>();
+  AsyncCaller caller(observer->client.emplace(server.url(), ClientOptions{.observer = observer}));
+  caller.leases->acquire(key, no_wait, into(result));
+  const auto completion = caller.loop.take();
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncOwnership, CustomStoreThatThrowsAfterTheGrantIsUnknownAndWithdrawn) {
+  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
+  store->behind = [loop_thread = std::this_thread::get_id(), calls = 0](std::string_view verb) mutable {
+    EXPECT_NE(std::this_thread::get_id(), loop_thread);
+    if (verb == "acquire" && ++calls == 1) throw std::runtime_error("store");
+  };
+  Client custom(store);
+  AsyncCaller caller(custom);
+  EXPECT_EQ(caller.acquire(key, {.ttl = 1h}).outcome(), AcquireOutcome::unknown);
+  EXPECT_EQ(caller.release(caller.hold(key, {.ttl = 1h, .wait = 1h})), ReleaseOutcome::released);
+}
+
+TEST_F(AsyncOwnership, GrantThatExpiredOnItsWayIsUnavailable) {
+  ManualClock clock;
+  Client manual(std::make_shared<MemoryStore>(clock), {.clock = &clock});
+  AsyncCaller caller(manual);
+  caller.leases->acquire(key, no_wait, into(result));
+  const auto completion = caller.loop.take();
+  clock.advance(2h);
+  completion();
+  EXPECT_EQ(result->outcome(), AcquireOutcome::unavailable);
+  EXPECT_EQ(result->error().code, Errc::timed_out);
+}
+
+}  // namespace
+}  // namespace redlease::testing_support

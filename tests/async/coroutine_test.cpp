@@ -1,0 +1,79 @@
+// AsyncClient with a program's own coroutine type. g++ 12 compiles this file with AddressSanitizer: see asan.cmake.
+#include <coroutine>
+#include <memory>
+
+#include "async/fixture.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+// Starts at once, and owns its frame.
+struct Coroutine {
+  struct promise_type {  // NOLINT(readability-identifier-naming)
+    Coroutine get_return_object() {
+      const auto handle = std::coroutine_handle<promise_type>::from_promise(*this);
+      return {{handle.address(), [handle](void*) { handle.destroy(); }}};
+    }
+    std::suspend_never initial_suspend() noexcept { return {}; }
+    std::suspend_always final_suspend() noexcept { return {}; }
+    void return_void() noexcept {}
+    void unhandled_exception() { throw; }
+  };
+  std::shared_ptr<void> frame;
+};
+
+struct AsyncCoroutine : AsyncTest {
+  Coroutine wait() { result = co_await leases->acquire(key, long_wait); }
+};
+
+TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
+  std::optional<ReleaseOutcome> outcome;
+  std::stop_source stop;
+  const auto body = [&]() -> Coroutine {
+    auto literal = co_await leases->acquire("order:4200000000000000000000", {.ttl = 1h, .wait = 1h});
+    EXPECT_EQ(literal.outcome(), AcquireOutcome::acquired);
+    auto computed =
+        co_await leases->acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, stop.get_token());
+    EXPECT_EQ(info().label, "for " + key);
+    std::optional<AsyncGuard> guard = std::move(computed).guard();
+    outcome = co_await leases->release(std::move(*guard));
+  };
+  const Coroutine coroutine = body();
+  EXPECT_NE(loop.await(outcome), ReleaseOutcome::not_held);
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncCoroutine, DestroyedWhileWaitingLeavesTheQueue) {
+  const LeaseGuard holder = occupy();
+  Coroutine coroutine = wait();
+  ASSERT_TRUE(queue_becomes(1));
+  coroutine = {};
+  EXPECT_TRUE(queue_becomes(0));
+  loop.run_one();
+  EXPECT_FALSE(result);
+}
+
+TEST_F(AsyncCoroutine, DestroyedAfterTheGrantReleases) {
+  Coroutine coroutine = wait();
+  const auto completion = loop.take();
+  coroutine = {};
+  completion();
+  EXPECT_FALSE(result);
+  EXPECT_TRUE(becomes_free());
+}
+
+TEST_F(AsyncCoroutine, SuspendedOneDoesNotKeepItsAsyncClient) {
+  const LeaseGuard holder = occupy();
+  const Coroutine coroutine = wait();
+  leases.reset();
+  ASSERT_TRUE(loop.has_work());
+  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+}
+
+TEST_F(AsyncCoroutine, ReleaseThatIsNotAwaitedReleases) {
+  (void)leases->release(hold(key, no_wait));
+  EXPECT_TRUE(becomes_free());
+}
+
+}  // namespace
+}  // namespace redlease::testing_support

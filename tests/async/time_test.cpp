@@ -1,0 +1,115 @@
+// The parts of the contract that are about time. They run in virtual time.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <map>
+#include <thread>
+
+#include "async/fronts.hpp"
+#include "sim/server/deployment.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+struct SimulatedServers {
+  std::string start(const std::string& name) {
+    using enum sim::Topology;
+    if (name == "memory") return "memory:timed";
+    const std::map<std::string, sim::Topology> kinds{
+        {"single", single}, {"sentinel", sentinel}, {"cluster", cluster}, {"quorum", quorum}};
+    deployment.emplace(sim::Deployment::Options{.topology = kinds.at(name)});
+    return fmt::format("{}{}", name == "quorum" ? "quorum:" : "", fmt::join(deployment->urls(), ","));
+  }
+  std::optional<sim::Deployment> deployment;
+};
+
+struct TimedContract : SimulatedServers, FrontTest {
+  TimedContract() : FrontTest(start(topology())) {}
+
+  static bool is_stopped(const Guard& guard) {
+    return std::visit([](const auto& held) { return held.stop_token().stop_requested(); }, guard);
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(Fronts, TimedContract, FrontTest::all(), FrontTest::name);
+
+TEST_P(TimedContract, BlockedHolderKeepsItsLeaseUntilItIsBroken) {
+  const Guard guard = hold({.ttl = 3s});
+  std::this_thread::sleep_for(30s);
+  EXPECT_FALSE(is_stopped(guard));
+  EXPECT_TRUE(other.break_lease(key).value());
+  std::this_thread::sleep_for(1500ms);
+  EXPECT_TRUE(is_stopped(guard));
+}
+
+TEST_P(TimedContract, LeaseWithoutRenewalEndsAfterOneTtl) {
+  const Guard guard = hold({.ttl = 3s, .renew = false});
+  std::this_thread::sleep_for(2900ms);
+  EXPECT_FALSE(is_stopped(guard));
+  std::this_thread::sleep_for(100ms);
+  EXPECT_TRUE(is_stopped(guard));
+}
+
+TEST_P(TimedContract, WaitEndsOnTimeAsBusy) {
+  const LeaseGuard holder = occupy();
+  const Deadline end = deadline_in(5s);
+  EXPECT_EQ(failure({.wait = 5s}).code(), Errc::busy);
+  EXPECT_LT(std::chrono::abs(LeaseClock::now() - end), 100ms);
+  EXPECT_EQ(info().waiters, 0U);
+}
+
+using AsyncTime = AsyncTest;
+
+TEST_F(AsyncTime, GrantIsRenewedOnItsWayToTheLoop) {
+  leases->acquire(key, {.ttl = 3s}, into(result));
+  std::this_thread::sleep_for(2900ms);
+  const AsyncGuard guard = loop.await(result).guard().value();
+  EXPECT_GT(guard.deadline(), deadline_in(1500ms));
+  std::this_thread::sleep_for(30s);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(AsyncTime, GrantThatStoppedLoopDoesNotTakeIsReleasedAfterOneTtl) {
+  leases->acquire(key, {.ttl = 3s, .min_hold = 1h}, into(result));
+  std::this_thread::sleep_for(3100ms);
+  EXPECT_FALSE(info().held);
+  EXPECT_EQ(loop.await(result).error().code, Errc::timed_out);
+}
+
+TEST_F(AsyncTime, StoppedServerDelaysNoCallAndLeavesNothing) {
+  std::optional<AsyncGuard> guard = hold("dropped", {.ttl = 1h});
+  server.pause();
+  const Deadline begun = LeaseClock::now();
+  guard.reset();
+  leases->acquire(key, {.ttl = 1h}, into(result));
+  EXPECT_LT(LeaseClock::now() - begun, 5ms);
+  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+  EXPECT_LT(LeaseClock::now() - begun, 1100ms);
+  server.resume();
+  std::this_thread::sleep_for(5s);
+  EXPECT_FALSE(info().held || other.inspect("dropped").value().held);
+}
+
+TEST_F(AsyncTime, WaitsThatAreStoppedTogetherAreCancelled) {
+  const LeaseGuard holder = occupy();
+  std::stop_source stop;
+  for (int i = 0; i < 100; ++i) leases->acquire(key, long_wait, stop.get_token(), into(result));
+  std::this_thread::sleep_for(1s);
+  ASSERT_EQ(info().waiters, 100U);
+  const Deadline limit = deadline_in(50ms);
+  stop.request_stop();
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(loop.await(result).error().code, Errc::cancelled);
+  EXPECT_LT(LeaseClock::now(), limit);
+  EXPECT_EQ(info().waiters, 0U);
+}
+
+// The thread for asynchronous operations ends after a second without work.
+TEST_F(AsyncTime, CallThatCrossesTheEndOfTheIdleThreadCompletes) {
+  for (auto pause = 999'900us; pause < 1'001'100us; pause += 5us) {
+    EXPECT_EQ(release(hold(key, no_wait)), ReleaseOutcome::released);
+    std::this_thread::sleep_for(pause);
+  }
+}
+
+}  // namespace
+}  // namespace redlease::testing_support
