@@ -49,7 +49,7 @@ script 'a late request takes no position' acquire 's/^  -- insert in_time$//' \
 script 'a late request is granted nothing' acquire 's/^-- insert in_time$//' \
   queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
 script 'a released token gets nothing' acquire "/^  if mark == '-'/d" \
-  min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the holder gets its fence again' acquire '/^  if since then return/d' \
   queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
 script 'a free lease goes to the first waiter' acquire 's/^  if waiters ~= 0 and .* then/  if false then/' \
@@ -140,21 +140,21 @@ script 'a release reports that the next holder could not be notified' release 's
 script 'a refused release says whether the lease is gone or taken' release 's/^return holder and -1 or 0/return 0/' \
   script_rules_test ScriptRules.OnlyTheHolderReleases
 script 'a lease that is released early stays for its min_hold' release 's/if left > 0 then/if false then/' \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the token of a lease that stays for its min_hold is marked' release "/^          call('SET', meta_key/d" \
-  min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the key of a lease that stays for its min_hold expires with the min_hold' release "s/call('PEXPIRE', key, left)/1/" \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the min_hold counts from the grant' release 's/(since or now) + minimum/now + minimum/' \
   script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
 script 'the min_hold counts from now if the grant is forgotten' release 's/(since or now) + minimum/(since or 0) + minimum/' \
-  min_hold_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
+  queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
 script 'a second release is told that it was released' release 's/reply, stands = 3, true/stands = true/' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'the first waiters are told that a min_hold ends the lease sooner' release "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'no more than three waiters are told that a min_hold ends the lease sooner' release 's/if notified > 2 then break end//' \
-  min_hold_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
+  queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
 script 'only the holder frees' free 's/^if holder ~= ARGV\[1\]/if not holder/' \
   script_rules_test ScriptRules.OnlyTheHolderFrees
 script 'a break does not delete a key that is no lease' break '/NO_TOKEN, #token/d' \
@@ -285,9 +285,9 @@ mutant 'a request with an unsent byte was not executed' wire/connection.cpp 's/e
   protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
 mutant 'a caller that gives up does not close a shared connection' wire/connection.cpp \
   's/if (entry.end > bytes_sent_ &&.*) return/return/' \
-  node_rules_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
+  faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
 mutant 'an abandoned request keeps its connection open' wire/connection.cpp 's/entry.end > bytes_sent_ && //' \
-  node_rules_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
+  faults_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' wire/connection.cpp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
 mutant 'a pushed message is not a reply' wire/connection.cpp '/if (subscriber_ && is_message(reply))/d' \
@@ -325,57 +325,57 @@ mutant 'the backoff between connection attempts grows' wire/link.cpp \
 
 # --- Retries ---
 mutant 'an acquire that arrived too late is resent' store/redis/redis_backend.cpp '/if (reply.too_late &&/d' \
-  node_rules_test NodeAcquireRules.LateAcquireIsResentOnce
+  faults_test NodeAcquireRules.LateAcquireIsResentOnce
 mutant 'the cutoff of a request allows for the error of the server clock' wire/server_clock.hpp 's/sample_->round_trip + //' \
-  node_rules_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
+  faults_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
 mutant 'a request tries at most three connections' store/redis/execute.cpp 's/++connections_tried_ < /connections_tried_++ < /' \
-  node_rules_test Retry.RenewalTriesThreeConnectionsAtMost
+  faults_test Retry.RenewalTriesThreeConnectionsAtMost
 mutant 'a request in doubt is resent only if it is idempotent' store/redis/execute.cpp \
   '/if (in_doubt && !command_.idempotent)/d' \
-  node_rules_test Retry.AcquireAndBreakInDoubtAreNotResent
+  faults_test Retry.AcquireAndBreakInDoubtAreNotResent
 mutant 'a refused retry leaves the first attempt in doubt' store/redis/execute.cpp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
-  node_rules_test Retry.RefusedResendLeavesFirstAttemptInDoubt
+  faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
 mutant 'a request is resent after NOSCRIPT' store/redis/execute.cpp 's/!std::exchange(by_text_, true)/false/' \
-  node_rules_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 mutant 'the text of a script is resent if its connection breaks' store/redis/execute.cpp '/out.by_text = by_text_;/d' \
-  node_rules_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' store/redis/redis_backend.cpp \
   's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
-  node_rules_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
+  faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
 mutant 'a dropped acquire in doubt is withdrawn' store/redis/redis_backend.cpp '/(void)connection->post(/d' \
-  node_rules_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
+  faults_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' store/backend.cpp 's/if (sent >= doubt.refused_after ||/if (true ||/' \
-  node_rules_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
+  faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
 mutant 'a withdrawal fails at once if the cutoff is past its deadline' store/backend.cpp \
   's/doubt.refused_after >= limits.deadline || //' \
-  node_rules_test InDoubtAcquireRules.WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline
+  faults_test InDoubtAcquireRules.WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline
 mutant 'a withdrawal of several requests is repeated until their cutoff' store/backend.cpp 's/ && !doubt.several//' \
-  node_rules_test InDoubtAcquireRules.WithdrawalOfLaterGrantLeavesLostRequestInDoubt
+  faults_test InDoubtAcquireRules.WithdrawalOfLaterGrantLeavesLostRequestInDoubt
 
 # --- Waiting ---
 mutant 'a request does not follow another onto a closed connection' wire/link.cpp '/earlier->catch_up();/d' \
-  node_rules_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
+  faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
 mutant 'a waiter keeps the latest cutoff of its lost requests' store/redis/redis_backend.cpp \
   's/doubt.unordered_until = doubt.refused_after;/{}/' \
-  node_rules_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
+  faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' store/redis/redis_backend.cpp \
   '/command.behind = request.doubt->connection;/d' \
-  node_rules_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
+  faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
 mutant 'a waiter leaves a connection after two timeouts' store/redis/redis_queue.cpp '/waiter.followed = doubt.connection;/d' \
-  node_rules_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
+  faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
 mutant 'a grant for another key is only a hint' store/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
-  node_rules_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
+  faults_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
 mutant 'a message for the former user of a channel is skipped' store/redis/redis_queue.cpp \
   's/ || !GrantMessage::is_for(.*token)//' \
-  node_rules_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
+  faults_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
 mutant 'the channel of a waiter that is still queued is not reused' store/redis/redis_queue.cpp 's/ && !waiter_.in_queue//' \
-  node_rules_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
+  faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' store/redis/subscriber.cpp '/expiry_.spawn(expire_idle())/d' \
   queue_test QueueLeave.UnusedSubscriptionIsClosed
 mutant 'a waiter that ends while queued is unsubscribed' store/redis/subscriber.cpp '/unsubscribe(subscription.name_, false)/d' \
-  queue_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
+  queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 
 # --- The Renewer ---
 mutant 'the renewals of an ended lease are cancelled' service/renewer.cpp '/entry.renewals.cancel();/d' \
@@ -426,12 +426,12 @@ mutant 'a renewal counts once enough replicas have it' store/redis/redis_backend
   's/if (config_.acks && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' store/redis/ack_group.cpp 's/if (word == "MOVED".*/if (false)/' \
-  node_rules_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
+  faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
 mutant 'a released token is not used again' store/redis/redis_backend.cpp '/if (is_transient(error->code) /d' \
-  node_rules_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
+  faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' store/redis/ack_group.cpp \
   's/if (!has_its_ttl(.*/if (false) {/' \
-  node_rules_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
+  faults_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
 mutant 'a late refusal withdraws nothing after a later renewal' store/quorum/quorum_renew.cpp 's/ && !superseded//' \

@@ -11,15 +11,11 @@ using namespace testing_support;
 class QueueChannels : public QueueTest {
  protected:
   void SetUp() override {
-    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "reset", "on", ">pw", "~*", "+@all"}).text, "OK");
-    truth.command({"ACL", "SETUSER", "channels", "&*"});  // Redis 6.0 has no such rule
+    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "reset", "on", ">pw", "~*", "&*", "+@all"}).text, "OK");
     hold();
     staying.subscribe();
   }
-  void deny_unsubscribe() {
-    truth.command({"ACL", "LOG", "RESET"});
-    ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK");
-  }
+  void deny_unsubscribe() { ASSERT_EQ(truth.command({"ACL", "SETUSER", "channels", "-unsubscribe"}).text, "OK"); }
 
   enum class Exit { clean, unclean };
   // Another waiter comes and goes. Returns its channel.
@@ -72,7 +68,7 @@ TEST_F(QueueChannels, IdleChannelIsUnsubscribedAndLastWaiterClosesConnection) {
 TEST_F(QueueChannels, IdleChannelIsKeptForReuseIfUnsubscribeIsDenied) {
   deny_unsubscribe();
   const std::string channel = visit(Exit::clean);
-  ASSERT_TRUE(eventually([&] { return !truth.command({"ACL", "LOG"}).elements.empty(); }, 10s));
+  std::this_thread::sleep_for(2s);  // it expires
   ASSERT_TRUE(eventually([&] { return TestWaiter(shared, key, "probe").steps().subscribed_at_once(); }));
   EXPECT_EQ(visit(Exit::clean), channel);
   expect_staying_is_notified();
@@ -99,6 +95,16 @@ TEST_F(QueueChannels, SubscriberStopsConnectingAfterLastWaiterLeft) {
   EXPECT_EQ(TestWaiter(other, key, "stopped").steps().subscribe({deadline_in(60s), source.get_token()}),
             Subscribed::no);
   EXPECT_TRUE(is_closed_soon(1));
+}
+
+TEST_F(QueueChannels, NextWaiterReusesSubscription) {
+  const std::string channel = visit(Exit::clean);
+  TestWaiter next(shared, key, "next");
+  EXPECT_TRUE(next.steps().subscribed_at_once());
+  next.enqueue();
+  EXPECT_EQ(subscription_of(next), channel);
+  release();
+  EXPECT_TRUE(next.receive());
 }
 
 }  // namespace

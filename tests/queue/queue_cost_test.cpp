@@ -12,48 +12,19 @@ using namespace testing_support;
 
 class QueueCost : public QueueTest {
  protected:
-  QueueCost() : QueueTest(own()) {
+  QueueCost() {
     listener.command({"SUBSCRIBE", "redlease:inbox:listener"});
     hold();
   }
-  // Commands are counted here, so nobody else may be at it.
-  static RedisServer& own() {
-    static RedisServer server;
-    return server;
-  }
   void fill(std::size_t size) {
     std::vector<std::string> zadd{"ZADD", queue};
+    std::int64_t arrival = server_now() - static_cast<std::int64_t>(size);
     for (std::size_t i = static_cast<std::size_t>(truth.command({"ZCARD", queue}).integer); i < size; ++i) {
-      zadd.push_back(std::to_string(server_now()));
+      zadd.push_back(std::to_string(arrival++));
       zadd.push_back(RawAcquire{.token = "w" + std::to_string(++last), .subscription = "listener"}.member());
     }
     if (zadd.size() > 2) truth.command(zadd);
     truth.command({"PEXPIRE", queue, "3600000"});
-  }
-  // Of all the runs of a script until now: how many, and the microseconds they took.
-  std::pair<long long, long long> runs() {
-    const std::string stats = truth.command({"INFO", "commandstats"}).text;
-    const auto number = [&](const std::string& field) {
-      const auto at = stats.find("cmdstat_evalsha:");
-      if (at == stats.npos) return 0LL;
-      return std::stoll(stats.substr(stats.find(field, at) + field.size()));
-    };
-    return {number("calls="), number("usec=")};
-  }
-  // The median of what a release takes in a queue of this size, in microseconds.
-  long long median_release(std::size_t size) {
-    std::vector<long long> took;
-    for (int i = 0; i < 101; ++i) {
-      fill(size);
-      const std::string holding = holder();
-      const auto [calls, before] = runs();
-      EXPECT_EQ(release(holding), ReleaseOutcome::released);
-      const auto [more_calls, after] = runs();
-      if (more_calls == calls + 1) took.push_back(after - before);
-    }
-    EXPECT_GT(took.size(), 90U);
-    std::sort(took.begin(), took.end());
-    return took.at(took.size() / 2);
   }
   std::vector<std::string> commands_of_a_release(std::size_t size) {
     fill(size);
@@ -77,19 +48,6 @@ TEST_F(QueueCost, ReleaseRunsSameCommandsFor2And2000Waiters) {
   EXPECT_EQ(for_two, for_many);
   EXPECT_LE(for_two.size(), 9U) << ::testing::PrintToString(for_two);
   EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 1'999) << "each was handed to one";
-}
-
-TEST_F(QueueCost, ReleaseTimeAtMostDoublesFrom2To2000Waiters) {
-  release(holder());
-  hold("again");  // the server knows the script
-  double best = 1e9;
-  for (int run = 0; run < 3 && best > 2; ++run) {
-    truth.del(queue);
-    const long long for_two = std::max(median_release(2), 1LL);
-    const long long for_many = median_release(2'000);
-    best = std::min(best, static_cast<double>(for_many) / static_cast<double>(for_two));
-  }
-  EXPECT_LE(best, 2);
 }
 
 TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {

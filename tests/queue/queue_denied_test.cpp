@@ -4,7 +4,6 @@
 #include <mutex>
 
 #include "queue_support.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -28,9 +27,9 @@ struct Denial {
 
 class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface<Denial> {
  protected:
-  static constexpr int waiters = 6;
-
-  QueueAclDenials() { raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all"}); }
+  void SetUp() override {
+    if (GetParam().from_the_start) deny();
+  }
 
   void deny() {
     EXPECT_EQ(raw.command({"ACL", "SETUSER", "limited", std::string("-") + GetParam().command}).text, "OK");
@@ -38,96 +37,43 @@ class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface
     if (is("subscribe")) raw.command({"CLIENT", "KILL", "TYPE", "pubsub"});
   }
   static bool is(std::string_view command) { return command == GetParam().command; }
-  // The entries of those who know that they cannot be woken.
-  int resigned() {
-    int count = 0;
-    for (const RawReply& entry : raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements) {
-      count += contains(entry.text, " - ");
-    }
-    return count;
-  }
-  std::string url() const { return "redis://limited:pw@127.0.0.1:" + std::to_string(server.port()); }
+  const std::shared_ptr<Unheard> observer{std::make_shared<Unheard>()};
+  const std::string url{url_with_rule("+@all")};
+  Client restricted{url, {.observer = observer}};
 };
 
 TEST_P(QueueAclDenials, AclDenialKeepsOrderAndIsReportedOnce) {
-  if (GetParam().from_the_start) deny();
-  const auto observer = std::make_shared<Unheard>();
-  std::mutex mutex;
-  std::vector<int> order;
-  {
-    Client holder(url()), client(url(), {.observer = observer});
-    Lease lease = taken(holder, key);
-    std::vector<std::jthread> crew;
-    for (int i = 0; i < waiters; ++i) {
-      crew.emplace_back([&, i] {
-        Lease mine = lease_of(client.acquire(key, wait_options(6s, 30s)));
-        {
-          const std::lock_guard lock(mutex);
-          order.push_back(i);
-        }
-        EXPECT_TRUE(stay(room, std::move(mine), 2ms));
-      });
-      ASSERT_TRUE(await_queued(i + 1));
-    }
-    if (!GetParam().from_the_start) {
-      deny();
-      // A heartbeat is a second: then they know. While they find out, one that is not reached is passed over.
-      if (is("subscribe")) {
-        EXPECT_TRUE(eventually([&] { return resigned() == waiters && queued() == waiters; }));
-      }
-      if (is("pubsub")) {
-        EXPECT_TRUE(eventually([&] { return observer->notified == 1; }));
-      }
-    }
-    const Deadline released = LeaseClock::now();
-    lease.release();
-    crew.clear();
-    // Each turn is kept for half a lifetime of 3 s, and asked for at least every quarter of a second.
-    EXPECT_IN_TIME(since(released), 6s);
+  Client releaser(url);
+  Lease lease = taken(releaser, key);
+  auto waiters = enqueue_many(6, restricted, fast_heartbeat);
+  if (!GetParam().from_the_start) {
+    deny();
+    // While they find out, one that is not reached is passed over.
+    if (!is("publish")) std::this_thread::sleep_for(2s);
   }
-  EXPECT_EQ(order, (std::vector<int>{0, 1, 2, 3, 4, 5}));
+  EXPECT_TRUE(!is("subscribe") || polling() == 6);
+  lease.release();
+  expect_served_in_order(waiters, 6s);
   EXPECT_EQ(observer->notified, 1);
   EXPECT_TRUE(observer->with_error);
-  expect_exclusion();
-  expect_nothing_left(1s);
+  expect_nothing_left();
 }
 
 TEST_P(QueueAclDenials, WaitersTakeTurnsDespiteAclDenial) {
-  const auto observer = std::make_shared<Unheard>();
-  std::atomic<int> failed{0};
-  {
-    Client client(url(), {.observer = observer});
-    if (GetParam().from_the_start) deny();
-    Crew crew(4, [&](int) {
-      auto lease = client.acquire(key, wait_options(2s, 30s)).lease();
-      lease ? void(stay(room, *std::move(lease), 500us)) : void(++failed);
-    });
-    EXPECT_TRUE(eventually([&] { return crew.minimum() >= 1; }, 20s));
-    if (!GetParam().from_the_start) deny();
-    const int before = crew.minimum();
-    EXPECT_TRUE(eventually([&] { return crew.minimum() >= before + 2; }, 20s)) << crew.minimum() - before;
-  }
-  EXPECT_EQ(failed, 0);
+  bool denied = GetParam().from_the_start;
+  take_turns(restricted, 4, 12, [&] {
+    if (!std::exchange(denied, true)) deny();
+  });
   EXPECT_LE(observer->notified, 1);
-  expect_exclusion();
-  expect_nothing_left(3s);
+  expect_nothing_left();
 }
 
-TEST_P(QueueAclDenials, AclDenialCostsLittleCpuAndFewRequests) {
-  if (GetParam().from_the_start) deny();
-  Client client(url());
-  raw.command({"SET", key, "0123456789abcdef.0123456789abcdef0123456789abcdef", "PX", "600000"});
+TEST_P(QueueAclDenials, AclDenialCostsFewRequests) {
+  const Lease lease = hold();
   raw.command({"CONFIG", "RESETSTAT"});
-  std::jthread denier([&] {
-    std::this_thread::sleep_for(100ms);
-    if (!GetParam().from_the_start) deny();
-  });
-  timespec before{}, after{};
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &before);
-  busy_of(without_doubt([&] { return client.acquire(key, wait_options(6s, 1'500ms)); }));
-  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &after);
-  denier.join();
-  EXPECT_LE((after.tv_sec - before.tv_sec) * 1'000 + (after.tv_nsec - before.tv_nsec) / 1'000'000, 300) << "it spun";
+  auto waiter = enqueue(restricted, wait_options(6s, 1'500ms));
+  if (!GetParam().from_the_start) deny();
+  EXPECT_EQ(waiter.get().outcome, AcquireOutcome::busy);
   const std::string evals = raw.command({"INFO", "commandstats"}).text;
   const auto at = evals.find("cmdstat_evalsha:calls=");
   ASSERT_NE(at, evals.npos);

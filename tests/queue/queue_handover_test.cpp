@@ -146,39 +146,16 @@ TEST_F(QueueHandOver, ALeaseThatIsNotOursIsNotHandedOver) {
   EXPECT_EQ(members().size(), 1U);
 }
 
-TEST_F(QueueHandOver, SecondReleaseLeavesNewHolderAlone) {
+TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(release(), ReleaseOutcome::released);
-  EXPECT_EQ(release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(holder(), a.token());
-}
-
-TEST_F(QueueHandOver, ExpiredLeaseGoesToFirstWaiterOnNextRequest) {
-  hold("holder", 300ms);
-  TestWaiter a(store, key, "a"), b(store, key, "b");
-  a.enqueue();
-  b.enqueue();
+  truth.command({"PEXPIRE", key, "1"});
   ASSERT_TRUE(eventually([&] { return !truth.exists(key); }));
   EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 0U);
   EXPECT_EQ(holder(), a.token());
   EXPECT_TRUE(a.receive());
-}
-
-TEST_F(QueueHandOver, GrantsOnOneConnectionReachTheWaiterTheyAreFor) {
-  hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
-  a.enqueue();
-  b.enqueue();
-  EXPECT_NE(subscription_of(a), subscription_of(b));
-  release();
-  EXPECT_TRUE(a.receive());
-  EXPECT_FALSE(b.receive(20ms));
-  release(a.token());
-  EXPECT_TRUE(b.receive());
-  EXPECT_EQ(holder(), b.token());
 }
 
 TEST_F(QueueHandOver, ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue) {

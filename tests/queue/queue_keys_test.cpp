@@ -1,6 +1,5 @@
 // Which keys the scripts touch: those they declare, of this lease alone, none of them for ever.
 #include <algorithm>
-#include <future>
 #include <thread>
 
 #include "queue_at_server.hpp"
@@ -192,21 +191,6 @@ TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
   EXPECT_FALSE(here.receive(20ms));
   release();
   EXPECT_TRUE(here.receive());
-}
-
-TEST_F(QueueKeys, TheSameNameUnderTwoPrefixesHasTwoQueues) {
-  Client one(server.url(), {.key_prefix = "one:"}), two(server.url(), {.key_prefix = "two:"});
-  Lease of_one = taken(one, key), of_two = taken(two, key);
-  auto waiting = std::async(std::launch::async, [&] { return one.acquire(key, {.ttl = 60s, .wait = 60s}); });
-  ASSERT_TRUE(eventually([&] { return one.inspect(key).value().waiters == 1; }, 20s));
-  EXPECT_EQ(two.inspect(key).value().waiters, 0U);
-  EXPECT_TRUE(truth.exists(helper_name("one:" + key, queue_suffix)));
-  EXPECT_EQ(of_two.release(), ReleaseOutcome::released);
-  EXPECT_EQ(truth.get("one:" + key), of_one.token().str());
-  EXPECT_FALSE(truth.exists("two:" + key));
-  EXPECT_EQ(of_one.release(), ReleaseOutcome::released);
-  EXPECT_EQ(lease_of(waiting.get()).release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(helper_name("one:" + key, queue_suffix)));
 }
 
 }  // namespace

@@ -121,23 +121,6 @@ TEST_F(QueueLeave, VanishedWaiterIsUnsubscribedAndSkipped) {
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueLeave, NextWaiterReusesSubscription) {
-  hold();
-  std::string subscription;
-  {
-    TestWaiter a(store, key, "a");
-    a.enqueue();
-    subscription = subscription_of(a);
-    a.steps().leave(ample());
-  }
-  TestWaiter b(store, key, "b");
-  EXPECT_TRUE(b.steps().subscribed_at_once());
-  b.enqueue();
-  EXPECT_EQ(subscription_of(b), subscription);
-  release();
-  EXPECT_TRUE(b.receive());
-}
-
 TEST_F(QueueLeave, UnusedSubscriptionIsClosed) {
   hold();
   std::string subscription;

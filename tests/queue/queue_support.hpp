@@ -6,111 +6,26 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "support/children.hpp"
 #include "support/client_list.hpp"
-#include "support/sanitized.hpp"
-#include "support/shared_page.hpp"
 
 namespace redlease::testing_support {
 
-inline constexpr Millis at_once{300};
+inline constexpr Millis at_once{10};  // in virtual time
 
-inline std::string seen_of(const std::string& key) { return key + ":{" + key + "}lease:seen"; }
-
-// What holders know of each other, in memory that is shared with the children: until when the one inside takes himself
-// for the holder. Whoever enters while that time has not come has found another holder. The time of one that was killed
-// or paused inside passes by itself.
-class Room {
- public:
-  // Whether the lease was still held when it came in.
-  bool enter(const Lease& lease) { return enter(lease.deadline(), fence_of(lease)); }
-  bool enter(Deadline until, std::uint64_t fence) {
-    const std::int64_t other = cell(inside).exchange(ticks(until));
-    const std::int64_t last = cell(last_fence);
-    const Deadline now = LeaseClock::now();  // after the readings: had another come in time, ours would be over
-    if (now >= until) return false;
-    if (other > ticks(now)) ++cell(overlap_count);
-    if (fence == 0) return true;  // of another library
-    if (static_cast<std::int64_t>(fence) <= last) ++cell(regression_count);
-    cell(last_fence) = static_cast<std::int64_t>(fence);
-    ++cell(entry_count);
-    return true;
-  }
-  void leave(Deadline until) {
-    std::int64_t mine = ticks(until);
-    cell(inside).compare_exchange_strong(mine, 0);
-  }
-
-  std::int64_t overlaps() { return cell(overlap_count); }
-  std::int64_t regressions() { return cell(regression_count); }
-  std::int64_t entries() { return cell(entry_count); }
-  // For whatever a test wants to share with its children.
-  std::atomic<std::int64_t>& operator[](std::size_t index) { return cell(own + index); }
-  static constexpr std::size_t cells = SharedPage::counters - 5;
-
-  static std::int64_t ticks(Deadline at) { return at.time_since_epoch().count(); }
-  static Deadline at(std::int64_t ticks) { return Deadline(LeaseClock::duration(ticks)); }
-
- private:
-  enum : std::size_t { inside, last_fence, overlap_count, regression_count, entry_count, own };
-  std::atomic<std::int64_t>& cell(std::size_t index) { return page_.counter(index); }
-  SharedPage page_;
-};
-
-// One stay: in, for as long as `work`, out, and the release. Whether it was held when it came in.
-inline bool stay(Room& room, Lease lease, LeaseClock::duration work = {}) {
-  const Deadline until = lease.deadline();
-  const bool in = room.enter(lease);
-  const Deadline end = std::min(until, deadline_after(LeaseClock::now(), work));
-  while (in && LeaseClock::now() < end) std::this_thread::sleep_for(std::chrono::microseconds(50));
-  room.leave(until);
-  (void)lease.release();
-  return in;
+inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> op_timeout = {}) {
+  return {.ttl = ttl, .wait = wait, .op_timeout = op_timeout};
 }
 
-// A server of its own, its truth, and what must be left on it in the end.
-class QueueFaults : public ::testing::Test {
- protected:
-  explicit QueueFaults(std::vector<std::string> config = {}) : server(std::move(config)) {}
-
-  long long queued() { return raw.command({"ZCARD", queue_of(key)}).integer; }
-  bool await_queued(long long count, Millis limit = 10s) {
-    return eventually([&] { return queued() == count; }, limit);
-  }
-  // Kills the connections of this name and type (normal, pubsub); how many.
-  long long kill_named(const std::string& name, const char* type) {
-    const auto fits = [&](const std::string& line) { return line.find(" name=" + name + " ") != line.npos; };
-    return kill_clients(raw, fits, {type});
-  }
-  std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:inbox:*"}).elements.size(); }
-
-  void expect_exclusion() {
-    EXPECT_EQ(room.overlaps(), 0) << "two holders at once";
-    EXPECT_EQ(room.regressions(), 0) << "a fence did not grow";
-  }
-
-  // Once those who waited are gone. `limit`: what may be left stands for so long.
-  void expect_nothing_left(Millis limit) {
-    EXPECT_TRUE(eventually([&] { return !raw.exists(key); }, limit)) << "held by " << raw.get(key).value_or("?");
-    EXPECT_TRUE(eventually([&] { return channels() == 0; }, 2s)) << channels() << " channels";
-    for (const std::string& left : raw.keys()) EXPECT_NE(raw.pttl(left), -1) << left << " never expires";
-  }
-  void expect_no_queue(Millis limit = 2s) {
-    EXPECT_TRUE(eventually([&] { return queued() == 0; }, limit)) << queued() << " entries";
-  }
-
-  RedisServer server;
-  RawClient raw{server.unix_url()};
-  const std::string key{"turn"};
-  Room room;
-};
+inline Millis since(Deadline begun) { return std::chrono::duration_cast<Millis>(LeaseClock::now() - begun); }
 
 // Threads that take turns, each with a seat, until the crew is gone or its time is over.
 class Crew {
@@ -144,10 +59,127 @@ class Crew {
   std::vector<std::jthread> threads_;
 };
 
-inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> op_timeout = {}) {
-  return {.ttl = ttl, .wait = wait, .op_timeout = op_timeout};
-}
+struct WaitEnd {
+  AcquireOutcome outcome{};
+  Deadline at{};
+  bool cancelled{false};
+  std::uint64_t fence{0};
+};
 
-inline Millis since(Deadline begun) { return std::chrono::duration_cast<Millis>(LeaseClock::now() - begun); }
+// A server of its own, waiters, and what must be left on it in the end.
+class QueueFaults : public ::testing::Test {
+ protected:
+  using Waiters = std::vector<std::future<WaitEnd>>;
+
+  explicit QueueFaults(std::vector<std::string> config = {}) : server(std::move(config)) {}
+
+  // Works until the deadline at most, and checks exclusion and fences. Another library's lock has the fence 0.
+  void critical_section(Deadline deadline, std::uint64_t fence, LeaseClock::duration work) {
+    std::unique_lock lock(mutex_);
+    const Deadline now = LeaseClock::now();
+    if (now >= deadline) return;
+    EXPECT_LE(held_until_, now) << "two holders at once";
+    EXPECT_TRUE(fence == 0 || fence > last_fence_) << "a fence did not grow";
+    last_fence_ = std::max(last_fence_, fence);
+    held_until_ = std::min(deadline, now + work);
+    lock.unlock();
+    std::this_thread::sleep_for(work);
+  }
+
+  // Waits for the lease, works, and releases it.
+  WaitEnd take_turn(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+    AcquireResult result = of.acquire(key, options, std::move(stop));
+    WaitEnd end{result.outcome(), LeaseClock::now()};
+    if (const auto* unavailable = result.unavailable()) end.cancelled = unavailable->error.code == Errc::cancelled;
+    if (const auto lease = std::move(result).lease()) {
+      end.fence = fence_of(*lease);
+      critical_section(lease->deadline(), end.fence, work_time);
+    }
+    return end;
+  }
+  std::future<WaitEnd> start_waiter(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+    return std::async(std::launch::async, [=, this, &of] { return take_turn(of, options, stop); });
+  }
+  // Returns when the waiter is in the queue.
+  std::future<WaitEnd> enqueue(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+    const long long before = queued();
+    auto waiter = start_waiter(of, options, std::move(stop));
+    EXPECT_TRUE(await_queued(before + 1));
+    return waiter;
+  }
+  Waiters enqueue_many(std::size_t count, Client& of, const LeaseOptions& options = long_wait) {
+    Waiters waiters(count);
+    for (auto& waiter : waiters) waiter = enqueue(of, options);
+    return waiters;
+  }
+
+  // Returns its fence.
+  static std::uint64_t expect_served(std::future<WaitEnd>& waiter, Deadline by = deadline_in(at_once)) {
+    const WaitEnd end = waiter.get();
+    EXPECT_EQ(end.outcome, AcquireOutcome::acquired);
+    EXPECT_LE(end.at, by) << (end.at - by) / 1ms << " ms late";
+    return end.fence;
+  }
+  static std::vector<std::uint64_t> expect_all_served(Waiters& waiters, Millis limit) {
+    const Deadline by = deadline_in(limit);
+    std::vector<std::uint64_t> fences;
+    for (auto& waiter : waiters) fences.push_back(expect_served(waiter, by));
+    return fences;
+  }
+  static void expect_served_in_order(Waiters& waiters, Millis limit) {
+    EXPECT_TRUE(std::ranges::is_sorted(expect_all_served(waiters, limit)));
+  }
+
+  // No wait may fail, and in the end each thread has had `turns`. Calls `fault` again and again meanwhile.
+  void take_turns(
+      Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
+    const Crew crew(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
+    while (crew.minimum() < turns && !HasFailure()) {
+      std::this_thread::sleep_for(7ms);
+      fault();
+    }
+  }
+
+  Lease hold() { return taken(holder, key, limited(10s, 10min)); }
+  long long queued() { return raw.command({"ZCARD", queue_of(key)}).integer; }
+  bool await_queued(long long count) {
+    return eventually([&] { return queued() == count; }, 10s);
+  }
+  // Kills the connections of this name and type (normal, pubsub); how many.
+  long long kill_named(const std::string& name, const char* type) {
+    return kill_clients(raw, [&](const std::string& line) { return contains(line, " name=" + name + " "); }, {type});
+  }
+  std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:inbox:*"}).elements.size(); }
+  // The entries of waiters that have no subscription.
+  std::ptrdiff_t polling() {
+    return std::ranges::count_if(raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements,
+                                 [](const RawReply& entry) { return contains(entry.text, " - "); });
+  }
+  // Of the user "limited".
+  std::string url_with_rule(const std::string& rule) {
+    EXPECT_EQ(raw.command({"ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", rule}).text, "OK");
+    return "redis://limited:pw@127.0.0.1:" + std::to_string(server.port());
+  }
+
+  void expect_nothing_left(Millis limit = 2s) {
+    EXPECT_TRUE(eventually([&] { return channels() == 0 && queued() == 0 && !raw.exists(key); }, limit))
+        << channels() << " channels, " << queued() << " entries, held by " << raw.get(key).value_or("nobody");
+    for (const std::string& left : raw.keys()) EXPECT_NE(raw.pttl(left), -1) << left << " never expires";
+  }
+
+  static inline const LeaseOptions long_wait = wait_options(30s, 60s);      // a heartbeat is 5 s
+  static inline const LeaseOptions fast_heartbeat = wait_options(6s, 60s);  // 1 s
+
+  RedisServer server;
+  RawClient raw{server.unix_url()};
+  const std::string key{"turn"};
+  Client holder{server.unix_url()}, client{server.url()};
+  LeaseClock::duration work_time{200us};
+
+ private:
+  std::mutex mutex_;
+  Deadline held_until_{};
+  std::uint64_t last_fence_{0};
+};
 
 }  // namespace redlease::testing_support

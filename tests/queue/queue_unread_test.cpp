@@ -1,5 +1,4 @@
-// A server that has forgotten the scripts says so, and nobody reads it. Whatever gives something back is carried out
-// all the same.
+// Requests whose replies come late or never. A release is executed even if nobody reads a NOSCRIPT.
 #include "queue_at_server.hpp"
 
 namespace redlease {
@@ -54,6 +53,77 @@ TEST_F(QueueUnreadReplies, BackgroundWithdrawalWorksWithoutReadingReply) {
   forget_and_withhold();
   EXPECT_EQ(withdraw({deadline_in(300ms), {}}), ReleaseOutcome::unknown);
   expect_free();
+}
+
+// Asks with little time through something that delays it until the request is too old.
+template <class Delay, class GoOn>
+void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
+  delay();
+  const WaitReply reply = waiter.steps().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  const Deadline refused_after = waiter.steps().doubt().refused_after;
+  ASSERT_LT(refused_after, deadline_in(5s));
+  std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
+  go_on();
+}
+
+TEST_F(QueueUnreadReplies, RequestToPausedServerNeitherGrantsNorEnqueues) {
+  hold();
+  TestWaiter a(store, key, "a");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));
+  const TestWaiter other(store, key, "other");
+  ask_too_late(
+      a, [&] { server.pause(); }, [&] { server.resume(); });
+  EXPECT_EQ(truth.command({"PING"}).text, "PONG");
+  EXPECT_TRUE(members().empty());
+  // The next request goes behind the old one on the same connection, so that was answered.
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  EXPECT_LE(a.steps().doubt().refused_after, LeaseClock::now());
+}
+
+TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
+  hold();
+  TestWaiter a(far, key, "a");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));  // the newest connection is now the one for requests
+  const std::uint64_t before = proxy.newest().down;
+  ask_too_late(
+      a, [&] { proxy.withhold_requests(); }, [&] { proxy.heal(); });
+  ASSERT_TRUE(eventually([&] { return proxy.newest().down > before; })) << "it was answered";
+  EXPECT_TRUE(members().empty());
+  release();
+  EXPECT_FALSE(truth.exists(key));
+}
+
+TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
+  hold();
+  TestWaiter a(far, key, "a"), b(store, key, "b");
+  a.subscribe();
+  only<Busy>(a.ask(QueueMode::once));
+  proxy.withhold_replies();
+  const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
+  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  b.enqueue();
+  proxy.heal();
+  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
+  const Tokens in_order{a.token(), b.token()};
+  EXPECT_EQ(queued_tokens(), in_order);
+}
+
+// As when a firewall has forgotten the connection: nobody is notified, and a new one works.
+TEST_F(QueueUnreadReplies, WaiterDropsUnresponsiveConnection) {
+  TestWaiter a(far, key, "a");
+  ASSERT_TRUE(far.ping(ample()).has_value());
+  Faults silent;
+  silent.up.withhold = true;
+  proxy.on_newest(silent);
+  for (int i = 0; i < 2; ++i) {
+    const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(100ms), {}});
+    ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  }
+  only<Granted>(a.ask());
+  EXPECT_GT(a.steps().doubt().refused_after, LeaseClock::now()) << "the first two may still arrive";
 }
 
 }  // namespace

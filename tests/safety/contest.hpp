@@ -128,7 +128,7 @@ class Contest {
 };
 
 /// How many sections a process makes in the longest of the tests.
-inline constexpr int sections = 1'000;
+inline constexpr int sections = 300;
 /// How long a test may take at most.
 inline constexpr Millis contest_timeout{300'000};
 

@@ -51,7 +51,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   proxy.on_new(random_faults(random));
   Contest contest(clients, [&](int seat) { contend(proxy.url(), config, board, seat); });
 
-  const int wanted = sections / 10;
+  const int wanted = sections / 5;
   int cuts = 0;
   const bool done = eventually(
       [&] {
@@ -79,7 +79,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   const auto only_what_may_stay = [&] {
     return raw.keys() == std::vector<std::string>{"contest:{contest}lease:meta", "ledger"};
   };
-  EXPECT_TRUE(eventually(only_what_may_stay, config.ttl + Millis(1'000)));
+  EXPECT_TRUE(eventually(only_what_may_stay, Millis(20'000)));
   EXPECT_GT(raw.pttl("contest:{contest}lease:meta"), 0);
   server.shut_down();
   const History history = judge(read_history(server.dir()), config.key, config.resource);

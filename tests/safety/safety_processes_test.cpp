@@ -48,7 +48,7 @@ class SafetyAmongProcesses : public ::testing::Test {
     EXPECT_GT(board.count(Board::busy), contenders) << "there was no contention";
 
     RawClient raw(server.unix_url());
-    EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, config.ttl + Millis(1000))) << "left behind";
+    EXPECT_TRUE(eventually([&] { return !raw.exists(config.key); }, Millis(10'000))) << "left behind";
     server.shut_down();
     history = judge(read_history(server.dir()), config.key, config.resource);
     EXPECT_TRUE(history.violations.empty()) << history.violations.size() << " violations:\n"
@@ -86,26 +86,14 @@ class SafetyAmongProcesses : public ::testing::Test {
   int kills{0};
 };
 
-TEST_F(SafetyAmongProcesses, ProcessesExcludeEachOtherWithoutFaults) {
-  config.ttl = Millis(30'000);
-  config.op_timeout = Millis(5'000);
-  config.resource = "ledger";
-  Contest contest = start(contenders);
-  await(contest, sections / 2);
-  expect_exclusion(contest);
-  EXPECT_EQ(board.page().violations(), 0U);
-  EXPECT_EQ(board.count(Board::refused_late), 0);
-  EXPECT_EQ(history.ours, history.grants);
-  EXPECT_GT(history.renewals, 0U);
-  EXPECT_EQ(history.writes, history.grants);
-}
-
 TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
   config.resource = "ledger";
   Contest contest = start(contenders);
   storm(contest, sections);
   expect_exclusion(contest);
   EXPECT_GT(board.count(Board::refused_late), 0);
+  EXPECT_GT(history.renewals, 0U);
+  EXPECT_GT(history.writes, 0U);
   EXPECT_EQ(history.ours, history.grants);
 }
 

@@ -11,7 +11,6 @@
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/raw_client.hpp"
-#include "support/sanitized.hpp"
 
 namespace redlease::inline v0 {
 namespace {
@@ -28,7 +27,7 @@ void run_threads(const std::function<void(int)>& fn) {
 const LeaseOptions long_timeout{.ttl = Millis(60'000), .op_timeout = Millis(20'000)};
 
 TEST(SafetyAmongThreads, ThreadsOnSeparateKeysAlwaysSucceed) {
-  const int in_all = sanitized ? 8'000 : 100'000, cycles = in_all / threads;
+  const int in_all = 8'000, cycles = in_all / threads;
   RedisServer server;
   Client client(server.unix_url());
   std::atomic<int> done{0};

@@ -19,6 +19,7 @@ class ServerClock : public ::testing::Test {
  protected:
   explicit ServerClock(std::size_t count = 1) : servers_(count) {}
   void set(std::size_t server, std::chrono::microseconds ahead) { WallClock(servers_[server].dir()).set_ahead(ahead); }
+  Millis remaining() { return Millis(RawClient(url_).pttl("job")); }
   void restart_empty() { servers_[0].restart(); }
   // The limits are long, because the machine may be busy.
   static Lease acquire(Client& client, const LeaseOptions& more = {}) {
@@ -61,7 +62,7 @@ TEST_F(ServerClock, BackwardClockJumpExtendsLeaseAndFenceStillGrows) {
   set(0, 2min);
   Lease lease = acquire(holder());
   set(0, 0min);
-  EXPECT_GT(other().inspect("job").value().remaining.value(), 90s);
+  EXPECT_GT(remaining(), 90s);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_GT(acquire(other()).fencing_token(), lease.fencing_token());

@@ -68,7 +68,10 @@ class GroupCommit : public ::testing::Test {
  protected:
   GroupCommit() {
     truth.config_set("repl-diskless-sync-delay", "0");
-    RawClient(replica.url()).command({"REPLICAOF", "127.0.0.1", std::to_string(replication.port())});
+    replicate_from(primary.port());
+  }
+  void replicate_from(std::uint16_t port) {
+    RawClient(replica.url()).command({"REPLICAOF", "127.0.0.1", std::to_string(port)});
     EXPECT_TRUE(eventually(
         [&] {
           truth.set("probe", "1");
@@ -86,17 +89,17 @@ class GroupCommit : public ::testing::Test {
 
   RedisServer primary, replica;
   RawClient truth{primary.url()};
-  FaultProxy replication{primary.url()}, proxy{primary.url()};
+  FaultProxy proxy{primary.url()};
   RedisStore store{parse_endpoint(proxy.url()), 1, nullptr, Clock::real(), 1};
 };
 
 TEST_F(GroupCommit, ManyCallersShareOneWaitOffTheCommandConnection) {
   Monitor monitor(primary.url());
-  replication.stall();
+  replica.pause();
   std::vector<std::future<Acquisition>> results(40);
   for (auto& result : results) result = start_acquire(fresh_key());
   for (auto& result : results) EXPECT_EQ(result.wait_for(0s), std::future_status::timeout);
-  replication.heal();
+  replica.resume();
   for (auto& result : results) EXPECT_TRUE(std::holds_alternative<Granted>(result.get()));
 
   std::multiset<std::string> waits;
@@ -110,26 +113,28 @@ TEST_F(GroupCommit, ManyCallersShareOneWaitOffTheCommandConnection) {
 }
 
 TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
-  replication.stall();
+  replica.pause();
   auto first = start_acquire("first"), before = start_acquire("before"), gone = start_acquire("gone"),
        after = start_acquire("after");
   truth.del("gone");
-  replication.heal();
+  replica.resume();
   EXPECT_EQ(std::get<Error>(gone.get()).code, Errc::too_few_acks);
   for (auto* other : {&first, &before, &after}) EXPECT_TRUE(std::holds_alternative<Granted>(other->get()));
 }
 
 TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
-  replication.stall();
+  replica.pause();
   auto long_timeout = start_acquire("patient");
   EXPECT_EQ(std::get<Error>(start_acquire("hasty", 3s).get()).code, Errc::too_few_acks);
   EXPECT_FALSE(truth.exists("hasty"));
-  replication.heal();
+  replica.resume();
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
 }
 
 // Leases near their deadlines have little time, for example after a pause of the replicas.
 TEST_F(GroupCommit, SlowReplicaConfirmsDespiteStreamOfShortTimeouts) {
+  FaultProxy replication(primary.url());
+  replicate_from(replication.port());
   ASSERT_TRUE(std::holds_alternative<Granted>(start_acquire("hasty").get()));
   replication.delay(300ms);
   std::vector<std::jthread> threads(8);

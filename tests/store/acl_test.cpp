@@ -7,7 +7,6 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -62,6 +61,10 @@ class Acl : public ::testing::Test {
     }
     return rules;
   }
+  static std::string upper_case(std::string command) {
+    for (char& c : command) c = static_cast<char>(c - 'a' + 'A');
+    return command;
+  }
   void expect_denied(const Error& error, const std::string& what) {
     EXPECT_EQ(error.code, Errc::denied) << error.detail;
     EXPECT_TRUE(contains(error.detail, what)) << "\"" << what << "\" is not in: " << error.detail;
@@ -73,22 +76,25 @@ class Acl : public ::testing::Test {
   const bool knows_channels{truth.command({"ACL", "SETUSER", "channels", "&*"}).text == "OK"};  // not Redis 6.0
   const std::string key{fresh_key()};
   const std::string as_limited{url_as("limited", secret)};
-  Client client{server.url()};
+  Client client{as_limited, {.call_timeout = 10s}};
 };
 
 TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   make_user(documented, "~app:*");
   truth.command({"ACL", "LOG", "RESET"});
-  Client limited(as_limited, {.name = "", .key_prefix = "app:"});
-  Lease lease = taken(limited, key);
-  EXPECT_EQ(limited.try_acquire(key).outcome(), AcquireOutcome::busy);
+  Client user(as_limited, {.name = "", .key_prefix = "app:", .call_timeout = 10s});
+  Lease lease = taken(user, key, limited(10s));
+  EXPECT_EQ(user.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
-  EXPECT_TRUE(limited.inspect(key).value().held);
-  Lease adopted = limited.adopt(key, lease.token());
+  EXPECT_TRUE(user.inspect(key).value().held);
+  Lease adopted = user.adopt(key, lease.token(), limited(10s));
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   adopted.abandon();
+  auto waiter = std::async(std::launch::async, [&] { return user.acquire(key, {.wait = 60s, .op_timeout = 10s}); });
+  EXPECT_TRUE(eventually([&] { return user.inspect(key).value().waiters == 1; }, 20s));
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
-  EXPECT_FALSE(limited.break_lease(key).value());
+  EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
+  EXPECT_FALSE(user.break_lease(key).value());
   const RawReply log = truth.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
@@ -103,29 +109,13 @@ TEST_F(Acl, DocumentedRulesAreAcceptedAndAllowAcquire) {
     EXPECT_EQ(truth.command({std::istream_iterator<std::string>(words), {}}).text, "OK") << line;
     truth.command({"ACL", "LOG", "RESET"});
     Client billing(url_as("billing", "password"), {.key_prefix = "billing:"});
-    EXPECT_EQ(taken(billing, key).release(), ReleaseOutcome::released);
+    EXPECT_EQ(taken(billing, key, limited(10s)).release(), ReleaseOutcome::released);
     const RawReply log = truth.command({"ACL", "LOG"});
     EXPECT_TRUE(log.elements.empty()) << to_string(log);
     truth.command({"ACL", "DELUSER", "billing"});
     ++tried;
   }
   EXPECT_GE(tried, 1) << "there is no rule for this server";
-}
-
-TEST_F(Acl, WithTheDocumentedRulesWaitersAreWokenAndTheAclLogStaysEmpty) {
-  make_user(documented, "~app:*");
-  truth.command({"ACL", "LOG", "RESET"});
-  Client limited(as_limited, {.name = "", .key_prefix = "app:"});
-  Lease first = taken(limited, key);
-  auto waiter = std::async(std::launch::async, [&] { return limited.acquire(key, {.ttl = 60s, .wait = 30s}); });
-  while (limited.inspect(key).value().waiters == 0) std::this_thread::sleep_for(1ms);
-  const Deadline released = LeaseClock::now();
-  EXPECT_EQ(first.release(), ReleaseOutcome::released);
-  Lease second = lease_of(waiter.get());
-  EXPECT_IN_TIME(LeaseClock::now() - released, 1s) << "it was not woken, but asked";
-  EXPECT_EQ(second.release(), ReleaseOutcome::released);
-  const RawReply log = truth.command({"ACL", "LOG"});
-  EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
 
 TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
@@ -138,12 +128,13 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
     }
   };
   const auto observer = std::make_shared<PollingObserver>();
-  Client limited(as_limited, {.observer = observer});
+  Client user(as_limited, {.observer = observer, .call_timeout = 10s});
   for (int i = 0; i < 2; ++i) {
-    Lease first = taken(limited, key);
-    auto waiter = std::async(std::launch::async, [&] { return limited.acquire(key, {.wait = 30s}); });
+    Lease first = taken(user, key, limited(10s));
+    auto waiter = std::async(std::launch::async, [&] { return user.acquire(key, {.wait = 30s, .op_timeout = 10s}); });
+    EXPECT_TRUE(eventually([&] { return observer->times > 0; }, 20s));
     std::this_thread::sleep_for(100ms);
-    EXPECT_EQ(limited.inspect(key).value().waiters, 0U);
+    EXPECT_EQ(user.inspect(key).value().waiters, 0U);
     EXPECT_EQ(first.release(), ReleaseOutcome::released);
     EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   }
@@ -153,21 +144,19 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
 
 TEST_F(Acl, DeniedClientCommandOnlyLeavesNameUnset) {
   make_user(documented);
-  Client limited(as_limited);
-  EXPECT_EQ(taken(limited, key).release(), ReleaseOutcome::released);
+  EXPECT_EQ(taken(client, key, limited(10s)).release(), ReleaseOutcome::released);
 }
 
 TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
   make_user({"+eval", "+evalsha", "+hget", "+hset", "+exists", "+ping"});
-  Client limited(as_limited);
-  EXPECT_TRUE(fenced_set(limited, key, "v", FencingToken{1}).value().accepted);
-  EXPECT_TRUE(limited.ping().has_value());
+  EXPECT_TRUE(fenced_set(client, key, "v", FencingToken{1}).value().accepted);
+  EXPECT_TRUE(client.ping().has_value());
   make_user(no_queue);
-  const auto refused = fenced_set(limited, key, "w", FencingToken{2});
+  const auto refused = fenced_set(client, key, "w", FencingToken{2});
   ASSERT_FALSE(refused.has_value());
   expect_denied(refused.error(), "HGET");
   EXPECT_EQ(truth.command({"HGET", key, "value"}).text, "v");
-  const auto ping = limited.ping();
+  const auto ping = client.ping();
   ASSERT_FALSE(ping.has_value());
   EXPECT_EQ(ping.error().code, Errc::denied);
   EXPECT_TRUE(contains(ping.error().detail, "+ping")) << ping.error().detail;
@@ -176,11 +165,8 @@ TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
 TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
   for (const std::string command : {"get", "set", "time"}) {
     make_user(all_but("+" + command));
-    Client limited(as_limited);
-    std::string capitals = command;
-    for (char& c : capitals) c = static_cast<char>(c - 'a' + 'A');
-    const Error error = error_of(limited.acquire(key, {.wait = forever}));
-    expect_denied(error, capitals);
+    const Error error = error_of(client.acquire(key, {.wait = forever, .op_timeout = 10s}));
+    expect_denied(error, upper_case(command));
     EXPECT_TRUE(contains(error.detail, "+" + command)) << "the rule is not in: " << error.detail;
     EXPECT_TRUE(truth.keys("*" + key + "*").empty());
   }
@@ -189,23 +175,19 @@ TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
 TEST_F(Acl, CommandRefusedInBusyAcquireIsNamed) {
   truth.command({"SET", key, "another", "PX", "60000"});
   make_user(all_but("+pttl"));
-  Client limited(as_limited);
-  expect_denied(error_of(limited.try_acquire(key)), "PTTL");
+  expect_denied(error_of(client.try_acquire(key, limited(10s))), "PTTL");
   EXPECT_EQ(truth.get(key), "another");
 }
 
 TEST_F(Acl, ACommandRefusedInsideARenewalIsNamedAndTheLeaseIsAsItWas) {
   for (const std::string command : {"get", "pttl", "pexpire"}) {
     make_user(documented);
-    Client limited(as_limited);
-    Lease lease = taken(limited, key);
+    Lease lease = taken(client, key, limited(10s));
     truth.command({"PEXPIRE", key, "20000"});
     const Deadline before = lease.deadline();
     make_user(all_but("+" + command));
     EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
-    std::string capitals = command;
-    for (char& c : capitals) c = static_cast<char>(c - 'a' + 'A');
-    expect_denied(lease.last_error(), capitals);
+    expect_denied(lease.last_error(), upper_case(command));
     EXPECT_TRUE(lease.held());
     EXPECT_EQ(lease.deadline(), before);
     EXPECT_LE(truth.pttl(key), 20'000);
@@ -218,13 +200,10 @@ TEST_F(Acl, ACommandRefusedInsideARenewalIsNamedAndTheLeaseIsAsItWas) {
 TEST_F(Acl, ACommandRefusedInsideAReleaseIsNamedAndTheKeyStays) {
   for (const std::string command : {"get", "del"}) {
     make_user(documented);
-    Client limited(as_limited);
-    Lease lease = taken(limited, key);
+    Lease lease = taken(client, key, limited(10s));
     make_user(all_but("+" + command));
     EXPECT_EQ(lease.release(), ReleaseOutcome::unavailable);
-    std::string capitals = command;
-    for (char& c : capitals) c = static_cast<char>(c - 'a' + 'A');
-    expect_denied(lease.last_error(), capitals);
+    expect_denied(lease.last_error(), upper_case(command));
     EXPECT_EQ(truth.get(key), lease.token().str());
     truth.del(key);
   }
@@ -234,8 +213,7 @@ TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
   for (const std::string rule : {"+eval", "+evalsha"}) {
     truth.command({"SCRIPT", "FLUSH"});
     make_user(all_but(rule));
-    Client limited(as_limited);
-    const Error error = error_of(limited.acquire(key, {.wait = forever}));
+    const Error error = error_of(client.acquire(key, {.wait = forever, .op_timeout = 10s}));
     expect_denied(error, "NOPERM");
     EXPECT_TRUE(contains(error.detail, rule)) << error.detail;
     EXPECT_FALSE(truth.exists(key));
@@ -244,16 +222,15 @@ TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
 
 TEST_F(Acl, AKeyOutsideTheUsersPatternIsDenied) {
   make_user(documented, "~app:*");
-  Client limited(as_limited);
-  expect_denied(error_of(limited.try_acquire(key)), "NOPERM");
+  expect_denied(error_of(client.try_acquire(key, limited(10s))), "NOPERM");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(Acl, AWrongPasswordAndAnUnknownUserAreDenied) {
   make_user(documented);
   for (const std::string& url : {url_as("limited", secret + "x"), url_as("nobody", secret), url_as("limited", "")}) {
-    Client wrong(url);
-    expect_denied(error_of(wrong.acquire(key, {.wait = forever})), "WRONGPASS");
+    Client wrong(url, {.call_timeout = 10s});
+    expect_denied(error_of(wrong.acquire(key, {.wait = forever, .op_timeout = 10s})), "WRONGPASS");
     EXPECT_EQ(wrong.ping().error().code, Errc::denied);
     EXPECT_FALSE(contains(wrong.ping().error().detail, secret));
   }
@@ -263,13 +240,13 @@ TEST_F(Acl, MissingPasswordIsDenied) {
   RedisServer locked({"requirepass " + secret});
   const std::string port = std::to_string(locked.port());
   Client without(locked.url());
-  const Error error = error_of(without.acquire(key, {.wait = forever}));
+  const Error error = error_of(without.acquire(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "NOAUTH")) << error.detail;
   EXPECT_TRUE(contains(error.detail, "password")) << error.detail;
   expect_for_people(error, key, "127.0.0.1:" + port);
   Client with("redis://:" + secret + "@127.0.0.1:" + port + "/3");
-  Lease lease = taken(with, key);
+  Lease lease = taken(with, key, limited(10s));
   RawClient raw(locked.url());
   raw.auth(secret);
   EXPECT_FALSE(raw.exists(key));
@@ -280,15 +257,14 @@ TEST_F(Acl, MissingPasswordIsDenied) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   Client nowhere("redis://:" + secret + "@127.0.0.1:" + port + "/99");
-  const Error no_db = error_of(nowhere.acquire(key, {.wait = forever}));
+  const Error no_db = error_of(nowhere.acquire(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(no_db.code, Errc::unsupported) << no_db.detail;
   expect_for_people(no_db, key, "127.0.0.1:" + port);
 }
 
 TEST_F(Acl, APasswordThatChangedIsAClearErrorOnceTheConnectionIsGone) {
   make_user(documented);
-  Client limited(as_limited);
-  Lease lease = taken(limited, key);
+  Lease lease = taken(client, key, limited(10s));
   truth.command({"ACL", "SETUSER", "limited", "resetpass", ">other"});
   truth.command({"CLIENT", "KILL", "USER", "limited"});
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
@@ -300,11 +276,11 @@ TEST_F(Acl, ClientSendsNoRestrictedCommands) {
   Monitor monitor(server.url());
   {
     Client named(server.url(), {.name = "worker-7"});
-    Lease lease = taken(named, key);
+    Lease lease = taken(named, key, limited(10s));
     lease.renew();
     (void)named.inspect(key);
     (void)named.ping();
-    busy_of(named.acquire(key));
+    busy_of(named.acquire(key, limited(10s)));
     lease.release();
     (void)named.break_lease(key);
   }

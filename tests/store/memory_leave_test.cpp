@@ -12,8 +12,6 @@ namespace {
 
 using namespace testing_support;
 
-constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
-
 TEST_F(MemoryQueue, LeavingWaiterPassesTurnToNext) {
   auto first = queued(), second = queued(), third = queued(), fourth = queued();
   EXPECT_EQ(second->leave({}).outcome, ReleaseOutcome::not_held);
@@ -55,7 +53,7 @@ TEST_F(MemoryQueue, LastRequestLeavesQueue) {
 }
 
 TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
-  const auto hopeless = queued({}, 1min, FencingToken{highest}), next = queued();
+  const auto hopeless = queued({}, 1min, highest_fencing_token), next = queued();
   release();
   EXPECT_TRUE(granted(*next));
   EXPECT_EQ(receive(*hopeless)->fence, FencingToken{}) << "a hint";

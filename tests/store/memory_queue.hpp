@@ -17,8 +17,6 @@ namespace redlease::testing_support {
 
 using namespace std::chrono_literals;
 
-inline const std::string key = "k";
-
 class MemoryQueue : public testing::Test {
  protected:
   // The key is another's to begin with.
@@ -62,6 +60,7 @@ class MemoryQueue : public testing::Test {
   LeaseInfo info() { return store.inspect(key, {}).value(); }
   bool free_and_nobody_waits() { return !info().held && info().waiters == 0; }
 
+  const std::string key{"k"};
   ManualClock clock;
   MemoryStore store{clock};
 };

@@ -1,14 +1,13 @@
 #include "redlease/store/memory_store.hpp"
 
 #include <gtest/gtest.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include <chrono>
 #include <limits>
 #include <stdexcept>
 #include <string>
 
+#include "process/in_child.hpp"
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "store_suite.hpp"
@@ -48,15 +47,6 @@ bool takes(LeaseStore& store, std::string_view key, std::string_view token) {
 }
 std::uint64_t fence_of(const Acquisition& acquisition) {
   return static_cast<std::uint64_t>(std::get<Granted>(acquisition).fence);
-}
-
-// The exit status of a forked child that runs this.
-int in_a_child(auto run) {
-  const pid_t child = ::fork();
-  if (child == 0) ::_exit(run());
-  int status = -1;
-  EXPECT_EQ(::waitpid(child, &status, 0), child);
-  return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 TEST(MemoryStore, ALeaseEndsExactlyWithItsTtl) {
@@ -156,7 +146,7 @@ TEST(MemoryStore, ErrorsNameTheKeyTheStoreAndWhatToDo) {
 TEST(MemoryStore, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
   MemoryStore store;
   ASSERT_TRUE(takes(store, "k", "a"));
-  EXPECT_EQ(in_a_child([&] { return !store.inspect("k", {}).value().held && takes(store, "k", "b") ? 0 : 1; }), 0);
+  expect_well_in_child([&] { require(takes(store, "k", "b"), "the parent holds it"); });
   EXPECT_EQ(store.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
 }
 
@@ -184,11 +174,10 @@ TEST(SharedMemoryStore, SharedStoreLivesWhileReferenced) {
 TEST(SharedMemoryStore, InAForkedChildOneNameIsStillOneStore) {
   const auto inherited = MemoryStore::shared("forked");
   ASSERT_TRUE(takes(*inherited, "k", "a"));
-  EXPECT_EQ(in_a_child([&] {
-              if (!takes(*inherited, "k", "b")) return 1;
-              return takes(*MemoryStore::shared("forked"), "k", "c") ? 2 : 0;
-            }),
-            0);
+  expect_well_in_child([&] {
+    require(takes(*inherited, "k", "b"), "the parent holds it");
+    require(!takes(*MemoryStore::shared("forked"), "k", "c"), "there are two stores");
+  });
 }
 
 TEST(MemoryUrl, MemoryUrlWithMoreThanANameIsRejected) {

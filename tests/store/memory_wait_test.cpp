@@ -1,22 +1,38 @@
 // Client::acquire with a wait, over a MemoryStore.
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <random>
 #include <stop_token>
 #include <thread>
 #include <vector>
 
-#include "memory_wait.hpp"
+#include "lease/promise_support.hpp"
 #include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace testing_support;
+
+class MemoryWait : public testing::Test {
+ protected:
+  static LeaseOptions long_wait(Millis wait = forever, Millis ttl = 10min) {
+    return {.ttl = ttl, .wait = wait, .op_timeout = 20s};
+  }
+  LeaseInfo info() { return client.inspect(key).value(); }
+  bool wait_for_waiters(std::size_t n) {
+    return eventually([&] { return info().waiters == n; });
+  }
+  bool free_and_nobody_waits() { return !info().held && info().waiters == 0; }
+
+  const LeaseKey key{"k"};
+  Client client{"memory:", {.call_timeout = 20s}};
+};
 
 TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
   Lease lease = taken(client, key, long_wait());
@@ -41,63 +57,51 @@ TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
 
 TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
   for (const bool broken : {false, true}) {
-    const Millis best = best_of_three(300ms, [&] {
-      Lease lease = taken(client, key, long_wait());
-      Deadline got{};
-      std::jthread waiter([&] {
-        const Lease next = lease_of(client.acquire(key, long_wait()));
-        got = LeaseClock::now();
-      });
-      EXPECT_TRUE(wait_for_waiters(1));
-      const Deadline given = LeaseClock::now();
-      broken ? (void)client.break_lease(key) : (void)lease.release();
-      waiter.join();
-      return std::chrono::ceil<Millis>(got - given);
+    Lease lease = taken(client, key, long_wait());
+    Deadline got{};
+    std::jthread waiter([&] {
+      const Lease next = lease_of(client.acquire(key, long_wait()));
+      got = LeaseClock::now();
     });
-    EXPECT_IN_TIME(best, 300ms) << broken;
+    EXPECT_TRUE(wait_for_waiters(1));
+    const Deadline given = LeaseClock::now();
+    broken ? (void)client.break_lease(key) : (void)lease.release();
+    waiter.join();
+    EXPECT_LE(got - given, 10ms) << broken;
   }
 }
 
 TEST_F(MemoryWait, WaiterDetectsExpiryPromptly) {
-  const Millis best = best_of_three(300ms, [&] {
-    const Deadline end = LeaseClock::now() + 200ms;  // read first: the machine may pause this thread
-    taken(client, key, {.ttl = 200ms}).abandon();
-    const Lease lease = lease_of(client.acquire(key, long_wait()));
-    EXPECT_GE(LeaseClock::now(), end);
-    return std::chrono::ceil<Millis>(LeaseClock::now() - end);
-  });
-  EXPECT_IN_TIME(best, 300ms);
+  const Deadline end = LeaseClock::now() + 200ms;
+  taken(client, key, {.ttl = 200ms}).abandon();
+  const Lease lease = lease_of(client.acquire(key, long_wait()));
+  EXPECT_GE(LeaseClock::now(), end);
+  EXPECT_LE(LeaseClock::now() - end, 50ms);
 }
 
 TEST_F(MemoryWait, WaiterReturnsBusyAndLeavesAtDeadline) {
   const Lease lease = taken(client, key, long_wait());
-  const Millis best = best_of_three(260ms, [&] {
-    const Stopwatch watch;
-    EXPECT_GT(busy_of(client.acquire(key, long_wait(200ms))).remaining, 5min);
-    EXPECT_GE(watch.elapsed_ms(), 170ms);
-    EXPECT_EQ(info().waiters, 0U);
-    return watch.elapsed_ms();
-  });
-  EXPECT_IN_TIME(best, 260ms);
+  const Stopwatch watch;
+  EXPECT_GT(busy_of(client.acquire(key, long_wait(200ms))).remaining, 5min);
+  EXPECT_GE(watch.elapsed_ms(), 170ms);
+  EXPECT_EQ(info().waiters, 0U);
+  EXPECT_LE(watch.elapsed_ms(), 200ms);
   EXPECT_TRUE(lease.held());
 }
 
 TEST_F(MemoryWait, StopRequestEndsTheWait) {
   const Lease lease = taken(client, key, long_wait());
-  const Millis best = best_of_three(300ms, [&] {
-    Deadline back{};
-    std::jthread waiter([&](const std::stop_token& stop) {
-      EXPECT_EQ(error_of(client.acquire(key, long_wait(), stop)).code, Errc::cancelled);
-      back = LeaseClock::now();
-    });
-    EXPECT_TRUE(wait_for_waiters(1));
-    const Deadline asked = LeaseClock::now();
-    waiter.request_stop();
-    waiter.join();
-    EXPECT_EQ(info().waiters, 0U);
-    return std::chrono::ceil<Millis>(back - asked);
+  Deadline back{};
+  std::jthread waiter([&](const std::stop_token& stop) {
+    EXPECT_EQ(error_of(client.acquire(key, long_wait(), stop)).code, Errc::cancelled);
+    back = LeaseClock::now();
   });
-  EXPECT_IN_TIME(best, 300ms);
+  EXPECT_TRUE(wait_for_waiters(1));
+  const Deadline asked = LeaseClock::now();
+  waiter.request_stop();
+  waiter.join();
+  EXPECT_EQ(info().waiters, 0U);
+  EXPECT_LE(back - asked, 10ms);
 }
 
 TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
@@ -118,7 +122,7 @@ TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
   lease.release();
 }
 
-TEST(SharedMemoryWait, ClientsOfOneNameShareTheQueue) {
+TEST_F(MemoryWait, ClientsOfOneNameShareTheQueue) {
   Client one("memory:queue"), other("memory:queue"), stranger("memory:another");
   Lease lease = taken(one, key, long_wait());
   std::vector<int> served;
@@ -141,6 +145,7 @@ class ManualClockMemoryWait : public testing::Test {
  protected:
   std::size_t waiters() { return client.inspect(key).value().waiters; }
 
+  const LeaseKey key{"k"};
   ManualClock clock;
   Client client{std::make_shared<MemoryStore>(clock), {.clock = &clock}};
 };
@@ -190,6 +195,93 @@ TEST_F(ManualClockMemoryWait, WaitTimesOutByManualClock) {
   clock.advance(1h);
   waiter.join();
   EXPECT_EQ(waiters(), 0U);
+}
+
+TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
+  std::array<int, 2> acquired{};
+  for (int i = 0; i < 200; ++i) {
+    Lease lease = taken(client, key, long_wait());
+    // Every other one ends by its deadline, whose last request is sent 20 ms before it.
+    const bool by_stop = i % 2 == 0;
+    std::jthread waiter([&](const std::stop_token& stop) {
+      const AcquireOutcome outcome = client.acquire(key, long_wait(by_stop ? forever : 22ms), stop).outcome();
+      EXPECT_NE(outcome, AcquireOutcome::unknown);
+      acquired.at(by_stop) += outcome == AcquireOutcome::acquired;
+    });
+    std::jthread releaser([&] {
+      std::this_thread::sleep_for(2ms + (i - 100) * 500ns);
+      lease.release();
+    });
+    std::this_thread::sleep_for(2ms);
+    if (by_stop) waiter.request_stop();
+    waiter.join();
+    releaser.join();
+    ASSERT_TRUE(free_and_nobody_waits()) << i;
+  }
+  for (const int count : acquired) EXPECT_TRUE(count > 0 && count < 100) << count;
+}
+
+TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
+  Lease lease = taken(client, key, long_wait());
+  std::stop_source source;
+  std::atomic<int> acquired{0}, unknown{0};
+  std::vector<std::jthread> crew;
+  for (int i = 0; i < 1'000; ++i) {
+    crew.emplace_back([&] {
+      const AcquireResult result = client.acquire(key, long_wait(), source.get_token());
+      acquired += result.outcome() == AcquireOutcome::acquired;
+      unknown += result.outcome() == AcquireOutcome::unknown;
+    });
+  }
+  ASSERT_TRUE(wait_for_waiters(1'000));
+  source.request_stop();
+  lease.release();
+  crew.clear();
+  EXPECT_EQ(acquired, 0) << "granted after the stop";
+  EXPECT_EQ(unknown, 0);
+  EXPECT_TRUE(free_and_nobody_waits());
+}
+
+TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
+  std::atomic<int> inside{0};
+  std::vector<std::pair<FencingToken, bool>> entered;  // guarded by the lease
+  std::atomic<int> acquired{0};
+  std::vector<std::jthread> crew;
+  for (unsigned i = 0; i < 200; ++i) {
+    crew.emplace_back([&, i] {
+      std::minstd_rand random(i + 1);
+      for (int turn = 0; turn < 20; ++turn) {
+        // A try, a short wait, one that is stopped on the way, and one that gets its turn.
+        const unsigned kind = random() % 4;
+        std::stop_source source;
+        std::jthread stopper;
+        if (kind == 2) {
+          stopper = std::jthread([source, pause = std::chrono::microseconds(random() % 20'000)]() mutable {
+            std::this_thread::sleep_for(pause);
+            source.request_stop();
+          });
+        }
+        AcquireResult result =
+            kind == 0 ? client.try_acquire(key, long_wait())
+                      : client.acquire(key, long_wait(kind == 1 ? Millis(random() % 60) : forever), source.get_token());
+        EXPECT_NE(result.outcome(), AcquireOutcome::unknown);
+        EXPECT_TRUE(kind != 3 || result.outcome() == AcquireOutcome::acquired);
+        const auto lease = std::move(result).lease();
+        if (!lease) continue;
+        EXPECT_EQ(++inside, 1) << "two holders at once";
+        ++acquired;
+        entered.emplace_back(*lease->fencing_token(), lease->held());
+        --inside;
+      }
+    });
+  }
+  crew.clear();
+  EXPECT_EQ(entered.size(), static_cast<std::size_t>(acquired));
+  EXPECT_GT(acquired, 200 * 20 / 8);
+  EXPECT_EQ(std::ranges::adjacent_find(entered, std::greater_equal<>(), &std::pair<FencingToken, bool>::first),
+            entered.end());
+  EXPECT_TRUE(std::ranges::all_of(entered, &std::pair<FencingToken, bool>::second));
+  EXPECT_TRUE(free_and_nobody_waits());
 }
 
 }  // namespace

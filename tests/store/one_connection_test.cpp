@@ -61,7 +61,7 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
   for (std::size_t i = 1; i < callers; i += 2) EXPECT_TRUE(std::holds_alternative<Doubtful>(results[i].get()));
   proxy.heal();
   for (std::size_t i = 0; i < callers; i += 2) expect_own_grant(i, results[i].get());
-  EXPECT_TRUE(reachable(client));
+  EXPECT_TRUE(store->ping(within(20s)).has_value());
   EXPECT_EQ(proxy.connections(), 1U);
 }
 

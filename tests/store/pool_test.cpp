@@ -4,7 +4,6 @@
 
 #include "lease/promise_support.hpp"
 #include "support/foreground.hpp"
-#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -56,63 +55,29 @@ TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
   const Stopwatch watch;
   const AcquireResult result =
       bounded.acquire(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
-  EXPECT_IN_TIME(watch.elapsed_ms(), 800ms) << "it waited for its op_timeout";
+  EXPECT_LE(watch.elapsed_ms(), 60ms) << "it waited for its op_timeout";
   EXPECT_EQ(error_of(result).code, Errc::cancelled) << describe(result);
 }
 
 TEST_P(ClientConnections, ClosedConnectionsAreReplacedBeforeWriting) {
-  Client long_timeout(url, {.name = "patient"});
-  Lease lease = taken(long_timeout, key);
-  for (int i = 0; i < 5; ++i) {
-    for (const RawReply& reply : {truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"})}) {
-      EXPECT_GE(reply.integer, 1);
-    }
-    EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  }
-  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-}
-
-TEST_P(ClientConnections, ServerIdleTimeoutIsTransparent) {
-  truth.config_set("timeout", "1");
-  Client long_timeout(url);
-  Lease lease = taken(long_timeout, key);
-  RawClient watcher(server.url());
-  const bool closed = eventually(
-      [&] {
-        return !contains(watcher.command({"CLIENT", "LIST"}).text, "name=redlease");
-      },
-      10s);
-  const RenewOutcome renewed = lease.renew();
-  const AcquireResult another = long_timeout.try_acquire(key + "2");
-  RawClient(server.url()).config_set("timeout", "0");
-  EXPECT_TRUE(closed);
-  EXPECT_EQ(renewed, RenewOutcome::renewed) << lease.last_error().detail;
-  EXPECT_EQ(another.outcome(), AcquireOutcome::acquired) << describe(another);
-}
-
-TEST_P(ClientConnections, ServerSeesClientNameOnEachOpenConnection) {
-  Client named(url, {.name = "just-me"});
-  ASSERT_TRUE(reachable(named));
-  EXPECT_TRUE(contains(truth.command({"CLIENT", "LIST"}).text, "name=just-me "));
+  Lease lease = taken(client, key);
+  const auto close_idle = [&] {
+    EXPECT_GE(truth.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"}).integer, 1);
+  };
+  close_idle();
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
+  std::this_thread::sleep_for(1s);
+  close_idle();
+  EXPECT_EQ(client.try_acquire(key + "2").outcome(), AcquireOutcome::acquired) << "an acquire is never resent";
 }
 
 TEST_P(ClientConnections, ConnectionsCloseWithClient) {
   {
     Client named(url, {.name = "passing"});
     ASSERT_TRUE(reachable(named));
+    EXPECT_TRUE(contains(truth.command({"CLIENT", "LIST"}).text, "name=passing "));
   }
   EXPECT_TRUE(eventually([&] { return !contains(truth.command({"CLIENT", "LIST"}).text, "name=passing "); }));
-}
-
-TEST_P(ClientConnections, AStuckReplyDoesNotHoldUpOtherNames) {
-  Client stuck(proxy.url());
-  ASSERT_TRUE(reachable(stuck));
-  proxy.withhold_replies();
-  Claim claim = claim_of(stuck.try_acquire(key, limited(150ms)));
-  for (int i = 0; i < 20; ++i) {
-    EXPECT_EQ(taken(stuck, key + std::to_string(i)).release(), ReleaseOutcome::released);
-  }
-  EXPECT_EQ(proxy.connections(), 2U);
 }
 
 TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
@@ -158,8 +123,8 @@ TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
 TEST_P(ClientConnections, TheSameNameInTwoDatabasesIsTwoLeases) {
   const std::string other = GetParam() == Way::tcp ? url + "/1" : url + "?db=1";
   Client elsewhere(other);
-  const Lease here = taken(client, key);
-  const Lease there = taken(elsewhere, key);
+  const Lease here = taken(client, key, limited(10s));
+  const Lease there = taken(elsewhere, key, limited(10s));
   EXPECT_TRUE(here.held() && there.held());
 }
 

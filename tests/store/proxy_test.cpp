@@ -43,6 +43,7 @@ TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
   EXPECT_LE(learning, 3U);
   for (std::size_t later = 1; later <= 3; ++later) {
     proxy.cut_all();
+    std::this_thread::sleep_for(10ms);  // a connection that has just replied is not checked
     lease_of(client.try_acquire(key, limited(10s))).release();
     EXPECT_EQ(proxy.connections(), learning + later);
   }

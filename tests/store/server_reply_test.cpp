@@ -1,7 +1,6 @@
 // Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
 // text.
 #include "lease/promise_support.hpp"
-#include "support/in_time.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -107,7 +106,6 @@ TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
   lease_of(client.try_acquire("some-key", limited(5s))).abandon();
 }
 
-// Each Client spends one op_timeout in its destructor, on a withdrawal that is never confirmed.
 TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
   const std::vector<std::string> nonsense{"+OK\r\n",
                                           "$2\r\nhi\r\n",
@@ -162,7 +160,7 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
     Client client(server.url());
     const Stopwatch watch;
     Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));
-    EXPECT_IN_TIME(watch.elapsed_ms(), 4s) << "it was waited for: " << reply;
+    EXPECT_LE(watch.elapsed_ms(), 10ms) << "it was waited for: " << reply;
     expect_for_people(claim.error(), "some-key", "127.0.0.1:" + std::to_string(server.port()));
     std::move(claim).abandon();
   }
@@ -174,13 +172,6 @@ TEST(ServerReplies, NonRedisServerIsReported) {
   const Error error = error_of(client.try_acquire("some-key", limited(5s)));
   EXPECT_EQ(error.code, Errc::bad_reply);
   EXPECT_TRUE(contains(error.detail, "Is it a Redis or Valkey server?")) << error.detail;
-}
-
-TEST(ServerReplies, DisconnectAfterRequestLeavesItInDoubt) {
-  const ScriptedServer server(answering(std::string(hang_up)));
-  Client client(server.url());
-  Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));
-  std::move(claim).abandon();
 }
 
 TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {

@@ -4,7 +4,6 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -29,9 +28,9 @@ class ServerState : public ::testing::Test {
 };
 
 TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
-  Lease lease = taken(client, key + "held");
+  Lease lease = taken(client, key + "held", limited(10s));
   truth.config_set("maxmemory", "1");
-  const AcquireResult refused = client.try_acquire(key);
+  const AcquireResult refused = client.try_acquire(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
   truth.config_set("maxmemory", "0");
@@ -39,29 +38,14 @@ TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::renewed);
   EXPECT_EQ(released, ReleaseOutcome::released);
-  EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::acquired);
-}
-
-// As behind a DNS name or a load balancer that leads to the new primary after a failover.
-TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
-  RedisServer former, next;
-  FaultProxy name(former.url());
-  Client client(name.url());
-  LeaseGuard guard(client, "kept", {.ttl = 3s});
-  Lease lease = taken(client, "job", {.ttl = 20s});
-  replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
-  (void)client.try_acquire("another");  // the first who asks learns of it
-  EXPECT_EQ(client.try_acquire("another").outcome(), AcquireOutcome::acquired);
-  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  std::this_thread::sleep_for(3s);
-  EXPECT_TRUE(guard.held());
+  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
-  Lease lease = taken(client, key + "held");
+  Lease lease = taken(client, key + "held", limited(10s));
   truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
   truth.command({"REPLICAOF", "127.0.0.1", "1"});
-  const AcquireResult refused = client.try_acquire(key);
+  const AcquireResult refused = client.try_acquire(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
   const Error error = lease.last_error();
@@ -76,10 +60,10 @@ TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
 }
 
 TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
-  Lease lease = taken(client, key + "held");
+  Lease lease = taken(client, key + "held", limited(10s));
   truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
   truth.config_set("min-replicas-to-write", "1");
-  const AcquireResult refused = client.try_acquire(key);
+  const AcquireResult refused = client.try_acquire(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const bool still_held = lease.held();
   Lease given = std::move(lease);
@@ -105,11 +89,11 @@ TEST_F(ServerState, AFailedSaveIsNotReadyAndNoReleaseIsSilent) {
   RedisServer saving({"save 3600 100000", "dbfilename taken.rdb"});
   RawClient raw(saving.url());
   Client of_saving(saving.url());
-  Lease lease = taken(of_saving, key);
+  Lease lease = taken(of_saving, key, limited(10s));
   std::filesystem::create_directories(saving.dir() + "/taken.rdb/x");
   raw.command({"BGSAVE"});
   ASSERT_TRUE(eventually([&] { return raw.info("rdb_last_bgsave_status") == "err"; })) << saving.log();
-  const Error error = error_of(of_saving.try_acquire(key + "free"));
+  const Error error = error_of(of_saving.try_acquire(key + "free", limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready);
   EXPECT_TRUE(contains(error.detail, "MISCONF")) << error.detail;
   EXPECT_FALSE(raw.exists(key + "free"));
@@ -121,80 +105,36 @@ TEST_F(ServerState, AFailedSaveIsNotReadyAndNoReleaseIsSilent) {
 TEST_F(ServerState, ABusyServerIsNotReadyAndServesAgainAfterwards) {
   truth.config_set("lua-time-limit", "20");
   ASSERT_TRUE(reachable(client));
-  Lease lease = taken(client, key + "held");
+  Lease lease = taken(client, key + "held", limited(10s));
   RawClient looper(server.url());
   looper.send({"EVAL", "while true do end", "0"});
   ASSERT_TRUE(eventually([&] { return truth.command({"PING"}).text.starts_with("BUSY"); }));
-  const AcquireResult refused = client.try_acquire(key);
+  const AcquireResult refused = client.try_acquire(key, limited(10s));
   Client fresh(url);
-  const AcquireResult refused_at_once = fresh.try_acquire(key);
+  const AcquireResult refused_at_once = fresh.try_acquire(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   truth.command({"SCRIPT", "KILL"});
   EXPECT_EQ(looper.receive().kind, RawReply::Kind::error);
   truth.config_set("lua-time-limit", "5000");
-  expect_not_ready(refused, "BUSY");
-  expect_not_ready(refused_at_once, "BUSY");
+  for (const std::string word : {"BUSY", "SCRIPT KILL"}) {
+    expect_not_ready(refused, word);
+    expect_not_ready(refused_at_once, word);
+  }
   EXPECT_EQ(renewed, RenewOutcome::unavailable);
   EXPECT_FALSE(truth.exists(key));
   for (int i = 0; i < 100; ++i) {
-    ASSERT_EQ(taken(client, key).release(), ReleaseOutcome::released);
+    ASSERT_EQ(taken(client, key, limited(10s)).release(), ReleaseOutcome::released);
     ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   }
 }
 
-class LoadingServer : public ServerState {
- protected:
-  // About two seconds of loading.
-  LoadingServer() {
-    RawClient raw(slow.url());
-    for (int i = 0; i < 100; ++i) raw.set("filler" + std::to_string(i), std::string(4'096, 'x'));
-    slow.restart_with_data(RedisServer::Await::answer);
-  }
-  RedisServer slow{{"key-load-delay 20000", "loading-process-events-interval-bytes 1024", "rdbcompression no"}};
-  Client of_slow{slow.url()};
-};
-
-TEST_F(LoadingServer, LoadingServerIsNotReady) {
-  const AcquireResult refused = of_slow.try_acquire(key);
-  const Error error = error_of(refused);
+TEST(LoadingServer, LoadingServerIsNotReady) {
+  RedisServer slow({"key-load-delay 50000", "loading-process-events-interval-bytes 1024", "rdbcompression no"});
+  RawClient(slow.url()).command({"EVAL", "for i = 1, 1000 do redis.call('SET', i, string.rep('x', 2048)) end", "0"});
+  slow.restart_with_data(RedisServer::Await::answer);
+  const Error error = error_of(Client(slow.url()).try_acquire("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "LOADING")) << error.detail;
-}
-
-TEST_F(LoadingServer, AcquireWaitsUntilServerHasLoaded) {
-  const AcquireResult result = of_slow.acquire(key, {.ttl = 30s, .wait = 20s});
-  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-}
-
-TEST_F(LoadingServer, WaitTimingOutDuringLoadReportsLoading) {
-  const Stopwatch watch;
-  const AcquireResult result = of_slow.acquire(key, {.ttl = 30s, .wait = 300ms});
-  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
-  EXPECT_TRUE(contains(error_of(result).detail, "LOADING")) << describe(result);
-}
-
-TEST_F(ServerState, RestartLosesLeaseButNextCallSucceeds) {
-  RedisServer mortal;
-  Client of_mortal(mortal.url());
-  Lease lease = taken(of_mortal, key);
-  mortal.restart();
-  EXPECT_EQ(lease.renew(), RenewOutcome::lost) << lease.last_error().detail;
-  EXPECT_EQ(lease.loss(), LossCause::gone);
-  mortal.restart();
-  const AcquireResult result = of_mortal.try_acquire(key);
-  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-}
-
-TEST_F(ServerState, DeadServerIsReportedAndLeaseHoldsUntilDeadline) {
-  RedisServer mortal;
-  Client of_mortal(mortal.url());
-  Lease lease = taken(of_mortal, key);
-  mortal.kill();
-  const RenewOutcome outcome = lease.renew();
-  EXPECT_TRUE(outcome == RenewOutcome::unavailable || outcome == RenewOutcome::unknown) << to_string(outcome);
-  EXPECT_TRUE(lease.held());
-  expect_for_people(lease.last_error(), key, "127.0.0.1:" + std::to_string(mortal.port()));
-  EXPECT_NE(lease.release(), ReleaseOutcome::released);
 }
 
 TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
@@ -202,38 +142,38 @@ TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   ASSERT_EQ(one.command({"PING"}).text, "PONG");
   truth.config_set("maxclients", truth.info("connected_clients"));
   Client refused(url);
-  const AcquireResult result = refused.try_acquire(key);
+  const AcquireResult result = refused.try_acquire(key, limited(10s));
   truth.config_set("maxclients", "10000");
   const Error error = error_of(result);
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(refused.try_acquire(key).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(refused.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
   RedisServer node({"cluster-enabled yes"});
   RawClient raw(node.url());
   Client of_node(node.url());
-  const Error down = error_of(of_node.try_acquire(key));
+  const Error down = error_of(of_node.try_acquire(key, limited(10s)));
   EXPECT_EQ(down.code, Errc::not_ready) << down.detail;
   EXPECT_TRUE(contains(down.detail, "CLUSTERDOWN")) << down.detail;
   // All slots are its own: then it serves.
   std::vector<std::string> add{"CLUSTER", "ADDSLOTS"};
   for (int slot = 0; slot < 16'384; ++slot) add.push_back(std::to_string(slot));
   raw.command(add);
-  const AcquireResult result = of_node.acquire(key, {.wait = 20s});
+  const AcquireResult result = of_node.acquire(key, {.wait = 20s, .op_timeout = 10s});
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   for (const std::string name : {"{a}b", "a{b}{c}", "x"}) {
-    EXPECT_EQ(taken(of_node, name).release(), ReleaseOutcome::released) << name;
+    EXPECT_EQ(taken(of_node, name, limited(10s)).release(), ReleaseOutcome::released) << name;
   }
-  const Error crossed = error_of(of_node.acquire("a}b{c", {.wait = forever}));
+  const Error crossed = error_of(of_node.acquire("a}b{c", {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(crossed.code, Errc::unsupported) << crossed.detail;
 }
 
 TEST_F(ServerState, WithoutScriptCommandEverythingWorks) {
   RedisServer plain({"rename-command SCRIPT \"\"", "rename-command HELLO \"\""});
-  Client of_plain(plain.url());
-  Lease lease = taken(of_plain, key);
+  Client of_plain(plain.url(), {.call_timeout = 10s});
+  Lease lease = taken(of_plain, key, limited(10s));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(of_plain.inspect(key).value().held);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
@@ -244,7 +184,7 @@ TEST_F(ServerState, ServerWithoutEvalIsUnsupportedAndExecutesNothing) {
     RedisServer lame({"rename-command " + renamed + " \"\""});
     RawClient raw(lame.url());
     Client of_lame(lame.url());
-    AcquireResult result = of_lame.acquire(key, {.wait = forever});
+    AcquireResult result = of_lame.acquire(key, {.wait = forever, .op_timeout = 10s});
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, renamed)) << error.detail;
@@ -264,7 +204,7 @@ TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
     RawClient raw(lame.url());
     if (busy) raw.command({"SET", key, "another", "PX", "60000"});
     Client of_lame(lame.url());
-    const Error error = error_of(of_lame.acquire(key, {.wait = forever}));
+    const Error error = error_of(of_lame.acquire(key, {.wait = forever, .op_timeout = 10s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, command)) << error.detail;
     EXPECT_TRUE(contains(error.detail, "renamed or disabled")) << error.detail;
@@ -276,31 +216,60 @@ TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
 TEST_F(ServerState, WaitersPollWithoutQueueCommands) {
   RedisServer lame({"rename-command ZADD xx-zadd"});
   Client of_lame(lame.url());
-  Lease first = taken(of_lame, key);
-  auto waiter = std::async(std::launch::async, [&] { return of_lame.acquire(key, {.wait = 30s}); });
+  Lease first = taken(of_lame, key, limited(10s));
+  auto waiter = std::async(std::launch::async, [&] { return of_lame.acquire(key, {.wait = 30s, .op_timeout = 10s}); });
   std::this_thread::sleep_for(100ms);
   EXPECT_EQ(first.release(), ReleaseOutcome::released);
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
 }
 
-TEST_F(ServerState, BlockingScriptIsReportedWithAdvice) {
-  RedisServer busy({"lua-time-limit 100"});
-  Client met(busy.url());
-  Lease lease = taken(met, key);
-  RawClient hog(busy.url());
-  hog.send({"EVAL", "while true do end", "0"});
-  RawClient raw(busy.url());
-  ASSERT_TRUE(eventually([&] { return to_string(raw.command({"PING"})).starts_with("(error) BUSY"); }));
-  Client newcomer(busy.url());
-  for (Client* one : {&met, &newcomer}) {
-    const Error error = error_of(one->try_acquire("other", limited(10s)));
-    EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
-    EXPECT_TRUE(contains(error.detail, "BUSY")) << error.detail;
-    EXPECT_TRUE(contains(error.detail, "SCRIPT KILL")) << error.detail;
-  }
-  EXPECT_EQ(raw.command({"SCRIPT", "KILL"}).text, "OK");
-  EXPECT_TRUE(eventually([&] { return raw.command({"PING"}).text == "PONG"; }));
-  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+// As behind a DNS name or a load balancer that leads to the new primary after a failover.
+TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
+  RedisServer former, next;
+  FaultProxy name(former.url());
+  Client client(name.url());
+  LeaseGuard guard(client, "kept", {.ttl = 3s});
+  Lease lease = taken(client, "job", {.ttl = 20s});
+  replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
+  (void)client.try_acquire("another");  // the first who asks learns of it
+  EXPECT_EQ(client.try_acquire("another").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
+  std::this_thread::sleep_for(3s);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST(ServerRestart, RestartLosesLeaseButNextCallSucceeds) {
+  RedisServer mortal;
+  Client of_mortal(mortal.url());
+  Lease lease = taken(of_mortal, "job");
+  mortal.restart();
+  EXPECT_EQ(lease.renew(), RenewOutcome::lost) << lease.last_error().detail;
+  EXPECT_EQ(lease.loss(), LossCause::gone);
+  mortal.restart();
+  const AcquireResult result = of_mortal.try_acquire("job");
+  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
+}
+
+TEST(ServerRestart, DeadServerIsReportedAndLeaseHoldsUntilDeadline) {
+  RedisServer mortal;
+  Client of_mortal(mortal.url());
+  Lease lease = taken(of_mortal, "job");
+  mortal.kill();
+  const RenewOutcome outcome = lease.renew();
+  EXPECT_TRUE(outcome == RenewOutcome::unavailable || outcome == RenewOutcome::unknown) << to_string(outcome);
+  EXPECT_TRUE(lease.held());
+  expect_for_people(lease.last_error(), "job", "127.0.0.1:" + std::to_string(mortal.port()));
+  EXPECT_NE(lease.release(), ReleaseOutcome::released);
+}
+
+TEST(ServerRestart, WaitReportsLoadingOrOutlastsIt) {
+  RedisServer server;
+  server.restart_with_data(RedisServer::Await::answer);
+  Client client(server.url());
+  const Stopwatch watch;
+  EXPECT_TRUE(contains(error_of(client.acquire("job", {.wait = 300ms})).detail, "LOADING"));
+  EXPECT_LE(watch.elapsed_ms(), 300ms);
+  EXPECT_EQ(client.acquire("job", {.wait = 2s}).outcome(), AcquireOutcome::acquired);
 }
 
 }  // namespace

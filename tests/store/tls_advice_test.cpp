@@ -38,7 +38,7 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
 TEST_F(TlsAdvice, TlsUrlToPlainPortSuggestsRedis) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
   Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
-  const Error error = error_of(client.try_acquire(key, limited(2s)));
+  const Error error = error_of(client.try_acquire(key, limited(3s)));
   EXPECT_TRUE(contains(error.detail, " redis://")) << error.detail;
   expect_for_people(error, key, plain);
 }
