@@ -61,6 +61,7 @@ TEST_F(QueueCost, RequestRunsSameCommandsBehind2And2000Waiters) {
     for (const MonitorLine& line : monitor.lines()) {
       if (line.by_script()) names.push_back(line.name());
     }
+    if (names.at(0) == "TIME") names.erase(names.begin());  // the client may have sampled the clock first
     EXPECT_LE(std::erase(names, "PUBLISH"), 1U) << "the probe, once a second";
     late.steps().leave(ample());
     return names;
