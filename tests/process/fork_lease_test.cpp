@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "async/event_loop.hpp"
 #include "in_child.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
@@ -17,6 +18,7 @@
 #include "support/children.hpp"
 #include "support/monitor.hpp"
 #include "support/raw_client.hpp"
+#include "support/sanitized.hpp"
 #include "support/shared_page.hpp"
 #include "support/sleepless.hpp"
 
@@ -113,7 +115,7 @@ TEST_F(ForkedLease, OnlyParentResolvesInheritedClaim) {
   Client doubtful(proxy.url());
   (void)acquire(doubtful, "so that the server knows the script");
   proxy.withhold_replies();
-  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(1'000)};
+  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(3'000)};
   auto claim = doubtful.try_acquire("doubtful", brisk).claim();
   ASSERT_TRUE(claim);
   ASSERT_TRUE(eventually([&] { return raw.exists("doubtful"); }));
@@ -153,7 +155,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
   const auto connections = [&] { return std::stoi(raw.info("connected_clients")); };
   const int without = connections();
   auto parents = std::make_unique<Client>(server.url());
-  ASSERT_TRUE(parents->ping().has_value());
+  ASSERT_TRUE(acquire(*parents, "any").held());
   ASSERT_EQ(connections(), without + 1);
   SharedPage page;
   Children child(1, [&](int) {
@@ -161,7 +163,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
     require(eventually([&] { return page.counter(1) == 1; }, Millis(60'000)), "nobody says that it is over");
   });
   ASSERT_TRUE(eventually([&] { return page.counter(0) == 1; }));
-  EXPECT_TRUE(parents->ping().has_value());
+  EXPECT_TRUE(acquire(*parents, "any").held());
   EXPECT_EQ(connections(), without + 1);
   parents.reset();
   EXPECT_TRUE(eventually([&] { return connections() == without; })) << "the child keeps the connection alive";
@@ -205,6 +207,23 @@ TEST_F(ForkedLease, SharedMemoryStoreIsEmptyInTheChild) {
   EXPECT_TRUE(lease.held());
   EXPECT_EQ(memory.try_acquire("parents", lasting).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+}
+
+TEST(ForkAsync, ChildLeavesTheParentsLeaseAndTakesItsOwn) {
+  if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
+  const AsyncOptions options{.ttl = lasting.ttl, .op_timeout = lasting.op_timeout};
+  const RedisServer server;
+  std::optional<Client> client(server.url());
+  testing_support::AsyncCaller parent(*client);
+  std::optional<AsyncGuard> guard = parent.hold("parent", options);
+  expect_well_in_child([&] {
+    guard.reset();
+    parent.leases.reset();
+    testing_support::AsyncCaller child(*client);
+    require(child.release(child.hold("child", options)) == ReleaseOutcome::released, "not released");
+    client.reset();
+  });
+  EXPECT_EQ(parent.release(*std::move(guard)), ReleaseOutcome::released);
 }
 
 }  // namespace
