@@ -46,22 +46,6 @@ target_precompile_headers(redlease_test_main PRIVATE
   <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
   <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
 
-# The suites of those sources that bound wall time, as a regular expression.
-function(find_timing_suites out)
-  set(suites "")
-  foreach(source IN LISTS ARGN)
-    file(READ ${source} text)
-    if(text MATCHES "EXPECT_IN_TIME")
-      string(REGEX MATCHALL "\nTEST[_FP]*\\([A-Za-z0-9]+" found "${text}")
-      list(APPEND suites ${found})
-    endif()
-  endforeach()
-  list(TRANSFORM suites REPLACE "^.*\\(" "")
-  list(REMOVE_DUPLICATES suites)
-  list(JOIN suites "|" ${out})
-  return(PROPAGATE ${out})
-endfunction()
-
 # redlease_test(name source...): one GoogleTest program.
 # redlease_test(name VIRTUAL_TIME source... [REAL_TIME pattern...]): it runs on the simulated kernel, where RedisServer is
 # simulated too (see sim/). The tests that match a pattern run in real time instead, in name_real, which links the same objects.
@@ -70,8 +54,7 @@ function(redlease_test name)
   if(NOT arg_VIRTUAL_TIME)
     add_executable(${name} ${ARGN})
     compile_as_test(${name})
-    find_timing_suites(timing ${ARGN})
-    register_tests(${name} "${timing}")
+    register_tests(${name})
     return()
   endif()
   add_library(${name}_objects OBJECT EXCLUDE_FROM_ALL ${arg_VIRTUAL_TIME})
@@ -97,22 +80,22 @@ function(link_tests name filter)
   file(CONFIGURE OUTPUT ${source} CONTENT "const char* default_test_filter() { return \"${filter}\"; }\n")
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE ${ARGN})
-  register_tests(${name} "")
+  register_tests(${name})
 endfunction()
 
-function(register_tests name timing)
+function(register_tests name)
   target_link_libraries(${name} PRIVATE redlease_test_main)
   # A sanitizer's report counts also if it comes from a forked child, whose exit status the test may not see.
   set(properties TIMEOUT 600 FAIL_REGULAR_EXPRESSION "SUMMARY: [A-Za-z]+Sanitizer" ${test_properties})
   if(test_in_one_process)  # for tests that share something which takes long to start
     add_test(NAME ${name} COMMAND ${name})
-    set_tests_properties(${name} PROPERTIES ${properties} COST 100 LABELS "$<$<BOOL:${timing}>:timing>")
+    set_tests_properties(${name} PROPERTIES ${properties} COST 100)
     return()
   endif()
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 NO_PRETTY_VALUES PROPERTIES ${properties})
   set(labels ${CMAKE_CURRENT_BINARY_DIR}/${name}_labels.cmake)
   file(WRITE ${labels} "include([[${CMAKE_CURRENT_FUNCTION_LIST_DIR}/labels.cmake]])\n"
-    "label_tests(\"\${${name}_TESTS}\" \"${timing}\" ${REDLEASE_TEST_ALL})\n")
+    "label_tests(\"\${${name}_TESTS}\" ${REDLEASE_TEST_ALL})\n")
   set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${labels})
 endfunction()
 

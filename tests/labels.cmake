@@ -8,8 +8,7 @@ string(JOIN "|" label_long
   "SurviveOneFailedAllocation$" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 
-# `timing_suites`: a regular expression for the suites that use EXPECT_IN_TIME.
-function(label_tests tests timing_suites all)
+function(label_tests tests all)
   foreach(test IN LISTS tests)
     set(labels "")
     foreach(label dashboard terminal long)
@@ -19,9 +18,6 @@ function(label_tests tests timing_suites all)
     endforeach()
     if(labels AND NOT all)
       set_tests_properties("${test}" PROPERTIES DISABLED TRUE)
-    endif()
-    if(timing_suites AND test MATCHES "(^|/)(${timing_suites})\\.")
-      list(APPEND labels timing)
     endif()
     set_tests_properties("${test}" PROPERTIES LABELS "${labels}")
   endforeach()

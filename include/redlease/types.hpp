@@ -15,9 +15,9 @@ namespace redlease::inline v0 {
 
 /// The name of a lease. Its key on the server is ClientOptions::key_prefix followed by this name.
 ///
-/// 1 to 512 bytes (together with the prefix), any bytes at all, but not ending in `lease:meta`, `lease:queue` or
-/// `lease:seen`: those are the helper keys of other leases. Anything else throws std::invalid_argument, a null `const
-/// char*` included. Calls that get a moved-from LeaseKey throw it too.
+/// 1 to 512 bytes (together with the prefix), any bytes at all, but not ending in `lease:meta`, `lease:once`,
+/// `lease:queue` or `lease:seen`: those are the helper keys of other leases. Anything else throws
+/// std::invalid_argument, a null `const char*` included. Calls that get a moved-from LeaseKey throw it too.
 class REDLEASE_EXPORT LeaseKey {
  public:
   static constexpr std::size_t max_size = 512;  ///< in bytes, ClientOptions::key_prefix included

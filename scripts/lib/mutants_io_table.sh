@@ -449,7 +449,7 @@ mutant 'a release that is answered after the deadline is a loss by time' lease/l
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
   lease_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
 mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.cpp \
-  's/const bool late_comers = .*/const bool late_comers = false;/' \
+  's/const bool may_overtake = .*/const bool may_overtake = false;/' \
   lease_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
 
 # --- Fork ---
@@ -465,11 +465,11 @@ mutant 'a child does not renew the lease of its parent' lease/lease_state.cpp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 mutant 'a child does not release the lease of its parent' lease/lease_state.cpp \
-  '/State::release(bool/,/^}/s/context.in_forked_child() || //' \
+  '/State::begin_release(bool/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
-mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (at_the_end \&\& /if (false \&\& /' \
+mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (releasing.may_defer \&\& /if (false \&\& /' \
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' wire/connection.cpp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica

@@ -3,7 +3,6 @@ if(NOT REDLEASE_TEST_ALL)
   return()
 endif()
 set_property(DIRECTORY PROPERTY LABELS package)
-add_test(NAME package.repeat_rule COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/repeat_rule.sh)
 
 function(redlease_script_test name script)
   add_test(NAME package.${name} COMMAND ${CMAKE_COMMAND} ${ARGN}
