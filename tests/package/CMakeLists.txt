@@ -45,4 +45,3 @@ add_test(NAME package.headers_compile_alone
   COMMAND ${CMAKE_COMMAND} --build ${PROJECT_BINARY_DIR}
     --target redlease_verify_interface_header_sets redlease_testing_verify_interface_header_sets)
 set_tests_properties(package.headers_compile_alone PROPERTIES RUN_SERIAL ON)
-set_tests_properties(package.umbrella_cost PROPERTIES RUN_SERIAL ON)
