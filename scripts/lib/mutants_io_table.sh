@@ -545,6 +545,23 @@ mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
   cluster_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
 
+# --- The other kinds, in the simulation ---
+script 'kinds: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' simulate single
+script 'kinds: the lowest limit binds' lib/first_conflict '/if holder.limit < limit/d' simulate single
+script 'kinds: a writer waits for readers' lib/request_turn 's/and not first_conflict(.*/and (request.limit == 1 or #holders == 0)/' \
+  simulate single
+script 'kinds: a slot has one holder' lib/commit_grants '/do taken\[/d' simulate single
+script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(nil,/' simulate single
+script 'kinds: nobody passes a waiter' lib/request_turn 's/fits = is_next and/fits =/' simulate single
+script 'kinds: a renewal extends the share' lib/extend_share "/must('SET'/d" simulate single
+script 'kinds: a waiter that gives up leaves nothing' lib/request_turn '/if leaves then/d' simulate single
+mutant 'kinds: names are sorted' lease/guard_sequence.cpp '/ranges::sort(wanted.keys)/d' simulate single
+mutant 'kinds: a leader is told of its loss' lease/leader.cpp 's/, on_loss(guard.stop_token(), end_term)//' simulate single
+mutant 'kinds: a leader stands again' lease/leader.cpp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single
+mutant 'kinds: a period has only its attempts' lease/once_rules.cpp 's/attempt < options.attempts/attempt <= options.attempts/' \
+  simulate single
+mutant "kinds: replicas acknowledge a job's start" store/redis/redis_record.cpp 's/if (config_.acks /if (false /' simulate sentinel
+
 # --- Former bugs, which random seeds of the simulation must find ---
 mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \
   simulate cluster

@@ -3,7 +3,7 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   return()
 endif()
 add_executable(chaos
-  arena.cpp campaign.cpp chaos.cpp failover_time.cpp fault.cpp independent_servers.cpp replicated_servers.cpp rules.cpp run_the_tool.cpp
+  arena.cpp campaign.cpp chaos.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp replicated_servers.cpp rules.cpp run_the_tool.cpp
   ../cluster/test_cluster.cpp ../safety/contest.cpp ../safety/diary.cpp ../safety/history.cpp
   ../sentinel/sentinel_group.cpp)
 set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names

@@ -6,10 +6,12 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <thread>
 
 #include "arena.hpp"
+#include "kinds.hpp"
 #include "safety/history.hpp"
 #include "store/redis/key_names.hpp"
 #include "support/raw_client.hpp"
@@ -282,9 +284,11 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
   for (const bool lossy : {false, true}) {
     Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, diary));
     std::vector<Fault> faults = lossy ? deployment.lossy_faults() : deployment.safe_faults();
+    std::optional<KindsContest> kinds;
     if (!lossy) {
       if (overlap) faults = pairs(deployment.background_faults(), faults);
       for (Fault& fault : round.client_faults()) faults.push_back(std::move(fault));
+      faults.push_back(kinds.emplace(deployment).client_fault());
     }
     // If the first fails, the second may fail too, as a server may still hang. Both reasons are told.
     const auto attempt = [&](auto step) {
@@ -295,6 +299,10 @@ std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Mil
       }
     };
     attempt([&] { round.run(lossy ? length / 4 : length * 3 / 4, std::move(faults)); });
+    attempt([&] {
+      if (!kinds) return;
+      for (const std::string& violation : kinds->finish()) round.broken("other kinds: " + violation);
+    });
     attempt([&] { round.judge(deployment.servers()); });
   }
   witness.shut_down();

@@ -1,4 +1,4 @@
-add_executable(simulate checker.cpp fault.cpp history.cpp main.cpp server_faults.cpp workload.cpp world.cpp)
+add_executable(simulate checker.cpp fault.cpp history.cpp kinds.cpp main.cpp server_faults.cpp workload.cpp world.cpp)
 target_link_libraries(simulate PRIVATE redlease_sim_server)
 
 foreach(topology single sentinel cluster quorum)

@@ -18,12 +18,12 @@ void Call::expect_by(Duration due, std::string_view what) const {
 void Call::record(std::string_view text) const { record_event(actor, fmt::format("{} {}", key, text)); }
 
 Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& options, FencingToken fence,
-                        std::function<Deadline()> deadline)
-    : checker_(checker), call_(call), deadline_(std::move(deadline)) {
+                        std::function<Deadline()> deadline, Place place)
+    : checker_(checker), call_(call), deadline_(std::move(deadline)), place_(place) {
   ++summary().acquisitions;
   call.record(fmt::format("acquired, fence {}", to_integer(fence)));
   if (fence <= options.fence_floor) report_violation("fence", call.key, "is not above its floor");
-  if (holds()) checker.check_grant(call, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
+  if (holds()) checker.check_grant(call, place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
   checker.keys_[call.key].holders.push_back(this);
 }
 
@@ -33,25 +33,37 @@ Checker::Holder::~Holder() {
   std::erase(checker_.keys_[call_.key].holders, this);
 }
 
-void Checker::check_grant(const Call& call, const Grant& grant) {
+void Checker::check_grant(const Call& call, const Place& place, const Grant& grant) {
+  Share total = place.share;
+  if (place.slot >= total.limit) report_violation("limit", call.key, "has a slot beyond the limit");
   Key& key = keys_[call.key];
   for (Holder* const other : key.holders) {
     const bool excused = exclusion.applies_since(std::min(call.begin, other->call_.begin));
+    if (!excused && other->holds()) {
+      total.permits += other->place_.share.permits;
+      total.limit = std::min(total.limit, other->place_.share.limit);
+    }
+    if (!place.excludes(other->place_)) continue;
     other->superseded_ = other->superseded_ || !excused;
     if (!other->holds()) continue;
     if (!excused)
       report_violation("exclusion", call.key, fmt::format("is held by {} and {}", other->call_.actor, call.actor));
     ++summary().excused_overlaps;
   }
+  if (total.permits > total.limit)
+    report_violation("limit", call.key, fmt::format("has {} of {} permits in use", total.permits, total.limit));
 
-  const Grant& last = key.highest;
+  for (const auto& [other, last] : key.highest) {
+    if (place.excludes(other)) check_succession(call, last, grant);
+  }
+  if (Grant& highest = key.highest[place]; grant.fence > highest.fence) highest = grant;
+}
+
+void Checker::check_succession(const Call& call, const Grant& last, const Grant& grant) {
   const bool intact = !exclusion.applies_since(std::min(grant.requested, last.requested));
   if (intact && grant.received - last.requested < last.min_hold * 99 / 100 - 1ms)
     report_violation("min_hold", call.key, "was granted again too early");
-  if (grant.fence > last.fence) {
-    key.highest = grant;
-    return;
-  }
+  if (grant.fence > last.fence) return;
   const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
   const bool remembered = intact && lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
   if (remembered || lag < grant.requested - last.received)

@@ -1,9 +1,11 @@
 #pragma once
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "redlease/lease_info.hpp"
 #include "redlease/options.hpp"
 #include "scenario.hpp"
 
@@ -40,6 +42,20 @@ class Waiver {
   Duration until_{Duration::min()};
 };
 
+/// What a holder has of its name.
+struct Place {
+  bool is_exclusive() const noexcept { return share.kind == Share::Kind::exclusive; }
+  bool excludes(const Place& other) const noexcept {
+    return is_exclusive() || other.is_exclusive() || (slot && slot == other.slot);
+  }
+  bool operator<(const Place& other) const noexcept {
+    return std::pair(share.kind, slot) < std::pair(other.share.kind, other.slot);
+  }
+
+  Share share{};
+  std::optional<unsigned> slot{};
+};
+
 /// Checks the promises of docs/guarantees.md against what the clients see.
 class Checker {
  public:
@@ -47,7 +63,7 @@ class Checker {
   class Holder {
    public:
     /// Other processes call `deadline`, so it must not lock or read a clock.
-    Holder(Checker&, const Call&, const LeaseOptions&, FencingToken, std::function<Deadline()> deadline);
+    Holder(Checker&, const Call&, const LeaseOptions&, FencingToken, std::function<Deadline()> deadline, Place = {});
     Holder(const Holder&) = delete;
     ~Holder();
 
@@ -58,6 +74,7 @@ class Checker {
     Checker& checker_;
     const Call& call_;
     const std::function<Deadline()> deadline_;
+    const Place place_;
     bool superseded_{false};  // another has acquired it since
   };
 
@@ -83,10 +100,11 @@ class Checker {
   };
   struct Key {
     Duration first_request{now()};
-    Grant highest{};
+    std::map<Place, Grant> highest{};
     std::vector<Holder*> holders{};
   };
-  void check_grant(const Call&, const Grant&);
+  void check_grant(const Call&, const Place&, const Grant&);
+  void check_succession(const Call&, const Grant& last, const Grant&);
 
   const Scenario& scenario_;
   Deployment& servers_;

@@ -38,7 +38,9 @@ struct Scenario {
   unsigned replicas{one_in(2) ? 1U : 2U};
   unsigned acks{is_replicated() && one_in(2) ? replicas : 0};
   bool durable{!is(Topology::quorum) || one_in(2)};
-  bool lossy{one_in(3)};  ///< it may have faults that break exclusion
+  bool lossy{one_in(3)};                   ///< it may have faults that break exclusion
+  bool all_kinds{one_in(3)};               ///< not only exclusive leases
+  unsigned attempts{one_in(2) ? 1U : 2U};  ///< of a job in a period
   bool host_names{one_in(3)};
   bool passwords{one_in(3)};
   bool drift{one_in(2)};

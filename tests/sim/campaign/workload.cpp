@@ -4,6 +4,7 @@
 #include <stop_token>
 
 #include "history.hpp"
+#include "kinds.hpp"
 #include "redlease/async.hpp"
 #include "redlease/redlease.hpp"
 #include "world.hpp"
@@ -71,10 +72,13 @@ class Worker {
 
   void run_random_calls() {
     const Duration max_idle = between(5ms, 3s);
+    if (world_.phase == World::Phase::baseline) take_fair_turns(world_, client_, process_, name_);
     await(World::Phase::faults);
     for (; world_.phase == World::Phase::faults && !process_.exiting; sleep_for(dice().up_to(max_idle)))
       one_in(12) ? administer() : contend();
-    if (await(World::Phase::recovery)) probe();
+    if (!await(World::Phase::recovery)) return;
+    probe();
+    take_fair_turns(world_, client_, process_, name_);
   }
 
   void run_convoys() {
@@ -135,6 +139,10 @@ class Worker {
     const Millis timeout = op_timeout_of(options);
     call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {}", options.ttl.count(),
                             options.wait.count(), timeout.count(), options.min_hold.value_or(0ms).count()));
+    if (world_.scenario.all_kinds && !one_in(5)) {
+      const RandomStop stop(one_in(stop_one_in_));
+      return contend_with_any_kind(world_, client_, call, options, stop.token(), hold_time(options));
+    }
     if (is_async_) return contend_on_loop(call, options);
     if (options.wait == 0ms) {
       AcquireResult result = client_.try_acquire(call.key, options);

@@ -27,6 +27,7 @@ void run_phases(World& world) {
   if (!world.scenario.durable) sleep_for(world.scenario.max_ttl + 2s);  // the quarantine
   for (Process& process : world.processes) start_process(world, process);
   sleep_for(600ms);
+  while (!world.rivals.empty()) sleep_for(100ms);
   const Duration before = run_convoy(world);
 
   record_milestone(fmt::format("faults begin; the slowest hand-over took {}", in_millis(before)));

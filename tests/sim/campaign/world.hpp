@@ -13,6 +13,12 @@ struct Convoy {
   Duration released_at{0}, slowest_hand_over{0};
 };
 
+struct JobPeriod {
+  Duration first_request{Duration::max()};  ///< of those that started it
+  unsigned starts{0};
+  bool succeeded{false}, confirmed{false};
+};
+
 struct Process : Machine {
   std::string name;
   std::jthread thread{};
@@ -40,6 +46,8 @@ struct World {
 
   enum class Phase : std::uint8_t { baseline, faults, settling, recovery } phase{Phase::baseline};
   Convoy convoy;
+  std::map<std::string, Duration> rivals;    ///< in take_fair_turns(), and since when each waits
+  std::map<std::string, JobPeriod> periods;  ///< by key and period
 
   struct Provider {
     std::string password{"secret"};

@@ -1,0 +1,88 @@
+#pragma once
+#include <condition_variable>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <utility>
+
+#include "redlease/async.hpp"
+
+namespace redlease::testing_support {
+
+/// A program's event loop. It runs only when the test says so, and throws if what the test waits for does not come.
+class EventLoop {
+ public:
+  AsyncClient::Post post() {
+    return [this](std::function<void()> function) {
+      const std::scoped_lock lock(mutex_);
+      queue_.push_back(std::move(function));
+      posted_.notify_one();
+    };
+  }
+
+  bool has_work(Millis timeout = {}) {
+    std::unique_lock lock(mutex_);
+    return posted_.wait_for(lock, timeout, [this] { return !queue_.empty(); });
+  }
+
+  /// Waits for the next function, and does not call it.
+  std::function<void()> take() {
+    if (!has_work(Millis(120'000))) throw std::runtime_error("nothing was posted");
+    const std::scoped_lock lock(mutex_);
+    std::function<void()> function = std::move(queue_.front());
+    queue_.pop_front();
+    return function;
+  }
+  void run_one() { take()(); }
+
+  /// Runs until there is a result.
+  template <class T>
+  T await(std::optional<T>& result) {
+    while (!result) run_one();
+    return *std::exchange(result, std::nullopt);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable posted_;
+  std::deque<std::function<void()>> queue_;
+};
+
+/// A handler that stores its argument.
+template <class T>
+auto into(std::optional<T>& result) {
+  return [&result](T value) {
+    if (result) throw std::logic_error("a second completion");
+    result.emplace(std::move(value));
+  };
+}
+
+/// An AsyncClient with its loop.
+struct AsyncCaller {
+  explicit AsyncCaller(Client& client) : leases(std::in_place, client, loop.post()) {}
+
+  AsyncResult acquire(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
+    std::optional<AsyncResult> result;
+    leases->acquire(key, options, stop, into(result));
+    return loop.await(result);
+  }
+  /// Throws as LeaseGuard's constructor does.
+  AsyncGuard hold(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
+    AsyncResult result = acquire(key, options, stop);
+    if (result.outcome() != AcquireOutcome::acquired) throw AcquireError(result.outcome(), result.error());
+    return *std::move(result).guard();
+  }
+  ReleaseOutcome release(AsyncGuard guard) {
+    std::optional<ReleaseOutcome> outcome;
+    leases->release(std::move(guard), into(outcome));
+    return loop.await(outcome);
+  }
+
+  EventLoop loop;
+  std::optional<AsyncClient> leases;
+};
+
+}  // namespace redlease::testing_support

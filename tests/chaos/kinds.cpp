@@ -1,0 +1,147 @@
+#include "kinds.hpp"
+
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <set>
+#include <thread>
+
+#include "redlease/leader.hpp"
+#include "redlease/once.hpp"
+#include "support/any_guard.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+enum Count : std::size_t { over_limit, same_slot, stale_fence, second_start, highest_fence, guards, terms, jobs };
+
+// A seat's hold in one atomic word. That of a stopped or killed process ends by itself.
+struct Hold {
+  std::uint32_t until;  // in ms since the program began
+  std::uint16_t limit;
+  std::uint8_t permits, slot;
+};
+constexpr std::uint8_t no_slot = 255;
+
+const Deadline program_start = LeaseClock::now();
+std::uint32_t to_millis(Deadline time) {
+  return static_cast<std::uint32_t>((std::max(time, program_start) - program_start) / Millis(1));
+}
+
+// Faults strike the cluster slots of the deployment's keys.
+LeaseKey in_slot_of(const std::string& key) { return fmt::format("{{{}}}kinds", key); }
+
+}  // namespace
+
+KindsContest::KindsContest(Deployment& deployment)
+    : config_(deployment.config(false)),
+      keys_{in_slot_of(deployment.keys()[0]), in_slot_of(deployment.keys()[1])},
+      contest_(seats, [this, &deployment](int seat) { play(deployment.url(seat), seat); }) {}
+
+void KindsContest::play(const std::string& url, int seat) {
+  for (int fd = 3; fd < 1'024; ++fd) ::close(fd);  // or the parent's connections would outlive its close()
+  Client client(url, {.quarantine = config_.quarantine, .acks = config_.acks});
+  Dice dice(static_cast<unsigned>(::getpid()));
+  while (board_.count(Board::over) == 0) {
+    try {
+      take_turn(client, dice, seat, url.starts_with("quorum:"));
+    } catch (const AcquireError&) {
+      board_.add(Board::unavailable);
+    }
+    std::this_thread::sleep_for(dice.up_to(Millis(20)));
+  }
+}
+
+void KindsContest::take_turn(Client& client, Dice& dice, int seat, bool is_quorum) {
+  // Without a limit, so that a deadlock lasts.
+  const LeaseOptions options{.ttl = config_.ttl, .wait = forever, .op_timeout = config_.op_timeout};
+  const std::int64_t known_fence = counts_.counter(highest_fence);
+  const auto hold = [&](Count kind, FencingToken token, const std::function<Deadline()>& deadline, Share share = {},
+                        std::optional<unsigned> slot = {}) {
+    const auto fence = static_cast<std::int64_t>(to_integer(token));
+    if (fence <= known_fence) ++counts_.counter(stale_fence);
+    counts_.raise(highest_fence, fence);
+    auto& own = holders_.counter(static_cast<std::size_t>(seat));
+    const Deadline end = deadline_in(dice.up_to(dice.one_in(40) ? config_.ttl : Millis(15)));
+    do {
+      own = std::bit_cast<std::int64_t>(Hold{to_millis(deadline()), static_cast<std::uint16_t>(share.limit),
+                                             static_cast<std::uint8_t>(share.permits),
+                                             static_cast<std::uint8_t>(slot.value_or(no_slot))});
+      check_holders();
+      std::this_thread::sleep_for(Millis(5));
+    } while (LeaseClock::now() < end);
+    own = 0;
+    ++counts_.counter(kind);
+    board_.add_done(seat);
+  };
+
+  if (dice.one_in(8)) {
+    const Deadline earliest_end = deadline_in(config_.ttl / 2);  // a leader is not told its deadline
+    run_as_leader(client, keys_[0], options, {},
+                  [&](const std::stop_token&, FencingToken term) { hold(terms, term, [&] { return earliest_end; }); });
+  } else if (!is_quorum && dice.one_in(4)) {
+    (void)run_once(client, keys_[0], {.period = Millis(100)}, options,
+                   [&](const LeaseGuard& guard, const RunRecord& run) {
+                     const std::size_t hash = std::hash<std::string>{}(run.period);
+                     const auto id = static_cast<std::int64_t>(hash);
+                     if (periods_.counter(hash % SharedPage::counters).exchange(id) == id)
+                       ++counts_.counter(second_start);
+                     hold(jobs, guard.fencing_token(), [&] { return guard.deadline(); });
+                     return dice.one_in(2) ? 0 : 1;
+                   });
+  } else {
+    const auto request = testing_support::random_request(dice, keys_[0], keys_[1], !is_quorum);
+    request.run(client, options, {}, [&](const testing_support::GuardView& guard) {
+      hold(guards, guard.fences[request.keys[0] == keys_[0] ? 0 : 1], guard.deadline, request.share, guard.slot);
+    });
+  }
+}
+
+// Holds that are the same in two passes existed together between them.
+void KindsContest::check_holders() {
+  std::array<std::int64_t, seats> first{};
+  for (std::size_t seat = 0; seat < first.size(); ++seat) first[seat] = holders_.counter(seat);
+  unsigned permits = 0, limit = Share::max_limit;
+  std::set<unsigned> slots;
+  for (std::size_t seat = 0; seat < first.size(); ++seat) {
+    const auto hold = std::bit_cast<Hold>(first[seat]);
+    if (holders_.counter(seat) != first[seat] || hold.until <= to_millis(LeaseClock::now())) continue;
+    permits += hold.permits;
+    limit = std::min<unsigned>(limit, hold.limit);
+    if (hold.slot != no_slot && !slots.insert(hold.slot).second) ++counts_.counter(same_slot);
+  }
+  if (permits > limit) ++counts_.counter(over_limit);
+}
+
+Fault KindsContest::client_fault() {
+  const auto strike = [this](Dice& dice) {
+    const auto seat = static_cast<int>(dice.one_of(seats));
+    contest_.stop(seat);
+    std::this_thread::sleep_for(dice.up_to(2 * config_.ttl));
+    dice.one_in(2) ? contest_.cont(seat) : (void)contest_.kill(seat, board_);
+  };
+  return {"SIGSTOP or kill -9 of a client of the other kinds", strike, true};
+}
+
+std::vector<std::string> KindsContest::finish() {
+  std::vector<std::string> found;
+  for (int seat = 0; seat < seats && found.empty(); ++seat) {
+    const std::int64_t before = board_.done(seat);
+    if (!eventually([&] { return board_.done(seat) > before + 1; }, Millis(60'000)))
+      found.push_back(fmt::format("the client in seat {} starves or is deadlocked", seat));
+  }
+  if (const std::string ends = found.empty() ? contest_.finish(board_) : ""; !ends.empty()) found.push_back(ends);
+  const auto count = [&](Count which) { return counts_.counter(which).load(); };
+  if (count(over_limit) > 0) found.emplace_back("more permits than the limit, or a holder beside an exclusive one");
+  if (count(same_slot) > 0) found.emplace_back("two holders had one slot");
+  if (count(stale_fence) > 0) found.emplace_back("a fence was not higher than one before");
+  if (count(second_start) > 0) found.emplace_back("a job started twice in a period");
+  fmt::print("other kinds: {} guards, {} terms of leaders, {} periodic runs, {} failed acquires\n", count(guards),
+             count(terms), count(jobs), board_.count(Board::unavailable));
+  return found;
+}
+
+}  // namespace redlease::inline v0
