@@ -554,7 +554,8 @@ script 'kinds: a slot has one holder' lib/commit_grants '/do taken\[/d' simulate
 script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(nil,/' simulate single
 script 'kinds: nobody passes a waiter' lib/request_turn 's/fits = is_next and/fits =/' simulate single
 script 'kinds: a renewal extends the share' lib/extend_share "/must('SET'/d" simulate single
-script 'kinds: a waiter that gives up leaves nothing' lib/request_turn '/if leaves then/d' simulate single
+script 'kinds: a released share is removed' lib/shrink_key '/write_holders(lease/d' simulate single
+script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
 mutant 'kinds: names are sorted' lease/guard_sequence.cpp '/ranges::sort(wanted.keys)/d' simulate single
 mutant 'kinds: a leader is told of its loss' lease/leader.cpp 's/, on_loss(guard.stop_token(), end_term)//' simulate single
 mutant 'kinds: a leader stands again' lease/leader.cpp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single

@@ -101,11 +101,15 @@ struct Turn {
 void contend_with_any_kind(World& world, Client& client, const Call& call, LeaseOptions options,
                            const std::stop_token& stop, Duration hold_time) {
   options.min_hold.reset();
-  const Turn turn{world, client, call, options, stop, hold_time};
+  Turn turn{world, client, call, options, stop, hold_time};
   const bool is_job = call.key.starts_with("job:");
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) return turn.run_job();
 
   const bool leads = options.wait > 0ms && one_in(5);
+  if (leads && is_job && one_in(4)) {  // its lease ends during its work
+    options = {.ttl = std::chrono::ceil<Millis>(6 * world.scenario.min_timeout), .wait = options.wait, .renew = false};
+    turn.hold_time = 2 * options.ttl;
+  }
   // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
   const auto on_return = [&] { call.expect_within(options.wait + 4 * op_timeout_of(options), "a guard's acquire"); };
   const std::string other = is_job ? world.shared_key() : call.key;
