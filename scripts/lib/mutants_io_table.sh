@@ -561,7 +561,7 @@ mutant 'kinds: a leader is told of its loss' lease/leader.cpp 's/, on_loss(guard
 mutant 'kinds: a leader stands again' lease/leader.cpp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single
 mutant 'kinds: a period has only its attempts' lease/once_rules.cpp 's/attempt < options.attempts/attempt <= options.attempts/' \
   simulate single
-mutant "kinds: replicas acknowledge a job's start" store/redis/redis_record.cpp 's/if (config_.acks /if (false /' simulate sentinel
+mutant 'kinds: a success ends the period' lease/once_rules.cpp '/return OnceOutcome::succeeded_earlier/d' simulate single
 
 # --- Former bugs, which random seeds of the simulation must find ---
 mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \
