@@ -71,7 +71,12 @@ class GuardSet {
   }
   /// Stops when any name is lost, or stop_before ahead of that.
   std::stop_token stop_token() const noexcept {
-    return guards_.empty() ? std::stop_token() : guards_.front().stop_token();
+    // All have the same token. But once the Client is gone, only the guard that is asked notices its deadline.
+    const Deadline earliest = deadline();
+    for (const Guard& guard : guards_) {
+      if (guard.deadline() == earliest || &guard == &guards_.back()) return guard.stop_token();
+    }
+    return {};
   }
   /// The earliest deadline. Deadline::min() if it never owned anything.
   Deadline deadline() const noexcept {
@@ -89,7 +94,7 @@ class GuardSet {
     return std::nullopt;
   }
 
-  /// As LeaseGuard::release, for each name. Returns not_held if any was not held, and released only if all were.
+  /// As LeaseGuard::release, name by name. Returns not_held if any was not held, and released only if all were.
   ReleaseOutcome release() noexcept requires detail::BlockingGuard<Guard> {
     ReleaseOutcome outcome = owns() ? ReleaseOutcome::released : ReleaseOutcome::not_held;
     for (Guard& guard : guards_) outcome = detail::worse(outcome, guard.release());

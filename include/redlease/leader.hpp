@@ -25,7 +25,7 @@ REDLEASE_EXPORT void run_as_leader(Client&, const LeaseKey&, LeaseOptions, const
 struct Leader {
   std::string label;    ///< its LeaseOptions::label
   std::string holder;   ///< "host:pid"; empty if it does not use this library
-  FencingToken term{};  ///< higher than that of each earlier leader
+  FencingToken term{};  ///< higher than that of each earlier leader; 0 if it does not use this library
   /// Compares all members.
   friend bool operator==(const Leader&, const Leader&) = default;
 };
@@ -35,8 +35,10 @@ REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(Client&, const Leas
 
 /// Calls `on_change` on this thread with the leader or none: first at the start, then after each change, until `stop`.
 ///
-/// It sends one request per `interval`, so it may skip a shorter term. During an outage it reports none once the last
-/// known leader's lease would have ended. Throws std::system_error if asking again cannot help, std::invalid_argument
+/// It sends one request per `interval`, so it may skip a shorter term. During an outage it reports none when a request
+/// fails after the last known leader's lease would have ended.
+///
+/// Throws std::system_error if asking again cannot help, std::invalid_argument
 /// unless the interval is 1 ms to 24 h, and what `on_change` throws.
 REDLEASE_EXPORT void watch_leader(Client&, const LeaseKey&, const std::stop_token& stop,
                                   const std::function<void(const std::optional<Leader>&)>& on_change,

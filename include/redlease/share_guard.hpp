@@ -1,6 +1,7 @@
 #pragma once
 // Leases with several holders: semaphores and readers.
 #include <cstdint>
+#include <iosfwd>
 #include <mutex>
 #include <optional>
 
@@ -13,6 +14,13 @@ namespace redlease::inline v0 {
 enum class SharedFence : std::uint64_t {};
 /// The number itself.
 constexpr std::uint64_t to_integer(SharedFence fence) noexcept { return static_cast<std::uint64_t>(fence); }
+/// Prints the number.
+template <class Char, class Traits>
+std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out, SharedFence fence) {
+  return out << to_integer(fence);
+}
+/// The same for fmt.
+constexpr std::uint64_t format_as(SharedFence fence) noexcept { return to_integer(fence); }
 
 /// What a semaphore's holder asks for. Nothing is initialised on the server. While holders have different limits, the
 /// lowest one binds, so the limit can change in a rolling deployment.

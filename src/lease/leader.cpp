@@ -42,7 +42,8 @@ bool lead(LeaseGuard& guard, const std::stop_token& stop,
 
 std::optional<Leader> leader_in(const LeaseInfo& info) {
   if (!info.held || info.given_back) return std::nullopt;
-  return Leader{info.label, info.holder, info.fence};
+  // Beside a foreign holder, the name's fence is that of a former leader.
+  return Leader{info.label, info.holder, info.holders.empty() ? info.fence : info.holders.front().fence};
 }
 
 }  // namespace

@@ -101,8 +101,10 @@ Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
 }
 
 Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits) {
-  for (auto found = releases_.find(key); found != releases_.end() && !loop_.expired(limits);
-       found = releases_.find(key)) {
+  const Releases::key_type first{key, 0}, last{key, last_release_};
+  for (;;) {
+    const auto found = releases_.lower_bound(first);
+    if (found == releases_.end() || found->first > last || loop_.expired(limits)) co_return;
     Follower released(loop_);
     found->second.push_back(released);
     co_await released.wait(limits);
@@ -110,7 +112,7 @@ Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits)
 }
 
 Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key)
-    : all_(dispatcher.releases_), own_(all_.emplace(std::piecewise_construct, std::tuple(key), std::tuple())) {}
+    : all_(dispatcher.releases_), own_(all_.try_emplace({key, ++dispatcher.last_release_}).first) {}
 
 Dispatcher::Release::~Release() {
   while (Follower* const follower = own_->second.pop_front()) follower->set();

@@ -1,9 +1,11 @@
 #pragma once
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <stop_token>
 #include <string_view>
 #include <thread>
+#include <utility>
 
 #include "../base/intrusive_list.hpp"
 #include "../base/mutex.hpp"
@@ -37,7 +39,7 @@ class Dispatcher {
 
   // Registers a release while it is in flight. A resend could otherwise put it behind the next acquire of its key.
   class Release;
-  // Waits until no release of this key is in flight.
+  // Waits for the releases of this key that are in flight now. Not for later ones: with shares there may be no gap.
   Task<void> await_release(std::string_view key, const Limits&);
   // How long a request may have to queue if all operations send one at the same time.
   const LeaseClock::duration& queueing_delay() const noexcept { return queueing_delay_; }
@@ -46,7 +48,7 @@ class Dispatcher {
   struct Follower : Signal, ListHook<> {
     using Signal::Signal;
   };
-  using Releases = std::multimap<std::string_view, IntrusiveList<Follower>>;
+  using Releases = std::map<std::pair<std::string_view, std::uint64_t>, IntrusiveList<Follower>>;  // by key and number
 
   void run_thread() noexcept;
   Task<Unit> serve();
@@ -56,6 +58,7 @@ class Dispatcher {
   Loop& loop_;
   std::stop_source closed_;
   Releases releases_;
+  std::uint64_t last_release_{0};
   LeaseClock::duration queueing_delay_{};
 
   Mutex mutex_;
