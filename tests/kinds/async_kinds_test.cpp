@@ -1,0 +1,82 @@
+// The asynchronous forms of the guards. Their use in coroutines is tested in async/, with g++'s AddressSanitizer.
+#include <vector>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using testing_support::into;
+
+template <class Guard>
+concept CanBlock = std::constructible_from<Guard, Client&, LeaseKey> || requires(Guard guard) {
+  guard.release();
+};
+static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<AsyncSharedGuard>);
+
+struct AsyncKinds : EachStore {
+  template <class Guard>
+  BasicAsyncResult<Guard> acquire(const AsyncTarget<Guard>& target, const AsyncOptions& options = {}) {
+    std::optional<BasicAsyncResult<Guard>> result;
+    leases.acquire(target, options, into(result));
+    return loop.await(result);
+  }
+
+  testing_support::EventLoop loop;
+  AsyncClient leases{client, loop.post()};
+};
+INSTANTIATE_TEST_SUITE_P(, AsyncKinds, stores_with_queue, store_name);
+
+TEST_P(AsyncKinds, DroppedPermitIsFreeForTheNextAcquire) {
+  const auto gpu = semaphore("gpu", {.limit = 2});
+  auto first = acquire(gpu).guard(), second = acquire(gpu).guard();
+  const auto busy = acquire(gpu);
+  EXPECT_EQ(busy.error().code, Errc::busy);
+  EXPECT_EQ(busy.busy()->shares, 2U);
+  second.reset();
+  EXPECT_EQ(acquire(gpu).guard().value().slot()->index, 1U);
+  EXPECT_THROW((void)acquire(semaphore("gpu", {})), std::invalid_argument);
+}
+
+TEST_P(AsyncKinds, ReaderDoesNotWaitForLaterReleases) {
+  std::vector<AsyncSharedGuard> readers;
+  while (readers.size() < 30) readers.push_back(acquire(shared_lease("catalog")).guard().value());
+  for (sim::Node& node : servers.nodes()) node.host().latency = 10ms;
+  const auto releases = start([&] {
+    for (; !readers.empty(); sleep_for(10ms)) readers.pop_back();
+  });
+  const auto begin = sim::now();
+  EXPECT_TRUE(acquire(shared_lease("catalog")).guard());
+  EXPECT_LT(sim::now() - begin, 100ms);
+}
+
+TEST_P(AsyncKinds, OneReleaseReportsAllNames) {
+  auto guard = acquire(multi_lease("c", "b", "a")).guard();
+  break_lease("b");
+  std::optional<ReleaseOutcome> outcome;
+  leases.release(std::move(guard).value(), into(outcome));
+  EXPECT_EQ(loop.await(outcome), ReleaseOutcome::not_held);
+  EXPECT_FALSE(info("a").held || info("c").held || loop.has_work());
+}
+
+TEST_P(AsyncKinds, NamesThatTheProgramNeverGetsAreFreedDespiteMinHold) {
+  const LeaseGuard holder{other, "c"};
+  const AsyncOptions options{.ttl = 3s, .wait = forever, .min_hold = 1h};
+  std::optional<BasicAsyncResult<AsyncMultiGuard>> result;
+  for (const Errc end : {Errc::cancelled, Errc::lost}) {
+    std::stop_source stop;
+    leases.acquire(multi_lease("a", "b", "c"), options, stop.get_token(), into(result));
+    sleep_for(1s);
+    if (end == Errc::cancelled) stop.request_stop();
+    if (end == Errc::lost) break_lease("b");
+    EXPECT_EQ(loop.await(result).error().code, end);
+    EXPECT_FALSE(info("a").held || info("b").held);
+  }
+  leases.acquire(multi_lease("a", "b"), options, into(result));
+  loop.take();
+  EXPECT_FALSE(info("a").held || info("b").held);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

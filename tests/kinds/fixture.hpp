@@ -1,0 +1,80 @@
+#pragma once
+// Each kind of store, in virtual time.
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <functional>
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <thread>
+
+#include "redlease/redlease.hpp"
+#include "sim/server/deployment.hpp"
+
+namespace redlease::kinds_test {
+
+using namespace std::chrono_literals;
+using std::this_thread::sleep_for;
+
+struct Store {
+  explicit Store(const std::string& kind)
+      : servers({.topology = topology_of(kind), .subnet = fmt::format("10.7.{}.", ++instances)}),
+        url(kind == "memory" ? "memory:kinds"
+                             : fmt::format("{}{}", kind == "quorum" ? "quorum:" : "", fmt::join(servers.urls(), ","))) {
+  }
+
+  static sim::Topology topology_of(const std::string& kind) {
+    if (kind == "sentinel") return sim::Topology::sentinel;
+    if (kind == "cluster") return sim::Topology::cluster;
+    return kind == "quorum" ? sim::Topology::quorum : sim::Topology::single;
+  }
+
+  LeaseInfo info(const LeaseKey& key) {
+    sleep_for(10ms);  // for what is sent in the background
+    return other.inspect(key).value();
+  }
+  void break_lease(const LeaseKey& key) { EXPECT_TRUE(other.break_lease(key).value()); }
+  /// Returns once the thread has had time to join a queue.
+  static std::jthread start(std::function<void()> function) {
+    std::jthread thread(std::move(function));
+    sleep_for(50ms);
+    return thread;
+  }
+
+  static inline int instances = 0;
+  sim::Deployment servers;
+  const std::string url;
+  const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
+  Client client{url, {.quarantine = 0ms, .observer = metrics}};
+  Client other{url, {.quarantine = 0ms}};
+};
+
+struct EachStore : ::testing::TestWithParam<std::string>, Store {
+  EachStore() : Store(GetParam()) {}
+};
+struct OneServer : ::testing::Test, Store {
+  OneServer() : Store("server") {}
+};
+
+inline const auto stores_with_queue = ::testing::Values("memory", "server", "sentinel", "cluster");
+inline const auto all_stores = ::testing::Values("memory", "server", "sentinel", "cluster", "quorum");
+inline std::string store_name(const ::testing::TestParamInfo<std::string>& store) { return store.param; }
+
+template <class Exception = AcquireError>
+Exception thrown_by(const std::function<void()>& function) {
+  try {
+    function();
+  } catch (const Exception& exception) {
+    return exception;
+  }
+  throw std::runtime_error("nothing was thrown");
+}
+
+inline ::testing::AssertionResult says(const std::exception& exception, const char* text) {
+  return ::testing::IsSubstring("text", "what()", text, exception.what());
+}
+
+}  // namespace redlease::kinds_test

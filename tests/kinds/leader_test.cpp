@@ -1,0 +1,105 @@
+// run_as_leader, and what followers see.
+#include <stop_token>
+#include <utility>
+
+#include "kinds/fixture.hpp"
+#include "support/raw_client.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+struct Replicas {
+  std::jthread candidate(Client& client, const std::string& label) {
+    const auto work = [this, label](const std::stop_token& stop, FencingToken term) {
+      EXPECT_GT(term, std::exchange(last_term, term));
+      history += "+" + label;
+      while (!stop.stop_requested()) sleep_for(10ms);
+      sleep_for(100ms);
+      history += "-" + label;
+    };
+    return settle(std::jthread([&client, label, work](const std::stop_token& stop) {
+      run_as_leader(client, "leader", {.ttl = 3s, .label = label}, stop, work);
+    }));
+  }
+  std::jthread follower(Client& client) {
+    return settle(std::jthread([this, &client](const std::stop_token& stop) {
+      watch_leader(client, "leader", stop, [this](const auto& leader) { seen += leader ? leader->label : "?"; });
+    }));
+  }
+  static std::jthread settle(std::jthread thread) {
+    sleep_for(510ms);
+    return thread;
+  }
+
+  std::string history, seen;
+  FencingToken last_term{};
+};
+
+struct Election : EachStore, Replicas {};
+INSTANTIATE_TEST_SUITE_P(, Election, all_stores, store_name);
+
+TEST_P(Election, NextLeadsAsSoonAsTheWorkHasEnded) {
+  const auto watcher = follower(other);
+  auto a = candidate(client, "a"), b = candidate(other, "b"), c = candidate(client, "c");
+  c = {};
+  a = {};
+  sleep_for(50ms);
+  EXPECT_EQ(history, "+a-a+b");
+  EXPECT_EQ(current_leader(client, "leader").value().value().term, last_term);
+  sleep_for(1s);
+  b = {};
+  sleep_for(1s);
+  EXPECT_EQ(seen, "?ab?");
+}
+
+TEST_P(Election, LeaderStandsAgainAfterALoss) {
+  const auto a = candidate(client, "a");
+  break_lease("leader");
+  sleep_for(4s);
+  EXPECT_EQ(history, "+a-a+a");
+}
+
+struct ElectionAtServer : OneServer, Replicas {};
+
+TEST_F(ElectionAtServer, OutageEndsTheTermButNotTheCandidacy) {
+  const auto a = candidate(client, "a"), watcher = follower(other);
+  servers.primary().kill();
+  sleep_for(1s);
+  EXPECT_EQ(history, "+a");
+  EXPECT_EQ(seen, "a");
+  sleep_for(9s);
+  EXPECT_EQ(history, "+a-a");
+  EXPECT_EQ(seen, "a?");
+  servers.primary().restart(sim::Node::Data::lost, 1s);
+  sleep_for(5s);
+  EXPECT_EQ(history, "+a-a+a");
+  EXPECT_EQ(seen, "a?a");
+}
+
+TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
+  int terms = 0;
+  const auto begin = sim::now();
+  run_as_leader(client, "leader", {}, {}, [&](auto&&...) {
+    if (++terms == 1) throw LeaseLost({Errc::lost, "the resource refused the fence"});
+    if (terms == 2) break_lease("leader");
+  });
+  EXPECT_EQ(terms, 3);
+  EXPECT_GE(sim::now() - begin, 200ms);
+  const auto fail = [](auto&&...) { throw std::range_error("work"); };
+  EXPECT_THROW(run_as_leader(client, "leader", {}, {}, fail), std::range_error);
+  EXPECT_FALSE(current_leader(client, "leader").value());
+
+  RawClient(url).set("leader", "another library's token");
+  EXPECT_EQ(current_leader(client, "leader").value(), Leader{});
+  EXPECT_THROW(run_as_leader(client, "leader", {.wait = 1s}, {}, fail), AcquireError);
+}
+
+TEST_F(ElectionAtServer, WrongPasswordIsThrown) {
+  Client denied(servers.urls("nobody:wrong@").front());
+  const auto never = [](auto&&...) { ADD_FAILURE(); };
+  EXPECT_EQ(thrown_by([&] { run_as_leader(denied, "leader", {}, {}, never); }).code(), Errc::denied);
+  EXPECT_THROW(watch_leader(denied, "leader", {}, never), std::system_error);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

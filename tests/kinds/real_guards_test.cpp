@@ -1,0 +1,60 @@
+// The guards with a real cluster, and with real threads for ThreadSanitizer.
+#include <gtest/gtest.h>
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <thread>
+#include <vector>
+
+#include "cluster/test_cluster.hpp"
+#include "redlease/redlease.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+const LeaseOptions patient{.ttl = 5min, .wait = 2min, .op_timeout = 30s};
+
+TEST(RealGuards, NamesAtThreeNodesAndSharesSurviveSlotMigration) {
+  TestCluster cluster;
+  Client client(cluster.url());
+  const std::vector<LeaseKey> keys{cluster.key_at(0), cluster.key_at(1), cluster.key_at(2)};
+  MultiLeaseGuard all{client, keys, patient};
+  cluster.move(keys[0].str(), 1);
+  EXPECT_EQ(all.release(), ReleaseOutcome::released);
+
+  SharedLeaseGuard reader{client, keys[2], patient};
+  cluster.move(keys[2].str(), 0);
+  EXPECT_FALSE(MultiLeaseGuard(client, keys, std::try_to_lock, patient));
+  EXPECT_EQ(reader.release(), ReleaseOutcome::released);
+}
+
+TEST(RealGuards, LossesRaceWithWaitsAndReleases) {
+  Client client("memory:");
+  std::array<int, 2> turns{};  // only the slots protect them
+  const auto take_turns = [&] {
+    for (int turn = 0; turn < 50; ++turn) {
+      std::atomic<int> losses{0};
+      try {
+        const LeaseOptions brief{.wait = 2min, .max_hold = 1ms, .on_lost = [&](LossCause) { ++losses; }};
+        const MultiLeaseGuard guard{client, {std::to_string(turn % 3), "last"}, brief};
+        while (turn % 2 == 0 && !guard.stop_token().stop_requested()) std::this_thread::sleep_for(100us);
+      } catch (const AcquireError& error) {
+        EXPECT_EQ(error.code(), Errc::lost) << error.what();
+      }
+      EXPECT_LE(losses, 1);
+      const SemaphoreGuard permit{client, "gpu", {.limit = 2}, patient};
+      ++turns.at(permit.slot()->index);
+    }
+  };
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& thread : threads) thread = std::jthread(take_turns);
+  threads.clear();
+  EXPECT_EQ(turns[0] + turns[1], 200);
+  EXPECT_FALSE(client.inspect("last").value().held);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

@@ -1,0 +1,152 @@
+// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in store/share_rules_test.cpp.
+#include <sstream>
+#include <tuple>
+#include <type_traits>
+
+#include "kinds/fixture.hpp"
+#include "sim/kernel/network.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+template <class Guard>
+concept FencesWrites = requires(Client& client, const Guard& guard) {
+  fenced_set(client, "", "", guard.fencing_token());
+};
+static_assert(FencesWrites<LeaseGuard> && !FencesWrites<SharedLeaseGuard> && !FencesWrites<SemaphoreGuard>);
+static_assert(!std::is_constructible_v<FencingToken, SharedFence> &&
+              !std::is_convertible_v<SharedFence, std::uint64_t>);
+
+using Shares = EachStore;
+INSTANTIATE_TEST_SUITE_P(, Shares, stores_with_queue, store_name);
+
+TEST_P(Shares, WaiterGetsTheFreedSlotWithAHigherFence) {
+  const SemaphoreGuard first{client, "gpu", {.limit = 2}, {.ttl = 1s}};
+  SemaphoreGuard second{client, "gpu", {.limit = 2}, {.ttl = 1s}};
+  EXPECT_EQ(first.slot()->index, 0U);
+  EXPECT_FALSE(SemaphoreGuard(client, "gpu", {.limit = 2}, std::try_to_lock, {.wait = forever}));
+  const AcquireError busy = thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); });
+  EXPECT_EQ(busy.outcome(), AcquireOutcome::busy);
+  EXPECT_TRUE(says(busy, "2 permits are in use, and 1 more would exceed that holder's lower limit of 2"));
+
+  std::optional<SemaphoreGuard> third;
+  const auto waiter = start([&] { third = SemaphoreGuard(other, "gpu", {.limit = 2}, {.wait = 1min}); });
+  sleep_for(3s);
+  EXPECT_FALSE(third);
+  EXPECT_EQ(second.release(), ReleaseOutcome::released);
+  sleep_for(10ms);
+  ASSERT_TRUE(third);
+  EXPECT_EQ(third->slot()->index, 1U);
+  EXPECT_GT(third->slot()->fence, second.slot()->fence);
+  EXPECT_TRUE(first.held());
+  const MetricsSnapshot counted = metrics->snapshot();
+  EXPECT_EQ(std::tuple(counted.acquired, counted.busy, counted.released, counted.held, counted.waiting),
+            std::tuple(2U, 2U, 1U, 1U, 0U));
+}
+
+TEST_P(Shares, NobodyPassesAHeavyWaiterUntilItIsCancelled) {
+  const SemaphoreGuard holder{client, "gpu", {.limit = 3, .permits = 2}};
+  EXPECT_FALSE(holder.slot());
+  std::stop_source stop;
+  auto heavy = start([&] {
+    const auto wait = [&] { (void)SemaphoreGuard(other, "gpu", {3, 2}, {.wait = 1min}, stop.get_token()); };
+    EXPECT_EQ(thrown_by(wait).code(), Errc::cancelled);
+  });
+  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); }), "earlier waiter"));
+  stop.request_stop();
+  heavy.join();
+  EXPECT_TRUE(SemaphoreGuard(client, "gpu", {.limit = 3}, std::try_to_lock));
+}
+
+TEST_P(Shares, ReadersWaitBehindAWriterAndEnterTogether) {
+  std::string history;
+  FencingToken written{};
+  SharedLeaseGuard first{client, "catalog"};
+  const auto writer = start([&] {
+    const LeaseGuard guard{other, "catalog", {.wait = 1min}};
+    written = guard.fencing_token();
+    history += '[';
+    sleep_for(10ms);
+    history += ']';
+  });
+  const auto read = [&] {
+    const SharedLeaseGuard guard{client, "catalog", {.wait = 1min}};
+    EXPECT_GT(to_integer(guard.fencing_token()), to_integer(written));
+    history += '(';
+    sleep_for(10ms);
+    history += ')';
+  };
+  const auto second = start(read), third = start(read);
+  EXPECT_EQ(history, "");
+  first.release();
+  sleep_for(50ms);
+  EXPECT_EQ(history, "[](())");
+  EXPECT_LT(to_integer(first.fencing_token()), to_integer(written));
+}
+
+TEST_P(Shares, LossIsSignalledToThatHolderAlone) {
+  int losses = 0;
+  const LeaseOptions options{.ttl = 3s, .on_lost = [&](LossCause) { ++losses; }};
+  SharedLeaseGuard kept{client, "catalog", options}, broken{client, "catalog", options};
+  const std::stop_token stop = broken.stop_token();
+  EXPECT_TRUE(other.break_lease("catalog", FencingToken{to_integer(broken.fencing_token())}).value());
+  sleep_for(1500ms);
+  EXPECT_TRUE(stop.stop_requested());
+  EXPECT_THROW(broken.ensure_held(), LeaseLost);
+  EXPECT_EQ(broken.release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(losses, 1);
+  EXPECT_EQ(metrics->snapshot().held, 1U);
+  EXPECT_EQ(kept.release(), ReleaseOutcome::released);
+}
+
+using ShareFaults = OneServer;
+
+TEST_F(ShareFaults, LostReplyIsUnknownAndItsPermitIsWithdrawn) {
+  const auto acquire = [&] { return SemaphoreGuard(client, "gpu", {.limit = 2}, std::try_to_lock); };
+  const SemaphoreGuard holder = acquire();
+  sim::block(servers.primary().host(), sim::Host::current());
+  EXPECT_EQ(thrown_by(acquire).outcome(), AcquireOutcome::unknown);
+  sim::unblock(servers.primary().host(), sim::Host::current());
+  sleep_for(5s);
+  const LeaseInfo after = info("gpu");
+  EXPECT_GT(after.fence, holder.slot()->fence) << "the request was not executed";
+  EXPECT_EQ(after.holders.size(), 1U);
+
+  servers.primary().kill();
+  sleep_for(1s);
+  EXPECT_EQ(thrown_by(acquire).outcome(), AcquireOutcome::unavailable);
+}
+
+TEST_F(ShareFaults, DataLossExceedsTheLimitUntilTheNextRenewal) {
+  const SemaphoreGuard before{client, "gpu", {.limit = 1}};
+  servers.primary().restart(sim::Node::Data::lost);
+  const SemaphoreGuard after{other, "gpu", {.limit = 1}, {.wait = 1s}};
+  EXPECT_TRUE(before.held());
+  EXPECT_GT(after.slot()->fence, before.slot()->fence);
+  sleep_for(12s);
+  EXPECT_FALSE(before.held());
+}
+
+TEST(Kinds, UnsoundRequestsAreRefusedBeforeAnythingIsSent) {
+  Store quorum("quorum");
+  Client& client = quorum.client;
+  const auto refused = thrown_by<std::invalid_argument>;
+  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {.limit = 2}); }), "admits too many"));
+  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a", std::try_to_lock); }), "no queue"));
+  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {}); }), "limit must be"));
+  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {Share::max_limit + 1}); }), "limit must be"));
+  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 0}); }), "at least 1"));
+  EXPECT_TRUE(says(refused([&] { (void)SemaphoreGuard(client, "a", {2, 3}); }), "more permits"));
+  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "a", {.min_hold = 1s}); }), "min_hold"));
+  EXPECT_TRUE(says(refused([&] { (void)MultiLeaseGuard(client, {"a", "b", "a"}); }), "twice"));
+  EXPECT_TRUE(says(refused([&] { (void)MultiLeaseGuard(client, {}); }), "at least one name"));
+  sleep_for(1s);
+  EXPECT_EQ(quorum.metrics->snapshot().connected, 0U);
+}
+
+TEST(Kinds, SharedFenceIsPrintable) {
+  EXPECT_EQ((std::ostringstream() << SharedFence{7}).str() + fmt::format(" {}", SharedFence{8}), "7 8");
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
