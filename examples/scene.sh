@@ -2,7 +2,7 @@
 set -euo pipefail
 program=$1
 dir=$(mktemp -d)
-trap 'jobs -p | xargs -r kill -KILL 2>/dev/null; rm -rf "$dir"' EXIT
+trap 'jobs -p | xargs -r kill -KILL 2>/dev/null || true; rm -rf "$dir"' EXIT
 
 fail() {
   echo "not as it should be: $*" >&2
@@ -18,4 +18,10 @@ await() { # file text [lines]
     sleep 0.025
   done
   fail "after 30 s, $1 does not say: $2"
+}
+
+# Prints a line, and keeps its output open until the file $dir/LINE.end exists.
+line_until_end() { # line
+  echo "$1"
+  while [ -d "$dir" ] && [ ! -e "$dir/$1.end" ]; do sleep 0.025; done
 }

@@ -3,65 +3,47 @@
 #include <signal.h>
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdlib>
 #include <exception>
 #include <iostream>
-#include <mutex>
 #include <redlease/redlease.hpp>
+#include <stop_token>
 #include <thread>
 
 using namespace std::chrono_literals;
 
 namespace {
 
-// Returns early when the service shuts down.
-void pause_for(redlease::Millis duration, const std::stop_token& shutdown) {
-  std::mutex mutex;
-  std::unique_lock lock{mutex};
-  std::condition_variable_any{}.wait_for(lock, shutdown, duration, [] { return false; });
-}
-
-void lead(const redlease::LeaseGuard& lease, const std::stop_token& shutdown) {
-  std::cout << "leader, fence " << lease.fencing_token() << std::endl;
-  while (lease.held() && !shutdown.stop_requested()) {
-    // One short step of your work goes here. Pass the fence to whatever it writes to.
-    pause_for(100ms, shutdown);
+void lead(const std::stop_token& stop, redlease::FencingToken term) {
+  std::cout << "leader, term " << term << std::endl;
+  while (!stop.stop_requested()) {
+    std::this_thread::sleep_for(100ms);  // one short step of your work. Pass the term to whatever it writes to
   }
-  std::cout << (lease.held() ? "hands over" : "lost the lease") << std::endl;
+  std::cout << "hands over" << std::endl;
 }
 
-void serve(redlease::Client& redis, const std::stop_token& shutdown) {
-  while (!shutdown.stop_requested()) {
-    try {
-      const redlease::LeaseGuard lease{redis, "leader:billing", {.ttl = 5s, .wait = redlease::forever}, shutdown};
-      lead(lease, shutdown);
-    } catch (const std::system_error& error) {  // AcquireError is one
-      if (error.code() == redlease::Errc::cancelled) return;
-      std::cerr << error.what() << std::endl;
-      pause_for(1s, shutdown);
-    }
-  }
-}
-
-}  // namespace
-
-int main() try {
-  // Threads inherit this, so only sigwait receives these signals. It works for process 1 of a container too.
+// Call it before other threads start: they inherit the mask, so only sigwait receives the signals.
+std::stop_token stop_on_signal() {
   sigset_t signals;
   sigemptyset(&signals);
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  const std::stop_source shutdown;
+  std::thread{[signals, source = shutdown]() mutable {
+    if (int received = 0; sigwait(&signals, &received) == 0) source.request_stop();
+  }}.detach();
+  return shutdown.get_token();
+}
 
+}  // namespace
+
+int main() try {
+  const std::stop_token shutdown = stop_on_signal();
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
-  const std::jthread service{[&redis](const std::stop_token& shutdown) { serve(redis, shutdown); }};
-  int received = 0;
-  sigwait(&signals, &received);
-  // The jthread's destructor asks it to stop, and waits until it has released the lease.
-  return EXIT_SUCCESS;
-} catch (const std::exception& error) {  // a bad URL
+  redlease::run_as_leader(redis, "leader:billing", {.ttl = 5s, .stop_before = 1s}, shutdown, lead);
+} catch (const std::exception& error) {  // a bad URL or password
   std::cerr << error.what() << '\n';
   return EXIT_FAILURE;
 }

@@ -1,0 +1,37 @@
+// Reads an item of a catalog for each line of its input, beside other readers. With the argument "write", it changes
+// the items, alone.
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <iostream>
+#include <redlease/redlease.hpp>
+#include <string>
+
+using namespace std::chrono_literals;
+
+namespace {
+
+void for_each_item(const char* action, const auto& lease) {
+  for (std::string item; std::getline(std::cin, item);) {
+    lease.ensure_held();
+    std::cout << action << ' ' << item << " with fence " << lease.fencing_token() << std::endl;
+  }
+  lease.ensure_held();  // else a writer may have come in during the last item
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  const char* url = std::getenv("REDLEASE_URL");
+  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  if (argc > 1 && std::string(argv[1]) == "write") {
+    const redlease::LeaseGuard writer{redis, "catalog", {.wait = 1min}};
+    for_each_item("writes", writer);
+  } else {
+    const redlease::SharedLeaseGuard reader{redis, "catalog", {.wait = 1min}};
+    for_each_item("reads", reader);
+  }
+} catch (const std::exception& error) {  // no server, still busy, or the lease was lost
+  std::cerr << error.what() << '\n';
+  return EXIT_FAILURE;
+}

@@ -1,0 +1,23 @@
+// Takes one of two GPUs, and renders a frame for each line of its input.
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <iostream>
+#include <redlease/redlease.hpp>
+#include <string>
+
+using namespace std::chrono_literals;
+
+int main() try {
+  const char* url = std::getenv("REDLEASE_URL");
+  redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
+  const redlease::SemaphoreGuard permit{redis, "gpu", {.limit = 2}, {.wait = 1min}};
+  const redlease::SemaphoreSlot gpu = permit.slot().value();
+  for (std::string frame; std::getline(std::cin, frame);) {
+    permit.ensure_held();
+    std::cout << frame << " on GPU " << gpu.index << " with fence " << gpu.fence << std::endl;
+  }
+} catch (const std::exception& error) {  // no server, still busy, or the lease was lost
+  std::cerr << error.what() << '\n';
+  return EXIT_FAILURE;
+}
