@@ -53,6 +53,26 @@ TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
   run();
 }
 
+TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
+  spawn([&]() -> asio::awaitable<void> {
+    const auto first = co_await leases.async_acquire(semaphore(key + "1", {.limit = 2}), no_wait, asio::use_awaitable);
+    const auto slot_of = [](const AsyncSemaphoreGuard& permit) -> asio::awaitable<unsigned> {
+      co_return permit.slot()->index;
+    };
+    const unsigned slot =
+        co_await leases.async_run(semaphore(key + "1", {.limit = 2}), no_wait, slot_of, asio::use_awaitable);
+    EXPECT_EQ(slot, 1U);
+    const auto work = [&](const AsyncMultiGuard& both) {
+      (void)other.break_lease(both.guards().back().key());
+      return await_cancellation();
+    };
+    co_await leases.async_run(multi_lease(key + "2", key), {.ttl = 9s, .wait = 1h}, work, asio::use_awaitable);
+  });
+  EXPECT_THROW(run(), LeaseLost);
+  EXPECT_EQ(cancellations, 1);
+  EXPECT_TRUE(becomes_free());
+}
+
 TEST_F(AsioRun, BusyLeaseRunsNoWork) {
   const LeaseGuard holder = occupy();
   start([&] { return await_cancellation(); }, no_wait);

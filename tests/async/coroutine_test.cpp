@@ -43,6 +43,20 @@ TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
   EXPECT_TRUE(becomes_free());
 }
 
+TEST_F(AsyncCoroutine, TemporaryTargetsAreSafe) {
+  std::optional<ReleaseOutcome> outcome;
+  const auto body = [&]() -> Coroutine {
+    auto permit = co_await leases->acquire(semaphore(key + "1", {.limit = 2}), {.ttl = 1h, .wait = 1h});
+    EXPECT_EQ(std::move(permit).guard().value().key().str(), key + "1");
+    auto reader = co_await leases->acquire(shared_lease(key + "2"), no_wait);
+    EXPECT_EQ(reader.outcome(), AcquireOutcome::acquired);
+    auto both = co_await leases->acquire(multi_lease(key + "", "order:4200000000000000000000"), no_wait);
+    outcome = co_await leases->release(std::move(both).guard().value());
+  };
+  const Coroutine coroutine = body();
+  EXPECT_EQ(loop.await(outcome), ReleaseOutcome::released);
+}
+
 TEST_F(AsyncCoroutine, DestroyedWhileWaitingLeavesTheQueue) {
   const LeaseGuard holder = occupy();
   Coroutine coroutine = wait();
