@@ -47,7 +47,7 @@ script 'a holder of another library has no name' lib/parse_meta '/if string.sub(
 script 'a late request is granted nothing' acquire '/^if not_after/d' \
   queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
 script 'a released token gets nothing' lib/repeat_grant '/if last.spent/d' \
-  min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the holder gets its fence again' lib/repeat_grant '/if last.since/d' \
   queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
 script 'a free lease goes to the first waiter' acquire "s/ and call('ZCARD', queue_key) == 0//" \
@@ -137,21 +137,21 @@ script 'a release reports that the next holder could not be notified' lib/hand_o
 script 'a refused release says whether the lease is gone or taken' release 's/^local reply = -1/local reply = 0/' \
   script_rules_test ScriptRules.OnlyTheHolderReleases
 script 'a lease that is released early stays for its min_hold' lib/keep_for_min_hold 's/if left <= 0/if true/' \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the token of a lease that stays for its min_hold is marked' release '/then spend_token/d' \
-  min_hold_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
+  queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the key of a lease that stays for its min_hold expires with the min_hold' lib/keep_for_min_hold '/PEXPIRE/d' \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'the min_hold counts from the grant' lib/keep_for_min_hold 's/(since or now) + minimum/now + minimum/' \
   script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
 script 'the min_hold counts from now if the grant is forgotten' lib/keep_for_min_hold 's/(since or now) + minimum/(since or 0) + minimum/' \
-  min_hold_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
+  queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
 script 'a second release is told that it was released' release 's/return 3/return 1/' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'the first waiters are told that a min_hold ends the lease sooner' lib/hint_waiters "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
-  min_hold_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
+  queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/if notified > 2 then break end//' \
-  min_hold_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
+  queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
 script 'only the holder frees' free 's/if value == token/if value/' \
   script_rules_test ScriptRules.OnlyTheHolderFrees
 script 'a break does not delete a key that is no lease' break '/return {-4/d' \
@@ -338,9 +338,9 @@ mutant 'a request with an unsent byte was not executed' wire/connection.cpp 's/e
   protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
 mutant 'a caller that gives up does not close a shared connection' wire/connection.cpp \
   's/if (entry.end > bytes_sent_ &&.*) return/return/' \
-  node_rules_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
+  faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
 mutant 'an abandoned request keeps its connection open' wire/connection.cpp 's/entry.end > bytes_sent_ && //' \
-  node_rules_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
+  faults_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' wire/connection.cpp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
 mutant 'a pushed message is not a reply' wire/connection.cpp '/if (subscriber_ && is_message(reply))/d' \
@@ -378,66 +378,66 @@ mutant 'the backoff between connection attempts grows' wire/link.cpp \
 
 # --- Retries ---
 mutant 'an acquire that arrived too late is resent' store/redis/redis_backend.cpp '/if (reply.too_late &&/d' \
-  node_rules_test NodeAcquireRules.LateAcquireIsResentOnce
+  faults_test NodeAcquireRules.LateAcquireIsResentOnce
 mutant 'the cutoff of a request allows for the error of the server clock' wire/server_clock.hpp 's/sample_->round_trip + //' \
-  node_rules_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
+  faults_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
 mutant 'a request tries at most three connections' store/redis/execute.cpp 's/++connections_tried_ < /connections_tried_++ < /' \
-  node_rules_test Retry.RenewalTriesThreeConnectionsAtMost
+  faults_test Retry.RenewalTriesThreeConnectionsAtMost
 mutant 'a request in doubt is resent only if it is idempotent' store/redis/execute.cpp \
   '/if (in_doubt && !command_.idempotent)/d' \
-  node_rules_test Retry.AcquireAndBreakInDoubtAreNotResent
+  faults_test Retry.AcquireAndBreakInDoubtAreNotResent
 mutant 'a refused retry leaves the first attempt in doubt' store/redis/execute.cpp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
-  node_rules_test Retry.RefusedResendLeavesFirstAttemptInDoubt
+  faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
 mutant 'a request is resent after NOSCRIPT' store/redis/execute.cpp 's/!std::exchange(by_text_, true)/false/' \
-  node_rules_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 mutant 'the text of a script is resent if its connection breaks' store/redis/execute.cpp '/out.by_text = by_text_;/d' \
-  node_rules_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' store/redis/redis_backend.cpp \
   's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
-  node_rules_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
+  faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
 mutant 'a dropped acquire in doubt is withdrawn' store/redis/redis_backend.cpp '/(void)connection->post(/d' \
-  node_rules_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
+  faults_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' store/backend.cpp 's/if (sent >= doubt.refused_after ||/if (true ||/' \
-  node_rules_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
+  faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
 mutant 'a withdrawal fails at once if the cutoff is past its deadline' store/backend.cpp \
   's/doubt.refused_after >= limits.deadline || //' \
-  node_rules_test InDoubtAcquireRules.WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline
+  faults_test InDoubtAcquireRules.WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline
 mutant 'a withdrawal of several requests is repeated until their cutoff' store/backend.cpp 's/ && !doubt.several//' \
-  node_rules_test InDoubtAcquireRules.WithdrawalOfLaterGrantLeavesLostRequestInDoubt
+  faults_test InDoubtAcquireRules.WithdrawalOfLaterGrantLeavesLostRequestInDoubt
 
 # --- Waiting ---
 mutant 'a request does not follow another onto a closed connection' wire/link.cpp '/earlier->catch_up();/d' \
-  node_rules_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
+  faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
 mutant 'a waiter keeps the latest cutoff of its lost requests' store/redis/redis_backend.cpp \
   's/doubt.unordered_until = doubt.refused_after;/{}/' \
-  node_rules_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
+  faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' store/redis/redis_backend.cpp \
   '/command.behind = request.doubt->connection;/d' \
-  node_rules_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
+  faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
 mutant 'a waiter leaves a connection after two timeouts' store/redis/redis_queue.cpp '/waiter.followed = doubt.connection;/d' \
-  node_rules_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
+  faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
 mutant 'a grant for another key is only a hint' store/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
-  node_rules_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
+  faults_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
 mutant 'a message for the former user of a channel is skipped' store/redis/redis_queue.cpp \
   's/ || !GrantMessage::is_for(.*token)//' \
-  node_rules_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
+  faults_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
 mutant 'the channel of a waiter that is still queued is not reused' store/redis/redis_queue.cpp 's/ && !waiter_.in_queue//' \
-  node_rules_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
+  faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' store/redis/subscriber.cpp '/expiry_.spawn(expire_idle())/d' \
   queue_test QueueLeave.UnusedSubscriptionIsClosed
 mutant 'a waiter that ends while queued is unsubscribed' store/redis/subscriber.cpp '/unsubscribe(subscription.name_, false)/d' \
-  queue_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
+  queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 
 # --- The Renewer ---
 mutant 'the renewals of an ended lease are cancelled' service/renewer.cpp '/entry.renewals.cancel();/d' \
-  renewer_rules_test RenewerRules.ReleaseCancelsQueuedRenewal
+  renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' service/renewer_requests.cpp \
   '/>= near_the_end/s/clock_.now()/renewal.counted_from/' \
-  renewer_rules_test RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
+  renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
 mutant 'a queued renewal is not sent once its lease is lost' service/renewer_step.cpp '/entry.renewals.cancel();/d' \
-  renewer_rules_test RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
+  renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
 # --- The lease ---
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.cpp \
@@ -454,19 +454,19 @@ mutant 'a request that may be executed after the release is withdrawn' lease/lea
 
 # --- Fork ---
 mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \
-  fork_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
+  process_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
 mutant 'a child closes the sockets of its parent' os/fork.cpp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
-  fork_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
+  process_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
 mutant 'the slot of a socket that a fork closed is not given to another socket' os/fork.cpp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
-  fork_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
+  process_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
 mutant 'a socket is shut down before it is closed' os/fork.cpp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
-  fork_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
+  process_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
 mutant 'a child does not renew the lease of its parent' lease/lease_state.cpp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
-  fork_lease_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
+  process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 mutant 'a child does not release the lease of its parent' lease/lease_state.cpp \
   '/State::release(bool/,/^}/s/context.in_forked_child() || //' \
-  fork_lease_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
+  process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
 mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (at_the_end \&\& /if (false \&\& /' \
@@ -479,51 +479,51 @@ mutant 'a renewal counts once enough replicas have it' store/redis/redis_backend
   's/if (config_.acks && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' store/redis/ack_group.cpp 's/if (word == "MOVED".*/if (false)/' \
-  node_rules_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
+  faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
 mutant 'a released token is not used again' store/redis/redis_backend.cpp '/if (is_transient(error->code) /d' \
-  node_rules_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
+  faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' store/redis/ack_group.cpp \
   's/if (!has_its_ttl(.*/if (false) {/' \
-  node_rules_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
+  faults_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
 mutant 'a late refusal withdraws nothing after a later renewal' store/quorum/quorum_renew.cpp 's/ && !superseded//' \
-  quorum_client_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
+  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
 mutant 'a late refusal withdraws the lease from the minority' store/quorum/quorum_renew.cpp \
   's/ && grants_.may_be_renewed_after(.*)//' \
-  quorum_client_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
+  quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
 mutant 'a server that does not sync while it saves may lose leases' store/quorum/quorum_dialer.cpp \
   's/ && reply.field("no-appendfsync-on-rewrite") != "yes"//' \
-  quorum_client_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
+  quorum_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
 mutant 'a server may have forgotten leases if its previous run did not write all to disk' store/quorum/quorum_nodes.cpp 's/(who.forgets || own.forgets)/who.forgets/' \
-  quorum_client_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
+  quorum_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
 mutant 'a lease is restored where others have requested it' store/quorum/quorum_renew.cpp '/connection->post(encode_repair/d' \
-  quorum_client_test QuorumGuard.LeaseIsRestoredDespiteWaiter
+  quorum_test QuorumGuard.LeaseIsRestoredDespiteWaiter
 mutant 'a lease restored at a quarantined server counts at once' store/quorum/quorum_renew.cpp \
   's/return quarantined ? Ballot::Vote::yes : /return /' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
+  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
 mutant 'a stale lease at a quarantined server does not end a renewed one' store/quorum/quorum_renew.cpp \
   's/ || !quarantined) return/ || true) return/' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
+  quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
 mutant 'a quarantined server does not refuse a release' store/quorum/quorum_release.cpp \
   's/const bool minority = .*/const bool minority = false;/' \
-  quorum_client_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
+  quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
 mutant 'a quorum reads the fence of a lease that another Client acquired' store/quorum/quorum_renew.cpp \
   '/co_return co_await adopt(/d' \
-  quorum_client_test QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
+  quorum_test_real QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
 mutant 'the first renewal of a quorum reaches all servers' store/quorum/quorum_renew.cpp \
   's/requests.send_all(encode);/requests.send_all(encode, only(0) | only(1));/' \
-  quorum_client_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
+  quorum_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
 mutant 'a server restarted after the last reply of its previous run' store/quorum/fan_out.cpp '/nodes.on_alive(/d' \
-  quorum_client_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
+  quorum_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
 mutant 'URLs without a vote are checked again' store/quorum/fan_out.cpp '/nodes.recheck_twins(now);/d' \
-  quorum_client_test QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
+  quorum_test_real QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
 mutant 'a connection to the former server of a URL has no vote' store/quorum/quorum_nodes.cpp '/before the votes change/d' \
-  quorum_client_test QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
+  quorum_test_real QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
 mutant 'an unreachable URL does not keep another from voting' store/quorum/quorum_nodes.cpp '/leads_to(nodes_\[node\], {});/d' \
-  quorum_client_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
+  quorum_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
 mutant 'a quarantined server grants nothing' store/quorum/quorum_acquire.cpp '/out.refusal = servers_.nodes.quarantined(/d' \
-  quorum_client_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
+  quorum_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
 
 # --- Sentinels ---
 mutant 'the sentinel with the highest epoch is trusted' wire/primary_tracker.cpp 's/ranges::max_element/ranges::min_element/' \
