@@ -134,15 +134,16 @@ TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {
   const auto trace = [&](const char* name) {
     return std::shared_ptr<void>(nullptr, [&destroyed, name](void*) { destroyed += name; });
   };
-  spawn([&]() -> asio::awaitable<void> {
-    co_await sleep(1ms);  // services shut down in the reverse order of their first use
+  const auto caller = [&]() -> asio::awaitable<void> {
     const auto outer = trace("caller");
     const Work work = [&]() -> asio::awaitable<void> {
       const auto inner = trace("work ");
       co_await await_cancellation();
     };
     co_await leases.async_run(key, long_wait, work, asio::use_awaitable);
-  });
+  };
+  asio::steady_timer(*io).cancel();  // services shut down in the reverse order of their first use
+  asio::co_spawn(asio::make_strand(*io), caller, asio::detached);
   run_until_sleeps(1);
   io.reset();
   EXPECT_EQ(destroyed, "work caller");
