@@ -5,7 +5,7 @@ set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
   "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
-  "SurviveOneFailedAllocation$" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
+  "SurviveOneFailedAllocation$|^QuorumAcl\\.EachCommand" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 
 # `timing_suites`: a regular expression for the suites that use EXPECT_IN_TIME.

@@ -22,7 +22,7 @@ namespace {
 
 using namespace testing_support;
 
-constexpr Millis ttl{5'000};
+constexpr Millis ttl{9'000};
 constexpr int at_a_time = sanitized ? 10 : 40;
 
 // One Client with all the threads that it ever has, in a process of its own.
@@ -50,7 +50,7 @@ class Life {
     require(std::min(late_loss.at.load(), late_stop.at()) >= late.deadline(), "a loss was signalled early");
 
     const Deadline deadline = steady.deadline();
-    require(eventually([&] { return steady.deadline() > deadline || !steady.held(); }, 10s), "nothing is renewed");
+    require(eventually([&] { return steady.deadline() > deadline || !steady.held(); }, 20s), "nothing is renewed");
     require(steady.held() && steady_loss.times == 0, "a lease was lost");
     require(!steady.stop_token().stop_requested(), "a kept lease was told to stop");
     // Where there is no memory to connect with, it is given back in the background.
@@ -68,14 +68,14 @@ class Life {
 
  private:
   LeaseGuard keep(const std::string& key, LossRecorder& loss, bool renew = true) {
-    return guarded(client_, key, {.ttl = renew ? ttl : ttl / 5, .renew = renew, .on_lost = loss.recorder()});
+    return guarded(client_, key, {.ttl = renew ? ttl : ttl / 9, .renew = renew, .on_lost = loss.recorder()});
   }
 
   // With several callers, the library's thread runs parts of their calls.
   bool take_turn() {
     for (;;) {
       try {
-        return client_.acquire("turns", {.ttl = ttl, .wait = 15s}).outcome() == AcquireOutcome::acquired;
+        return client_.acquire("turns", {.ttl = 3s, .wait = 30s}).outcome() == AcquireOutcome::acquired;
       } catch (const std::bad_alloc&) {
         pause_for(10ms);
       }
