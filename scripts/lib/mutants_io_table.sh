@@ -416,7 +416,7 @@ mutant 'a child does not release the lease of its parent' lease/lease_state.cpp 
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
-mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (at_the_end \&\& /if (false \&\& /' \
+mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/, at_the_end};/, false \&\& at_the_end};/' \
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' wire/connection.cpp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
