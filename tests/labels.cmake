@@ -5,7 +5,10 @@ set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
   "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
-  "SurviveOneFailedAllocation$|^QuorumAcl\\.EachCommand" "^MetricsEndToEnd\\.MetricsMatchOperationsOnRealServer"
+  "SurviveOneFailedAllocation$|^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
+  "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster)$"
+  "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
+  "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"
   "^ToolRunLost\\.LeaseFoundGoneDuringGraceKillsCommandImmediately")
 
 # `timing_suites`: a regular expression for the suites that use EXPECT_IN_TIME.

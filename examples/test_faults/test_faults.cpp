@@ -12,9 +12,9 @@
 
 using namespace std::chrono_literals;
 
-// The job under test. One order takes less than 300 ms.
+// The job under test. One order takes less than 1.5 s.
 static void import_orders(redlease::Client& redis, const std::function<void()>& import_one) {
-  const redlease::LeaseGuard lease{redis, "orders", {.ttl = 1s, .stop_before = 300ms}};
+  const redlease::LeaseGuard lease{redis, "orders", {.ttl = 4s, .wait = 10s, .stop_before = 1500ms}};
   while (!lease.stop_token().stop_requested()) import_one();
 }
 
@@ -55,7 +55,7 @@ int main() {
   });
   const bool if_hung = stops_in_time(server.url(), server.url(), [&] {
     server.pause();
-    std::this_thread::sleep_for(2s);
+    std::this_thread::sleep_for(4s);
     server.resume();
   });
 

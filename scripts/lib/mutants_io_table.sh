@@ -480,17 +480,17 @@ mutant 'the first sentinel that replies is not trusted at once' wire/sentinels.c
 mutant 'a replica is not taken for the primary' wire/sentinel_query.cpp 's/role.items\[0\].text != "master"/false/' \
   sentinel_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
 mutant 'calls to a primary that was replaced are abandoned' wire/sentinels.cpp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
-  sentinel_test Failover.HungPrimaryIsAbandonedAndNeverUsedAgain
+  topology_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
 
 # --- Clusters ---
 mutant 'a request that follows ASK is sent with ASKING' store/redis/execute.cpp \
   's/out.asking = execution.asking/execution.asking/' \
-  cluster_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
+  cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirection(node, .redirection)/\&node/' \
-  cluster_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
+  cluster_move_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
 mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
-  cluster_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
+  cluster_move_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
 
 # --- Former bugs, which random seeds of the simulation must find ---
 mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \

@@ -1,4 +1,6 @@
 redlease_test(base_test
   clock_test.cpp decimal_test.cpp error_test.cpp event_queue_test.cpp fifo_test.cpp options_test.cpp os_test.cpp types_test.cpp)
-redlease_test(metrics_test metrics_test.cpp metrics_text_test.cpp)
-target_compile_definitions(metrics_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+redlease_test(metrics_test
+  VIRTUAL_TIME metrics_test.cpp metrics_text_test.cpp
+  REAL_TIME MetricsEvents.* MetricsText.* Promtool.* *.AForkedChild*)
+target_compile_definitions(metrics_test_objects PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -77,7 +77,7 @@ TEST_F(MetricsEndToEnd, MemoryStoreMetricsAreExactToTheNanosecond) {
   EXPECT_EQ(s.hold_time.sum, 6s + 6s + 6s + (30s - 2ms) + (36s - 2ms));
 }
 
-TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnRealServer) {
+TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   const RedisServer server;
   FaultProxy proxy(server.url());
   RawClient truth(server.url());

@@ -1,7 +1,4 @@
-set(test_properties PROCESSORS 3)  # few others next to the nodes, which watch each other
+redlease_test(cluster_move_test VIRTUAL_TIME cluster_move_test.cpp)
 set(test_in_one_process TRUE)  # a cluster needs two seconds before it takes writes
-redlease_test(cluster_test cluster_move_test.cpp cluster_suite_test.cpp cluster_tls_acks_test.cpp slots_test.cpp test_cluster.cpp)
+redlease_test(cluster_test cluster_nodes_test.cpp cluster_suite_test.cpp cluster_tls_acks_test.cpp slots_test.cpp test_cluster.cpp)
 target_compile_definitions(cluster_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-redlease_test(cluster_failover_test cluster_failover_test.cpp test_cluster.cpp)
-unset(test_in_one_process)
-unset(test_properties)

@@ -18,7 +18,7 @@ class ClusterOverTls : public ::testing::Test {
   struct Served {
     const TempDir dir;
     const Identity identity{dir.path() + "/node", {.name = "localhost", .san = "IP:127.0.0.1"}};
-    TestCluster cluster{3, true, &identity};
+    TestCluster cluster{3, true, &identity, {"cluster-replica-no-failover yes"}};  // a stall must not cause one
   };
   static Served& served() {
     static Served served;
@@ -28,6 +28,7 @@ class ClusterOverTls : public ::testing::Test {
     ClientOptions options;
     options.tls.ca_file = served().identity.cert_file;
     options.acks = acks;
+    options.call_timeout = 10s;
     return options;
   }
   bool replica_has(const Lease& lease, std::size_t primary) {
@@ -42,10 +43,11 @@ class ClusterOverTls : public ::testing::Test {
 
 TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
   Client client(cluster.url(2), trusting());  // the other nodes are found through one
-  for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(taken(client, cluster.key_at(i)).release(), ReleaseOutcome::released);
-  LeaseGuard guard(client, key, {.ttl = 2s});
+  for (std::size_t i = 0; i < 3; ++i)
+    EXPECT_EQ(taken(client, cluster.key_at(i), limited(10s)).release(), ReleaseOutcome::released);
+  LeaseGuard guard(client, key, limited(3s, 9s));
   std::atomic<bool> had_turn{false};
-  std::jthread waiter([&] { had_turn = client.acquire(key, {.ttl = 6s, .wait = 30s}).lease().has_value(); });
+  std::jthread waiter([&] { had_turn = client.acquire(key, {.ttl = 15s, .wait = 60s}).lease().has_value(); });
   ASSERT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   cluster.move(key, 1);
   const Deadline deadline = guard.deadline();
@@ -64,26 +66,27 @@ TEST_F(ClusterOverTls, ANodeThatIsNotTrustedGetsNothing) {
 TEST_F(ClusterOverTls, WithAcksTheReplicaOfTheSlotHasTheLease) {
   Client client(cluster.url(), trusting(1));
   for (std::size_t i = 0; i < 3; ++i) {
-    Lease lease = taken(client, cluster.key_at(i));
+    Lease lease = taken(client, cluster.key_at(i), limited(10s));
     EXPECT_TRUE(replica_has(lease, i));
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   }
-  const Lease elsewhere = taken(client, cluster.key_at(1));
+  const Lease elsewhere = taken(client, cluster.key_at(1), limited(10s));
   const Stopped hung(cluster.node(3));
-  const Error error = error_of(client.try_acquire(key, limited(500ms)));
+  const Error error = error_of(client.try_acquire(key, limited(4s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(cluster.port(0)));
   EXPECT_FALSE(RawClient(cluster.node(0).unix_url()).exists(key));
-  EXPECT_EQ(taken(client, cluster.key_at(2)).release(), ReleaseOutcome::released) << "the other replicas are there";
+  EXPECT_EQ(taken(client, cluster.key_at(2), limited(10s)).release(), ReleaseOutcome::released)
+      << "the other replicas are there";
 }
 
 TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
   Client client(cluster.url(), trusting(1)), other(cluster.url(), trusting());
-  Lease lease = taken(client, key, {.ttl = 60s});
+  Lease lease = taken(client, key, limited(10s, 60s));
   for (const std::size_t to : {1U, 0U}) {
     cluster.move(key, to);
-    EXPECT_EQ(other.try_acquire(key).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(other.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_TRUE(replica_has(lease, to));
   }
@@ -91,15 +94,16 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
 
 TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   Client client(cluster.url(), trusting(1));
-  ASSERT_TRUE(eventually([&] { return client.try_acquire(key, limited(500ms)).lease().has_value(); }, 20s))
+  ASSERT_TRUE(eventually([&] { return client.try_acquire(key, limited(4s)).lease().has_value(); }, 20s))
       << "the replica does not come back";
-  LeaseGuard guard(client, key, {.ttl = 20s});
-  Lease lease = taken(client, "{" + key + "}:other", {.ttl = 60s});
+  LeaseGuard guard(client, key, limited(10s, 60s));
+  Lease lease = taken(client, "{" + key + "}:other", limited(10s, 60s));
+  RawClient(cluster.node(3).unix_url()).config_set("cluster-replica-no-failover", "no");
   cluster.node(0).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 1) == 3; }, 30s));
   Client without(cluster.url(), trusting());
-  EXPECT_EQ(without.try_acquire(key).outcome(), AcquireOutcome::busy);
-  EXPECT_EQ(without.try_acquire(lease.key()).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(without.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(without.try_acquire(lease.key(), limited(10s)).outcome(), AcquireOutcome::busy);
   EXPECT_TRUE(guard.held());
 }
 

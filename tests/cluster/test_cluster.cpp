@@ -36,7 +36,7 @@ TestCluster::TestCluster(std::size_t primaries, bool replicas, const Identity* c
   for (std::size_t i = 0; i < primaries * (replicas ? 2 : 1); ++i) {
     // Nodes list a replica only when it has got something, which may be a first ping: after 10 s by default.
     std::vector<std::string> config{"cluster-enabled yes",
-                                    "cluster-node-timeout 1000",
+                                    replicas ? "cluster-node-timeout 1000" : "cluster-node-timeout 5000",
                                     "cluster-require-full-coverage no",
                                     "cluster-replica-validity-factor 0",
                                     "repl-diskless-sync-delay 0",

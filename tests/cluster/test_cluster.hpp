@@ -13,7 +13,7 @@ namespace redlease::inline v0 {
 class Identity;
 
 /// A cluster on 127.0.0.1 whose primaries share the slots evenly. The first nodes are the primaries; node p + i is a
-/// replica of node i. A node is taken for dead after a second without a reply.
+/// replica of node i. A node is taken for dead after a second without a reply, or five if there are no replicas.
 class TestCluster {
  public:
   /// With a certificate, which must be for 127.0.0.1, clients and nodes use TLS. Unix sockets stay as they are. `lines`

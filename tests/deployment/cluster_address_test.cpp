@@ -40,7 +40,9 @@ void expect_busy(Client& client, const std::string& key) {
 }
 
 TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
-  TestCluster cluster(3, true, nullptr, users, true), other(1, false, nullptr, users);
+  auto config = users;
+  config.emplace_back("cluster-replica-no-failover yes");  // a stall must not cause one
+  TestCluster cluster(3, true, nullptr, config, true), other(1, false, nullptr, users);
   const RedisServer plain(users), without_cluster_rules({"user documented " + rules}),
       other_password({"requirepass x"});
   const std::vector<std::pair<const RedisServer*, std::string>> cases{{&plain, "documented"},
@@ -55,10 +57,12 @@ TEST(ClusterAddress, IdleClientsFindThePromotedReplica) {
     idle.emplace_back(user == "minimal" ? url_of({cluster.port(0), cluster.port(1)}, user) : url_of({cluster.port(0)}));
     ASSERT_EQ(taken(idle.back(), key, long_timeout).release(), ReleaseOutcome::released);
   }
-  cluster.fail_over(3);
-  cluster.node(0).kill();
+
   Client holder(cluster.url(1));
-  const Lease lease = taken(holder, key, long_timeout);
+  Lease lease = taken(holder, key, long_timeout);
+  cluster.fail_over(3);
+  EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+  cluster.node(0).kill();
   for (std::size_t i = 0; i < cases.size(); ++i) {
     SCOPED_TRACE(i);
     reuse_address(cluster.proxy(0), *cases[i].first);

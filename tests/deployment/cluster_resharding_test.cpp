@@ -7,7 +7,7 @@ namespace {
 
 class ClusterResharding : public ::testing::Test {
  protected:
-  TestCluster cluster{3, true, nullptr, {}, true};
+  TestCluster cluster{3, true, nullptr, {"cluster-replica-no-failover yes"}, true};  // a stall must not cause one
   const std::string key{cluster.key_at(0)};
   Client holder{cluster.url(), {.acks = 1}};
   Lease lease{taken(holder, key, limited(5s, 300s))};
@@ -36,6 +36,7 @@ TEST_F(ClusterResharding, FenceGrowsIfTheTargetDiesBeforeItsReplicaHasTheKeys) {
     GTEST_SKIP() << "this server ends a migration only when the replicas have it";
   }
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 4) == 1 && cluster.owner(key, 2) == 1; }, 30s));
+  RawClient(cluster.node(4).unix_url()).config_set("cluster-replica-no-failover", "no");
   cluster.node(1).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 2) == 4; }, 60s));
   Client rival(cluster.url(2));

@@ -30,7 +30,7 @@ std::error_code code_of(const AcquireResult& result) {
 class Provider : public ::testing::Test {
  protected:
   Provider() {
-    RawClient(server_.unix_url()).command({"ACL", "SETUSER", "default", "resetkeys"});
+    RawClient(server_.unix_url()).command({"ACL", "SETUSER", "default", "-eval", "-evalsha"});
     rotate(server_, 0);
   }
   RedisServer server_;
@@ -68,7 +68,7 @@ TEST_F(Provider, FailingOrSlowProviderIsRateLimited) {
     wrong->throws = throws;
     Client client(server_.url(), wrong.options());
     const Stopwatch watch;
-    while (watch.elapsed() < Millis(700)) EXPECT_FALSE(works(client));
+    for (; watch.elapsed() < Millis(700); std::this_thread::sleep_for(Millis(1))) EXPECT_FALSE(works(client));
     EXPECT_LE(wrong->calls, 6 + watch.elapsed() / Millis(1'000));
   }
 }
@@ -150,7 +150,9 @@ void expect_new_login_after_noauth(std::size_t count, const std::function<bool(C
   if (count == 3) url = fmt::format("quorum:{},{},{}", url, servers[1].proxy.url(), servers[2].proxy.url());
   const auto expired = std::make_shared<std::atomic<bool>>(false);
   const auto provider = [expired](const Endpoint&) { return Credentials{.password = *expired ? "token" : ""}; };
-  Client client(url, {.quarantine = Millis(0), .credentials = provider});
+  ClientOptions options{.quarantine = Millis(0), .credentials = provider};
+  options.call_timeout = login_timeout;
+  Client client(url, options);
   auto first = std::async(std::launch::async, [&] { return works(client, "first"); });
   for (ExpiringServer& each : servers) {
     EXPECT_TRUE(eventually([&] { return each.admin.info("connected_clients") != "1"; }, login_timeout));
@@ -168,6 +170,23 @@ TEST(ExpiredLogin, RequestIsSentAgainAfterANewLogin) {
   expect_new_login_after_noauth(1, [](Client& client) { return client.ping().has_value(); });
   expect_new_login_after_noauth(1, [](Client& client) { return client.inspect("job").has_value(); });
   expect_new_login_after_noauth(3, [](Client& client) { return works(client); });
+}
+
+TEST(SentinelLogin, ProviderIsAskedForSentinelsIfTheUrlHasOnlyTheirUser) {
+  const RedisServer primary;
+  const RedisServer sentinel(RedisServerOptions{
+      .config = {fmt::format("sentinel monitor main 127.0.0.1 {} 1", primary.port())}, .arguments = {"--sentinel"}});
+  if (RawClient(sentinel.unix_url()).command({"ACL", "WHOAMI"}).text != "default") {
+    GTEST_SKIP() << "sentinels have users since Redis 6.2";
+  }
+  rotate(primary, 1);
+  rotate(sentinel, 2);
+  const auto provider = [port = sentinel.port()](const Endpoint& server) {
+    return Credentials{.password = password_of(server.port == port ? 2 : 1)};
+  };
+  Client client(fmt::format("redis+sentinel://app@127.0.0.1:{}/main?sentinel_user=app", sentinel.port()),
+                {.credentials = provider});
+  EXPECT_EQ(client.acquire("job", {.wait = Millis(30'000)}).outcome(), AcquireOutcome::acquired);
 }
 
 }  // namespace redlease::login_tests::provider

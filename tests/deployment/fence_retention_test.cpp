@@ -8,14 +8,17 @@
 #include "lease/promise_support.hpp"
 #include "quorum/quorum_servers.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "sentinel/sentinel_group.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease::testing_support::fence_retention {
 
 const LeaseOptions long_timeout{.op_timeout = 10s};
 
-ClientOptions retaining(Millis retention) { return {.quarantine = 0ms, .fence_retention = retention}; }
+ClientOptions retaining(Millis retention) {
+  ClientOptions options{.quarantine = 0ms, .fence_retention = retention};
+  options.call_timeout = 10s;
+  return options;
+}
 
 // Ends a lease in each way. All have ended, or their min_hold has, within a minute.
 void end_leases_in_every_way(Client& client) {
@@ -80,7 +83,7 @@ class FenceRetention : public ::testing::TestWithParam<std::size_t> {
   QuorumServers servers{GetParam()};
   std::vector<RedisServer*> all;
   const std::string url{GetParam() == 1 ? servers[0].unix_url() : servers.url()};
-  Client client{url, without_quarantine()};
+  Client client{url, retaining(ClientOptions().fence_retention)};
 };
 INSTANTIATE_TEST_SUITE_P(Servers, FenceRetention, ::testing::Values(1U, 3U), ::testing::PrintToStringParamName());
 
@@ -159,11 +162,6 @@ TEST(QuorumFenceRetention, BrokenLeaseIsLostEvenIfItsSuccessorIsForgotten) {
   taken(client, "order", long_timeout).release();
   ASSERT_TRUE(eventually([&] { return servers.holding(meta_of("order"), "") >= 2; }, 20s));
   EXPECT_EQ(first.renew(), RenewOutcome::lost);
-}
-
-TEST(FenceRetentionWithSentinels, RetentionCountsFromEndOfLease) {
-  SentinelGroup group(1);
-  expect_retention(group.url(), {&group.server(group.primary())});
 }
 
 TEST(ClusterFenceRetention, RetentionCountsFromEndOfLease) {

@@ -8,7 +8,6 @@
 
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "support/in_time.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 
@@ -44,7 +43,7 @@ TEST(HandOver, WaitersSubscribeAgainAtTheFirstReplyAfterAnOutage) {
   const Stopwatch watch;
   holder.release();
   waiters.clear();
-  EXPECT_IN_TIME(watch.elapsed(), 10s);
+  EXPECT_LE(watch.elapsed(), 100ms);
 }
 
 TEST(HandOver, EveryWaiterPollsIfScriptsMayNotPublish) {
@@ -57,7 +56,7 @@ TEST(HandOver, EveryWaiterPollsIfScriptsMayNotPublish) {
   for (std::size_t position = 0; position < 6; ++position) {
     waiters.emplace_back([&, position] {
       const LeaseGuard guard(client, "job", waiting);
-      EXPECT_IN_TIME(LeaseClock::now() - released.load(), 1s);
+      EXPECT_LE(LeaseClock::now() - released.load(), 1s);
       EXPECT_EQ(served++, position);
       released = LeaseClock::now();
     });

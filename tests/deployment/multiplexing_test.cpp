@@ -196,45 +196,6 @@ TEST_P(Multiplexing, AllWaitersOfSeveralClientsAreServed) {
   EXPECT_EQ(std::ranges::count(turns, 0), 0);
 }
 
-// Each login is a user of its own, so CLIENT LIST shows which one a connection has.
-TEST_P(Multiplexing, NoConnectionOutlivesItsCredentials) {
-  static constexpr Millis lifetime = 9s;
-  for (const RedisServer* server : servers_) {
-    RawClient admin(server->unix_url());
-    for (const char* user : {"expiring", "fresh"}) {
-      admin.command({"ACL", "SETUSER", user, "on", ">secret", "~*", "+@all"});
-      admin.command({"ACL", "SETUSER", user, "&*"});  // Redis 6.0 refuses this, and does not need it
-    }
-  }
-  struct Issuer {
-    std::atomic<bool> rotated{false};
-    std::atomic<Deadline> expiry{};
-  };
-  const auto issuer = std::make_shared<Issuer>();
-  const auto provider = [issuer](const Endpoint&) {
-    if (issuer->rotated) return Credentials{"fresh", "secret"};
-    issuer->expiry = deadline_in(lifetime);
-    return Credentials{"expiring", "secret", lifetime};
-  };
-  Client client(url_, {.quarantine = 0ms, .credentials = provider});
-  const LeaseGuard guard(client, "guarded", renewed_lease);
-  auto held = client_.acquire("contended", long_lease).lease();
-  const std::jthread waiter([&] { expect_grant_and_release(client.acquire("contended", long_lease)); });
-  EXPECT_TRUE(await_subscription());
-  EXPECT_TRUE(await_renewal(guard));
-  const auto expiring = [&] { return connections(servers_, " user=expiring").size(); };
-  EXPECT_GE(expiring(), 2U);
-
-  issuer->rotated = true;
-  while (expiring() > 0 && LeaseClock::now() < issuer->expiry.load()) std::this_thread::sleep_for(50ms);
-  EXPECT_EQ(expiring(), 0U);
-
-  for (const RedisServer* server : servers_) RawClient(server->unix_url()).command({"ACL", "DELUSER", "expiring"});
-  EXPECT_TRUE(await_subscription());
-  EXPECT_TRUE(await_renewal(guard));
-  held.reset();
-}
-
 INSTANTIATE_TEST_SUITE_P(Topology, Multiplexing, all_topologies(), [](const auto& test) { return test.param; });
 
 TEST(SharedConnection, SurvivesAValueThatIsTooLargeForTheServer) {
@@ -244,27 +205,6 @@ TEST(SharedConnection, SurvivesAValueThatIsTooLargeForTheServer) {
   const auto before = connections({&server});
   EXPECT_FALSE(fenced_set(client, "report", std::string(4'000'000, '.'), FencingToken{1}).has_value());
   EXPECT_EQ(connections({&server}), before);
-}
-
-// Calls at the hung node have a far longer timeout, so whatever waited for them would fail.
-TEST(ClusterMultiplexing, HungNodeDelaysNoCallOrRenewalAtOtherNodes) {
-  TestCluster cluster(3, false, nullptr, {"cluster-node-timeout 15000"});
-  const std::string hung_key = cluster.key_at(0);
-  const std::vector<std::string> healthy_keys{cluster.key_at(1), cluster.key_at(2)};
-  Client client(cluster.url());
-  std::deque<LeaseGuard> guards;
-  for (std::size_t node = 0; node < 3; ++node) guards.emplace_back(client, cluster.key_at(node), renewed_lease);
-
-  cluster.node(0).pause();
-  const auto callers =
-      start_threads(many_threads, [&](std::size_t) { (void)client.try_acquire(hung_key, long_lease); });
-  while (guards[0].held() && !HasFailure()) {
-    for (const std::string& key : healthy_keys) expect_grant_and_release(client.try_acquire(key, renewed_lease));
-    std::this_thread::sleep_for(50ms);
-  }
-  EXPECT_TRUE(await_renewal(guards[1]));
-  EXPECT_TRUE(await_renewal(guards[2]));
-  cluster.node(0).resume();
 }
 
 }  // namespace redlease::testing_support::multiplexing

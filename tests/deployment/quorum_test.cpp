@@ -71,21 +71,16 @@ TEST(QuorumRelease, ReleaseReachesEveryServerAfterIdleDisconnects) {
   QuorumServers servers(3);
   FaultProxy farther(servers[2].url());
   farther.on_new({.down = {.delay = 15ms}});
-  int clean_in_a_row = 0;  // a stalled machine may take longer to connect than a call waits
-  for (int run = 0; run < 30 && clean_in_a_row < 3; ++run) {
-    Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + farther.url(), without_quarantine());
-    const std::string key = "job" + std::to_string(run);
-    Lease lease = client.try_acquire(key, long_timeout).lease().value();
-    const auto held_by = [&](std::size_t count) {
-      return eventually([&] { return servers.holding(key, lease.token().str()) == count; }, 500ms);
-    };
-    if (!held_by(3)) continue;
-    send_to_all(servers, {"CLIENT", "KILL", "TYPE", "normal"});
-    std::this_thread::sleep_for(50ms);  // the proxy delays the close too
-    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-    clean_in_a_row = held_by(0) ? clean_in_a_row + 1 : 0;
-  }
-  EXPECT_EQ(clean_in_a_row, 3);
+  Client client(quorum_of({servers[0].url(), servers[1].url(), farther.url()}), without_quarantine());
+  Lease lease = client.try_acquire("job", long_timeout).lease().value();
+  const auto held_by = [&](std::size_t count) {
+    return eventually([&] { return servers.holding("job", lease.token().str()) == count; }, 500ms);
+  };
+  ASSERT_TRUE(held_by(3));
+  send_to_all(servers, {"CLIENT", "KILL", "TYPE", "normal"});
+  std::this_thread::sleep_for(50ms);  // the proxy delays the close too
+  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(held_by(0));
 }
 
 class QuorumRepair : public ::testing::Test {
@@ -136,7 +131,8 @@ TEST_F(QuorumRepair, RunningMinHoldSurvivesRollingRestartAndLateRenewal) {
     EXPECT_GT(RawClient(servers[i].unix_url()).pttl("job"), 500'000);
   }
   Client other(servers.url(), without_quarantine());
-  EXPECT_EQ(other.adopt("job", lease.token(), {.min_hold = 10min}).release(), ReleaseOutcome::released);
+  EXPECT_EQ(other.adopt("job", lease.token(), {.op_timeout = 10s, .min_hold = 10min}).release(),
+            ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::lost; }));
   EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "busy");
 }

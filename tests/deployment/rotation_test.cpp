@@ -1,32 +1,40 @@
 // ClientOptions::credentials in every topology.
-#include <fmt/format.h>
-#include <gtest/gtest.h>
-
 #include <algorithm>
 #include <deque>
-#include <vector>
 
 #include "deployment/secret_store.hpp"
-#include "deployment/topology.hpp"
-#include "support/sleepless.hpp"
+#include "deployment/simulated_servers.hpp"
 
-namespace redlease::login_tests::rotation {
+namespace redlease::testing_support {
+namespace {
 
-class Rotation : public testing_support::TopologyTest {
+using namespace login_tests;
+
+class Rotation : public ::testing::TestWithParam<sim::Topology> {
  protected:
   Rotation() {
-    // Nothing works without the provider's login.
-    for (const RedisServer* server : servers_) {
-      RawClient(server->unix_url()).command({"ACL", "SETUSER", "default", "resetkeys"});
-    }
+    send_to_all({"ACL", "SETUSER", "default", "off"});  // nothing works without the provider's login
     rotate_all(0);
   }
+  std::string send_to_all(const std::vector<std::string>& command) {
+    std::string replies;
+    for (sim::Node& node : servers_.nodes()) replies += node.redis().command(command);
+    return replies;
+  }
   void rotate_all(int version) {
-    for (const RedisServer* server : servers_) rotate(*server, version);
+    send_to_all({"ACL", "SETUSER", "app", "on", "resetpass", ">" + password_of(version), "&*"});
+    send_to_all({"CLIENT", "KILL", "USER", "app"});
   }
 
+  SimulatedServers servers_{GetParam()};
+  const std::string url_{servers_.url()};
   SecretStore secrets_;
 };
+
+INSTANTIATE_TEST_SUITE_P(Topology, Rotation,
+                         ::testing::Values(sim::Topology::single, sim::Topology::sentinel, sim::Topology::cluster,
+                                           sim::Topology::quorum),
+                         topology_name);
 
 TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
   constexpr Millis rotation_timeout{120'000};
@@ -64,16 +72,8 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
 
 TEST_P(Rotation, ErrorsNameTheProviderAndNeverThePassword) {
   const auto expect_error = [&](const std::string& text) {
-    Client client(url_, secrets_.options());
-    Error error;
-    // On a busy machine the limit may pass before the provider has been called.
-    const auto reported = [&] {
-      const auto result = client.try_acquire("job");
-      if (result.unavailable() != nullptr) error = result.unavailable()->error;
-      return error.detail.find(text) != std::string::npos;
-    };
-    EXPECT_TRUE(eventually(reported, Millis(30'000))) << error.detail;
-    EXPECT_EQ(error.detail.find("s3cret"), std::string::npos) << error.detail;
+    const Error error = error_of(Client(url_, secrets_.options()).try_acquire("job"));
+    EXPECT_TRUE(contains(error.detail, text) && !contains(error.detail, "s3cret")) << error.detail;
   };
   secrets_->version = 7;
   expect_error("refused the login from ClientOptions::credentials");
@@ -83,24 +83,26 @@ TEST_P(Rotation, ErrorsNameTheProviderAndNeverThePassword) {
   expect_error("ClientOptions::credentials gave no login");
 }
 
-INSTANTIATE_TEST_SUITE_P(Topology, Rotation, testing_support::all_topologies(),
-                         [](const auto& test) { return test.param; });
-
-TEST(SentinelLogin, ProviderIsAskedForSentinelsIfTheUrlHasOnlyTheirUser) {
-  const RedisServer primary;
-  const RedisServer sentinel(RedisServerOptions{
-      .config = {fmt::format("sentinel monitor main 127.0.0.1 {} 1", primary.port())}, .arguments = {"--sentinel"}});
-  if (RawClient(sentinel.unix_url()).command({"ACL", "WHOAMI"}).text != "default") {
-    GTEST_SKIP() << "sentinels have users since Redis 6.2";
-  }
-  rotate(primary, 1);
-  rotate(sentinel, 2);
-  const auto provider = [port = sentinel.port()](const Endpoint& server) {
-    return Credentials{.password = password_of(server.port == port ? 2 : 1)};
+TEST_P(Rotation, NoConnectionOutlivesItsCredentials) {
+  send_to_all({"ACL", "SETUSER", "expiring", "on", ">secret", "&*"});
+  const auto connections_of = [&](const char* user) { return send_to_all({"CLIENT", "LIST", "USER", user}); };
+  const auto provider = [rotation = deadline_in(1s)](const Endpoint&) {
+    return LeaseClock::now() < rotation ? Credentials{"expiring", "secret", 9s} : Credentials{"app", password_of(0)};
   };
-  Client client(fmt::format("redis+sentinel://app@127.0.0.1:{}/main?sentinel_user=app", sentinel.port()),
-                {.credentials = provider});
-  EXPECT_EQ(client.acquire("job", {.wait = Millis(30'000)}).outcome(), AcquireOutcome::acquired);
+  Client client(url_, {.quarantine = 0ms, .credentials = provider}), other(url_, secrets_.options());
+  const LeaseGuard guard(client, "guarded", {.ttl = 9s});
+  Lease held = taken(other, "contended", {.ttl = 1min});
+  const std::jthread waiter([&] {
+    EXPECT_EQ(client.acquire("contended", {.ttl = 10min, .wait = 1min}).outcome(), AcquireOutcome::acquired);
+  });
+  std::this_thread::sleep_for(1s);
+  EXPECT_PRED2(contains, connections_of("expiring"), "sub=1");
+  std::this_thread::sleep_for(7'990ms);
+  EXPECT_FALSE(contains(connections_of("expiring"), "id="));
+  EXPECT_TRUE(renewed_again(guard));
+  EXPECT_PRED2(contains, connections_of("app"), "sub=1");
+  held.release();
 }
 
-}  // namespace redlease::login_tests::rotation
+}  // namespace
+}  // namespace redlease::testing_support

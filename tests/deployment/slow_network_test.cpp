@@ -1,38 +1,31 @@
 // What a call needs in the background gets as much time as the call allows.
-#include <thread>
+#include "deployment/simulated_servers.hpp"
 
-#include "deployment/lone_sentinel.hpp"
-
-namespace redlease::testing_support::slow_network {
+namespace redlease::testing_support {
+namespace {
 
 TEST(SlowNetwork, SentinelDiscoveryGetsTheOpTimeout) {
-  const RedisServer primary;
-  const LoneSentinel sentinel(primary);
-  FaultProxy network(sentinel.url());
-  network.delay(600ms);
-  Client client(sentinel_url(network.port()));
-  EXPECT_FALSE(acquires_at(client, primary, 50ms));  // its query is still running when the next call begins
-  EXPECT_TRUE(acquires_at(client, primary, 20s));
+  SimulatedServers group(sim::Topology::sentinel, 1);
+  group.sentinels()[0].host().latency = 600ms;
+  Client client(group.url());
+  EXPECT_FALSE(group.grants(client, 50ms));  // its query is still running when the next call begins
+  EXPECT_TRUE(group.grants(client, 20s));
 }
 
 TEST(SlowNetwork, NewClientWaitsForADistantSentinel) {
-  const RedisServer former, primary;
-  const LoneSentinel stale(former, 1), informed(primary, 2);
-  FaultProxy network(informed.url());
-  network.delay(100ms);
-  Client client(fmt::format("redis+sentinel://127.0.0.1:{},127.0.0.1:{}/mymaster", stale.port(), network.port()));
-  EXPECT_TRUE(acquires_at(client, primary, 30s));
+  SimulatedServers group(sim::Topology::sentinel, 2);
+  group.promote(*group.replicas().front());
+  group.inform(group.sentinels()[1]);
+  group.sentinels()[1].host().latency = 100ms;
+  Client client(group.url());
+  EXPECT_TRUE(group.grants(client, 30s));
 }
 
 TEST(SlowNetwork, SlotLookupGetsTheOpTimeout) {
-  const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1"});
-  std::vector<std::string> add_slots{"CLUSTER", "ADDSLOTS"};
-  for (int slot = 0; slot < 16'384; ++slot) add_slots.push_back(std::to_string(slot));
-  ASSERT_EQ(RawClient(node.unix_url()).command(add_slots).text, "OK");
-  FaultProxy network(node.url());
-  network.delay(700ms);
-  Client client(fmt::format("redis+cluster://127.0.0.1:{}", network.port()));
-  EXPECT_TRUE(acquires_at(client, node, 20s));
+  SimulatedServers cluster(sim::Topology::cluster, 1);
+  for (const sim::Node& node : cluster.nodes()) node.host().latency = 700ms;
+  Client client(cluster.url());
+  EXPECT_TRUE(cluster.grants(client, 20s));
 }
 
 TEST(SlowNetwork, SharedSubscriptionGetsTheOpTimeout) {
@@ -56,4 +49,5 @@ TEST(SlowNetwork, CallsWithoutLeaseOptionsGetTheCallTimeout) {
   EXPECT_TRUE(validate(ClientOptions{.call_timeout = 0ms}));
 }
 
-}  // namespace redlease::testing_support::slow_network
+}  // namespace
+}  // namespace redlease::testing_support

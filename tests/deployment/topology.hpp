@@ -18,8 +18,7 @@ inline auto all_topologies() { return ::testing::Values("single", "sentinel", "c
 struct Topology {
   explicit Topology(const std::string& name) {
     if (name == "sentinel") {
-      const SentinelGroup::Lines config{.sentinel = {"sentinel down-after-milliseconds mymaster 15000"}};
-      url_ = group_.emplace(0, config).url();
+      url_ = group_.emplace(0U).url();
       servers_.push_back(&group_->server(0));
     } else if (name == "cluster") {
       url_ = cluster_.emplace(3, false, nullptr, std::vector<std::string>{"cluster-node-timeout 15000"}).url();

@@ -8,7 +8,6 @@
 #include <thread>
 
 #include "service/listener.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -79,12 +78,13 @@ TEST(Resolve, LookupErrorReportsNameAndReason) {
 }
 
 TEST_F(SlowResolver, SlowLookupIsAbandonedAtDeadline) {
-  expect_takes(100ms, 150ms, [] {
-    const auto late = resolve_blocking("slow.test", 80, within(100ms), slow_lookup);
-    ASSERT_FALSE(late.has_value());
-    EXPECT_EQ(late.error().code, Errc::timed_out);
-    EXPECT_NE(late.error().detail.find("'slow.test'"), std::string::npos);
-  });
+  const Stopwatch watch;
+  const auto late = resolve_blocking("slow.test", 80, within(100ms), slow_lookup);
+  ASSERT_FALSE(late.has_value());
+  EXPECT_EQ(late.error().code, Errc::timed_out);
+  EXPECT_NE(late.error().detail.find("'slow.test'"), std::string::npos);
+  EXPECT_GE(watch.elapsed(), 100ms);
+  EXPECT_LT(watch.elapsed(), 105ms);
   EXPECT_TRUE(eventually([] { return asked >= 1; }));
 }
 
@@ -97,7 +97,7 @@ TEST_F(SlowResolver, SlowLookupIsAbandonedOnStop) {
   const Stopwatch watch;
   source.request_stop();
   waiting.join();
-  EXPECT_IN_TIME(watch.elapsed_ms(), 1s);
+  EXPECT_LE(watch.elapsed_ms(), 10s);
   ASSERT_FALSE(result.has_value());
   EXPECT_EQ(result.error().code, Errc::cancelled);
 }
@@ -115,11 +115,11 @@ TEST_F(SlowResolver, ConcurrentCallersShareOneLookup) {
         ++got;
       });
     }
-    ASSERT_TRUE(eventually([] { return asked >= 1; }));
+    std::this_thread::sleep_for(1s);
     finish();
   }
   EXPECT_EQ(got, 40);
-  EXPECT_LT(asked, 40);
+  EXPECT_EQ(asked, 1);
 }
 
 TEST_F(SlowResolver, LateReplyInvalidatesOnlyChangedAddresses) {

@@ -58,7 +58,9 @@ Roll contest(Contenders& contenders, Millis length) {
     const auto sections = contenders.sections(roll.sections);
     const bool enough =
         std::all_of(sections.begin(), sections.end(), [&](const auto& each) { return each.second >= wanted; });
-    if ((enough && LeaseClock::now() >= minimum) || LeaseClock::now() >= maximum || !contenders.ended().empty())
+    const bool harmed = contenders.pauses() > 5 && contenders.kills() > 2;
+    if ((enough && harmed && LeaseClock::now() >= minimum) || LeaseClock::now() >= maximum ||
+        !contenders.ended().empty())
       return roll;
     for (int i = 0; i < 10; ++i) {
       contenders.do_harm();

@@ -6,7 +6,6 @@
 #include "sentinel_group.hpp"
 #include "service/listener.hpp"
 #include "support/children.hpp"
-#include "support/in_time.hpp"
 #include "support/sanitized.hpp"
 #include "support/scripted_server.hpp"
 
@@ -44,7 +43,7 @@ TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
   Client client(url_of({closed.port(), hung.port(), well.server.port()}));
   const Stopwatch watch;
   EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
-  EXPECT_IN_TIME(watch.elapsed(), 500ms);
+  EXPECT_LE(watch.elapsed(), 500ms);
 }
 
 TEST(SentinelFaults, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
@@ -65,7 +64,6 @@ TEST(SentinelFaults, WithoutAnySentinelTheErrorNamesThemAll) {
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
   expect_for_people(error, "job", "127.0.0.1:" + std::to_string(one.port()));
   EXPECT_TRUE(contains(error.detail, "127.0.0.1:" + std::to_string(other.port()))) << error.detail;
-  std::cout << error.detail << '\n';
 }
 
 TEST(SentinelFaults, WaitContinuesIfOneSentinelMayRecover) {
@@ -108,15 +106,11 @@ TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   RedisServer primary;
   const PretendedSentinel nearest(primary.port());
   const ScriptedServer silent([](const auto&) { return std::string(); });
-  auto fastest = LeaseClock::duration::max();
-  for (int i = 0; i < 10; ++i) {
-    Client client(url_of({nearest.server.port(), silent.port()}));
-    const Stopwatch watch;
-    (void)taken(client, fresh_key());
-    fastest = std::min(fastest, watch.elapsed());
-  }
-  EXPECT_GE(fastest, 50ms);
-  EXPECT_IN_TIME(fastest, 500ms);
+  Client client(url_of({nearest.server.port(), silent.port()}));
+  const Stopwatch watch;
+  EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
+  EXPECT_GE(watch.elapsed(), 50ms);
+  EXPECT_LE(watch.elapsed(), 500ms);
 }
 
 TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
@@ -162,9 +156,9 @@ TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
   RedisServer sentinel({.config = {watch, lines.sentinel[0], lines.sentinel[1]}, .arguments = {"--sentinel"}});
   const std::string host = "127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";
   Client client("redis+sentinel://:data-" + secret + "@" + host + "?sentinel_password=" + secret);
-  EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(client.try_acquire("job", limited(10s)).outcome(), AcquireOutcome::acquired);
   Client without("redis+sentinel://:data-" + secret + "@" + host);
-  const Error error = error_of(without.try_acquire("job"));
+  const Error error = error_of(without.try_acquire("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "sentinel_password")) << error.detail;
   EXPECT_FALSE(contains(error.detail, secret)) << error.detail;
@@ -178,9 +172,10 @@ TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
   const auto ends = run_children(1, [&](int) {
     // The parent of this one has threads that listen to the sentinel.
     Client client(url_of({sentinel.server.port()}));
-    Lease lease = taken(client, "parent");
+    Lease lease = taken(client, "parent", limited(10s));
     const auto inner = run_children(1, [&](int) {
-      if (client.try_acquire("child").outcome() != AcquireOutcome::acquired) throw std::runtime_error("no lease");
+      if (client.try_acquire("child", limited(10s)).outcome() != AcquireOutcome::acquired)
+        throw std::runtime_error("no lease");
     });
     if (inner[0] != 0 || lease.renew() != RenewOutcome::renewed) throw std::runtime_error("not both work");
   });

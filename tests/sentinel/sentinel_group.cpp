@@ -87,6 +87,13 @@ void SentinelGroup::settle() {
   }
 }
 
+void SentinelGroup::set_down_after(std::chrono::milliseconds limit) {
+  for (const RedisServer& each : sentinels_) {
+    RawClient(each.unix_url())
+        .command({"SENTINEL", "SET", "mymaster", "down-after-milliseconds", std::to_string(limit.count())});
+  }
+}
+
 void SentinelGroup::fail_over() {
   const std::size_t former = primary();
   // Refused while the last one is going on, and if no replica is good enough yet.

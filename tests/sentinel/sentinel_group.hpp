@@ -1,4 +1,5 @@
 #pragma once
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -17,7 +18,9 @@ class SentinelGroup {
   struct Lines {
     std::vector<std::string> data{}, sentinel{};  // for the redis.conf of each
   };
-  explicit SentinelGroup(std::size_t replicas = 2) : SentinelGroup(replicas, Lines{}) {}
+  /// These sentinels wait a minute instead, so that a stalled machine causes no failover.
+  explicit SentinelGroup(std::size_t replicas)
+      : SentinelGroup(replicas, {.sentinel = {"sentinel down-after-milliseconds mymaster 60000"}}) {}
   /// With `proxied`, each server announces the address of a FaultProxy before it. Not only clients use that address:
   /// the sentinels and the replicas do too.
   SentinelGroup(std::size_t replicas, const Lines&, bool proxied = false);
@@ -36,6 +39,8 @@ class SentinelGroup {
   void fail_over();
   /// Waits until the sentinels have seen that all is well, so that the next failover can begin.
   void settle();
+  /// How long a server or a sentinel may be silent before the others take it for dead.
+  void set_down_after(std::chrono::milliseconds);
 
  private:
   std::string address(std::size_t i) const { return "127.0.0.1 " + std::to_string(port(i)); }

@@ -123,18 +123,12 @@ class SignalStorm {
 
 inline Limits within(Millis limit, std::stop_token stop = {}) { return {deadline_in(limit), std::move(stop)}; }
 
-// Never shorter than `minimum`; at most `maximum` in one of three runs, since a busy machine only ever makes things
-// longer.
-inline void expect_takes(Millis minimum, Millis maximum, const std::function<void()>& call) {
-  Millis best = forever;
-  for (int run = 0; run < 3 && best > maximum; ++run) {
-    const Stopwatch watch;
-    call();
-    const Millis took = watch.elapsed_ms();
-    EXPECT_GE(took, minimum);
-    best = std::min(best, took);
-  }
-  EXPECT_IN_TIME(best, maximum);
+// For real time. Tests in virtual time check how soon after its timeout a call ends.
+inline void expect_times_out(Millis timeout, const std::function<void()>& call) {
+  const Stopwatch watch;
+  call();
+  EXPECT_GE(watch.elapsed_ms(), timeout);
+  EXPECT_LT(watch.elapsed_ms(), timeout + Millis(10'000));
 }
 
 }  // namespace redlease::inline v0

@@ -68,7 +68,7 @@ TEST(Children, ChildrenReportExitStatusAndStragglersAreKilled) {
         if (index == 2) ::_exit(7);
         if (index == 3) ::pause();
       },
-      Millis(200));
+      Millis(3'000));
   EXPECT_EQ(statuses, (std::vector<int>{0, 1, 7, -SIGKILL}));
 }
 

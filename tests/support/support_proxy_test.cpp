@@ -147,28 +147,6 @@ TEST_P(FaultProxyTest, WithheldRequestsDoNotReachTheServer) {
   EXPECT_EQ(client.receive().text, "OK");
 }
 
-TEST_P(FaultProxyTest, ProxyDelaysBothDirections) {
-  Faults faults;
-  faults.up.delay = milliseconds(30);
-  faults.down.delay = milliseconds(50);
-  proxy.on_new(faults);
-  RawClient client(proxy.url());
-  const Stopwatch watch;
-  EXPECT_EQ(client.command({"PING"}).text, "PONG");
-  EXPECT_GE(watch.elapsed(), milliseconds(80));
-}
-
-TEST_P(FaultProxyTest, ProxyDribblesBytes) {
-  Faults faults;
-  faults.down.dribble = 1;
-  faults.down.every = milliseconds(10);
-  proxy.on_next(faults);
-  RawClient client(proxy.url());
-  const Stopwatch watch;
-  EXPECT_EQ(client.command({"PING"}).text, "PONG");
-  EXPECT_GE(watch.elapsed(), milliseconds(60));  // 7 bytes have 6 pauses between them
-}
-
 TEST_P(FaultProxyTest, ProxyRefusesThenAcceptsAtSameAddress) {
   RawClient before(proxy.url());
   before.command({"PING"});

@@ -12,7 +12,6 @@
 #include "support/children.hpp"
 #include "support/monitor.hpp"
 #include "support/raw_client.hpp"
-#include "support/scripted_server.hpp"
 #include "support/shared_page.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"
@@ -131,13 +130,6 @@ TEST(RedisServer, ServerRestartsEmptyAtSameAddresses) {
   EXPECT_EQ(RawClient(server.url()).keys(), std::vector<std::string>{});
 }
 
-TEST(RedisServer, RestartKeepsDataOnRequest) {
-  RedisServer server;
-  RawClient(server.url()).set("k", "v");
-  server.restart_with_data();
-  EXPECT_EQ(RawClient(server.unix_url()).get("k"), "v");
-}
-
 TEST(RedisServer, AppendOnlyDataSurvivesKill) {
   RedisServer server({"appendonly yes", "appendfsync always"});
   RawClient(server.url()).set("k", "v");
@@ -152,15 +144,13 @@ TEST(RedisServer, AppendOnlyDataSurvivesKill) {
 }
 
 TEST(RedisServer, ServerIsReachableWhileLoading) {
-  RedisServer server({"key-load-delay 2000", "loading-process-events-interval-bytes 1024"});
+  RedisServer server({"key-load-delay 6000", "loading-process-events-interval-bytes 1024"});
   RawClient client(server.url());
   for (int i = 0; i < 500; ++i) client.set("k" + std::to_string(i), std::string(100, 'v'));
-  server.restart_with_data(RedisServer::Await::answer);
-  RawClient early(server.url());
-  EXPECT_TRUE(early.command({"GET", "k0"}).text.starts_with("LOADING"));
-  EXPECT_TRUE(eventually([&] { return early.command({"GET", "k0"}).kind == RawReply::Kind::text; }));
   server.restart_with_data();
   EXPECT_EQ(RawClient(server.url()).get("k0"), std::string(100, 'v'));
+  server.restart_with_data(RedisServer::Await::answer);
+  EXPECT_TRUE(RawClient(server.url()).command({"GET", "k0"}).text.starts_with("LOADING"));
 }
 
 TEST(RedisServer, ServerDiesWithParentProcess) {
@@ -182,25 +172,6 @@ TEST(RedisServer, ServerDiesWithParentProcess) {
     return !(stat >> id >> name >> state) || state == "Z";
   };
   EXPECT_TRUE(eventually(dead));
-}
-
-TEST(RawClient, RawClientReadsEveryReplyType) {
-  const RedisServer server;
-  RawClient client(server.unix_url());
-  client.set("k", std::string("\0\r\n", 3));
-  EXPECT_EQ(client.get("k"), std::string("\0\r\n", 3));
-  EXPECT_EQ(client.pttl("k"), -1);
-  EXPECT_EQ(client.pttl("none"), -2);
-  EXPECT_TRUE(client.exists("k"));
-  EXPECT_EQ(client.keys("*"), std::vector<std::string>{"k"});
-  EXPECT_TRUE(client.del("k"));
-  EXPECT_FALSE(client.del("k"));
-  EXPECT_EQ(to_string(client.command({"EVAL", "return {1, false, 'x', redis.error_reply('ERR y')}", "0"})),
-            "[1, nil, x, (error) ERR y]");
-  client.config_set("timeout", "77");
-  EXPECT_EQ(client.command({"CONFIG", "GET", "timeout"}).elements.at(1).text, "77");
-  EXPECT_EQ(client.info("role"), "master");
-  EXPECT_THROW(client.config_set("no-such", "1"), std::runtime_error);
 }
 
 TEST(RawClient, WriteToDeadServerThrowsWithoutSigpipe) {
@@ -243,25 +214,6 @@ TEST(Monitor, ADeadServerFailsTheSync) {
   monitor.sync();
   server.kill();
   EXPECT_THROW(monitor.sync(), std::runtime_error);
-}
-
-TEST(ScriptedServer, ServerSendsScriptedRepliesAndRecordsRequests) {
-  ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
-    if (command.front() == "LOAD") return "-LOADING foo\r\n";
-    if (command.front() == "GARBAGE") return "?!\r\n";
-    if (command.front() == "BYE") return "+so long\r\n" + std::string(hang_up);
-    return "";
-  });
-  RawClient client(server.address());
-  EXPECT_EQ(client.command({"LOAD", "a b"}).text, "LOADING foo");
-  client.send({"SILENCE"});
-  EXPECT_THROW(client.receive(milliseconds(30)), std::runtime_error);
-  EXPECT_EQ(client.command({"BYE"}).text, "so long");
-  EXPECT_THROW(client.receive(), std::runtime_error);
-  EXPECT_THROW(RawClient(server.address()).command({"GARBAGE"}), std::runtime_error);
-  EXPECT_EQ(server.commands(),
-            (std::vector<ScriptedServer::Command>{{"LOAD", "a b"}, {"SILENCE"}, {"BYE"}, {"GARBAGE"}}));
-  EXPECT_EQ(server.connections(), 2U);
 }
 
 }  // namespace

@@ -27,6 +27,7 @@ unset(test_properties)
 set(test_in_one_process TRUE)
 redlease_test(tool_cluster_test cluster_tool_test.cpp doctor.cpp ${PROJECT_SOURCE_DIR}/tests/cluster/test_cluster.cpp)
 unset(test_in_one_process)
+set_tests_properties(tool_cluster_test PROPERTIES LABELS long DISABLED $<NOT:$<BOOL:${REDLEASE_TEST_ALL}>>)
 
 set(recorded ${CMAKE_CURRENT_BINARY_DIR}/recorded)
 add_test(NAME tool.record COMMAND sh -c "rm -rf $0 && mkdir $0 && ${PROJECT_SOURCE_DIR}/scripts/record $0 &&

@@ -105,10 +105,11 @@ TEST_F(ToolAcquire, LongWaitReportsUnreachableServerEarly) {
   const ToolSetup nowhere{.url = "unix:///nowhere/redis.sock"};
   Tool tool({"acquire", "nightly", "--wait", "forever"}, nowhere);
   Tool in_cron({"acquire", "nightly", "--wait", "forever", "--busy-exit", "0"}, nowhere);
-  std::this_thread::sleep_for(Millis(2'500));
+  EXPECT_TRUE(becomes([&] { return !tool.err().empty(); }));
+  std::this_thread::sleep_for(Millis(500));
   EXPECT_EQ(in_cron.err(), "") << "cron would mail it";
   tool.signal(SIGTERM);
-  const auto result = tool.wait(Millis(2'000));
+  const auto result = tool.wait();
   EXPECT_EQ(result.exit, 143);
   EXPECT_NE(result.err.find("waiting for nightly; cannot connect to unix:///nowhere/redis.sock"), std::string::npos)
       << result.err;

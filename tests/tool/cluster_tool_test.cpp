@@ -17,7 +17,7 @@ namespace {
 // One cluster for all tests of this program, which run in this order. The first node loses a slot and a replica on the
 // way, and dies at the end.
 TestCluster& cluster() {
-  static TestCluster cluster(3, true);
+  static TestCluster cluster(3, true, nullptr, {"cluster-node-timeout 4000"});
   return cluster;
 }
 
@@ -63,7 +63,7 @@ TEST(DoctorCluster, HealthyClusterPassesExceptForSingleHost) {
     return all;
   };
   const Words before = keys();
-  const Examined examined = examine(cluster().url());
+  const Examined examined = examine(cluster().url(), {"--op-timeout", "10s"});
   for (const Json& check : examined.json.at("checks")) {
     EXPECT_EQ(check.at("status"), check.at("id") == "cluster.hosts" ? "warn" : "ok") << check;
   }
@@ -182,23 +182,27 @@ TEST(DoctorCluster, MigratingAndUnassignedSlotsAreFound) {
   cluster().end_move(key, 1);
   Examined examined;
   // More than once: a node may still tell others that it has the slot.
-  EXPECT_TRUE(becomes([&] {
-    for (std::size_t i = 0; i < cluster().size(); ++i) {
-      RawClient(cluster().node(i).unix_url()).command({"CLUSTER", "DELSLOTS", slot});
-    }
-    examined = examine(cluster().url());
-    return examined.status("cluster.slots") == "fail";
-  }));
+  EXPECT_TRUE(becomes(
+      [&] {
+        for (std::size_t i = 0; i < cluster().size(); ++i) {
+          RawClient(cluster().node(i).unix_url()).command({"CLUSTER", "DELSLOTS", slot});
+        }
+        examined = examine(cluster().url());
+        return examined.status("cluster.slots") == "fail";
+      },
+      Millis(60'000)));
   expect_found(examined, "cluster.slots", "fail", "1 of 16384 have no node: " + slot);
 }
 
 TEST(DoctorCluster, AReplicaAndThenItsPrimaryThatAreDownAreNamed) {
   cluster().node(3).kill();
   Examined examined;
-  EXPECT_TRUE(becomes([&] {
-    examined = examine(cluster().url());
-    return examined.finding("cluster.replicas").at("found").get<std::string>().find("; not ") != std::string::npos;
-  }));
+  EXPECT_TRUE(becomes(
+      [&] {
+        examined = examine(cluster().url());
+        return examined.finding("cluster.replicas").at("found").get<std::string>().find("; not ") != std::string::npos;
+      },
+      Millis(60'000)));
   expect_found(examined, "cluster.replicas", "warn", "not " + name_of(3));
   expect_found(examined, "cluster.nodes", "warn", name_of(3));
   EXPECT_EQ(examined.status("cluster.primaries"), "ok");

@@ -3,7 +3,6 @@
 #include <functional>
 
 #include "redlease/testing/fault_proxy.hpp"
-#include "support/in_time.hpp"
 #include "tool/doctor.hpp"
 
 namespace redlease {
@@ -237,7 +236,7 @@ TEST(DoctorDeployments, DoctorKeepsTimeLimitOnSlowLink) {
   proxy.on_new(slow);
   const Deadline begun = LeaseClock::now();
   const Examined examined = examine(proxy.url(), {"--limit", "2s"});
-  EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(15'000));
+  EXPECT_LE(LeaseClock::now() - begun, Millis(15'000));
   expect_found(examined, "clock.rate", "unknown", "the --limit of 2.0 s was over");
   EXPECT_EQ(RawClient(server.unix_url()).keys(), Words{});
 }

@@ -7,7 +7,6 @@
 #include <sstream>
 
 #include "cli/doctor/host_facts.hpp"
-#include "support/in_time.hpp"
 #include "support/monitor.hpp"
 #include "support/scripted_server.hpp"
 #include "tool/doctor.hpp"
@@ -19,9 +18,9 @@ class DoctorHealthyServer : public ::testing::TestWithParam<const char*> {
  protected:
   // What is less than the ttl after a start is rightly warned of.
   void grow_old() {
-    ASSERT_TRUE(becomes([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 4; }, Millis(60'000)));
+    ASSERT_TRUE(becomes([&] { return std::stoi(raw_.info("uptime_in_seconds")) >= 12; }, Millis(60'000)));
   }
-  const Words options_{"--prefix", "billing:", "--ttl", "4s"};
+  const Words options_{"--prefix", "billing:", "--ttl", "12s", "--op-timeout", "4s"};
   RedisServer server_{
       {"maxmemory 100mb", "maxmemory-policy noeviction", "appendonly yes", "appendfsync " + std::string(GetParam())}};
   RawClient raw_{server_.unix_url()};
@@ -36,7 +35,7 @@ TEST_P(DoctorHealthyServer, HealthyServerPassesAndDoctorCleansUp) {
   grow_old();
   raw_.command({"ACL", "LOG", "RESET"});
   const Examined examined = examine(url_as_limited(server_), options_);
-  EXPECT_EQ(examined.exit, 0) << examined.json;
+  EXPECT_TRUE(examined.exit == 0 || examined.status("clock.rate") == "unknown") << examined.json;
   for (const Json& check : examined.json.at("checks")) {
     // On a machine that is busy enough the rate of a clock can not be measured.
     const bool well = check.at("status") == "ok" || (check.at("id") == "clock.rate" && check.at("status") == "unknown");
@@ -169,7 +168,7 @@ TEST_F(Doctor, UnresponsiveServerDoesNotCostTimeoutPerRequest) {
   server_.pause();
   const Deadline begun = LeaseClock::now();
   EXPECT_EQ(run({}).exit, 69);
-  EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(10'000));
+  EXPECT_LE(LeaseClock::now() - begun, Millis(10'000));
   server_.resume();
   // One that answers at first, and then no more.
   int answered = 0;
@@ -178,7 +177,7 @@ TEST_F(Doctor, UnresponsiveServerDoesNotCostTimeoutPerRequest) {
   });
   const Examined examined = examine(mute.url());
   EXPECT_EQ(examined.exit, 3) << examined.json;
-  EXPECT_IN_TIME(LeaseClock::now() - begun, Millis(30'000));
+  EXPECT_LE(LeaseClock::now() - begun, Millis(30'000));
 }
 
 TEST(DoctorHost, DoctorWarnsOfSuspendAndThrottledCgroup) {

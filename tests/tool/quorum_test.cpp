@@ -39,7 +39,7 @@ class ToolQuorum : public ::testing::Test {
 };
 
 TEST_F(ToolQuorum, RunSurvivesLossOfTwoOfFiveServers) {
-  Tool tool({"run", "nightly", "--ttl", "2s", "--", "sh", "-c", "echo $REDLEASE_FENCE; sleep 4"}, setup());
+  Tool tool({"run", "nightly", "--ttl", "6s", "--", "sh", "-c", "echo $REDLEASE_FENCE; sleep 7"}, setup());
   ASSERT_TRUE(becomes([&] { return tool.out().ends_with('\n'); })) << tool.err();
   ASSERT_TRUE(becomes([&] { return servers_.holding("nightly", "") == 0; }));
   servers_[0].kill();

@@ -44,27 +44,27 @@ constexpr auto deaf =
 
 TEST_F(ToolRun, KilledToolsCommandIgnoringSigtermDiesBeforeNextGrant) {
   std::mt19937 random(20);
-  for (int i = 0; i < 6; ++i) {
+  for (int i = 0; i < 3; ++i) {
     // Renewals move the deadline every 500 ms.
     const useconds_t moment = std::uniform_int_distribution<useconds_t>(0, 2'500'000)(random);
-    unless_stalled(Millis(10), [&]() -> std::string {
+    expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
       for (const char* name : {"pid", "helper"}) ::unlink(file(name).c_str());
       raw_.del("nightly");
-      Tool tool(line({"--ttl", "1500ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
+      Tool tool(line({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
       const pid_t child = pid_in("pid"), helper = pid_in("helper");
       if (child == 0 || helper == 0) return "no child: " + tool.err();
       ::usleep(moment);
       tool.signal(SIGKILL);
       const Deadline killed = LeaseClock::now();
       const Deadline end = killed + Millis(raw_.pttl("nightly"));
-      if (!becomes([&] { return dead(child) && dead(helper); })) {
+      if (!becomes([&] { return dead(child) && dead(helper); }, ttl + 10s)) {
         for (const pid_t process : {child, helper}) ::kill(process, SIGKILL);
         ADD_FAILURE() << "they live on";
         return {};
       }
       const Deadline died = LeaseClock::now();
-      if (died > end + Millis(1)) return "they died after the server's end, by " + in_ms(died - end);
-      if (died < killed + Millis(390)) return "they had no grace, but " + in_ms(died - killed);
+      if (died > end + Millis(1)) return "they died after the server's end";
+      if (died < killed + Millis(390)) return "they had no grace";
       return {};
     });
   }
@@ -84,7 +84,7 @@ TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
   for (int i = 0; i < 30; ++i) {
     const std::string key = "key" + std::to_string(i);
     tools.push_back(std::make_unique<Tool>(
-        Words{"run", key, "--ttl", "2s", "--", "sh", "-c", "trap '' TERM; exec sleep " + mark}, with({})));
+        Words{"run", key, "--ttl", "4s", "--", "sh", "-c", "trap '' TERM; exec sleep " + mark}, with({})));
     ASSERT_TRUE(becomes([&] { return raw_.exists(key); }));
     ::usleep(static_cast<useconds_t>(i * 200));
     tools.back()->signal(SIGKILL);
@@ -140,15 +140,15 @@ TEST_F(ToolRun, ToolContinuesWithoutWatchdog) {
 }
 
 TEST_F(ToolRun, CommandOfStoppedToolDiesBeforeNextGrant) {
-  unless_stalled(Millis(10), [&]() -> std::string {
+  expect_on_time(1'500ms, [&](Millis ttl) -> std::string {
     for (const char* name : {"pid", "helper"}) ::unlink(file(name).c_str());
     raw_.del("nightly");
-    Tool tool(line({"--ttl", "1500ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
+    Tool tool(line({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "400ms"}, {"sh", "-c", deaf}), with({}));
     const pid_t child = pid_in("pid"), helper = pid_in("helper");
     if (child == 0 || helper == 0) return "no child: " + tool.err();
     tool.signal(SIGSTOP);
     const Deadline end = LeaseClock::now() + Millis(raw_.pttl("nightly"));
-    EXPECT_TRUE(becomes([&] { return dead(child) && dead(helper); })) << "they live on";
+    EXPECT_TRUE(becomes([&] { return dead(child) && dead(helper); }, ttl + 10s)) << "they live on";
     const Deadline died = LeaseClock::now();
     const std::string said = tool.err();
     tool.signal(SIGCONT);

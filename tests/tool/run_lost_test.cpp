@@ -8,7 +8,6 @@
 #include "redlease/testing/fault_proxy.hpp"
 #include "run_support.hpp"
 #include "service/renewer_support.hpp"
-#include "support/in_time.hpp"
 
 namespace redlease {
 namespace {
@@ -46,26 +45,28 @@ class ToolRunLost : public ToolRun {
 };
 
 TEST_F(ToolRunLost, CommandIsSignalledEarlyAndKilledBeforeNextGrant) {
-  constexpr Millis grace(1'000), margin(32);
-  unless_stalled(10ms, [&]() -> std::string {
+  expect_on_time(3s, [&](Millis ttl) -> std::string {
+    const Millis grace = 1s, margin = ttl / 100 + 2ms;
     proxy_.refuse(false);
     raw_.flushall();
-    auto tool =
-        through_proxy({"--ttl", "3s", "--grace", "1s"}, std::string("trap 'echo $$ > $D/told' TERM; ") + for_ever);
+    auto tool = through_proxy({"--ttl", std::to_string(ttl.count()) + "ms", "--grace", "1s"},
+                              std::string("trap 'echo $$ > $D/told' TERM; ") + for_ever);
     if (child_ == 0) return "no child";
     const Deadline end = cut_off();
-    if (pid_in("told") == 0) return "never told";
+    if (pid_in("told", ttl + 10s) == 0) return "never told";
     const Deadline signalled = LeaseClock::now();
     const Deadline died = death_of_child();
     const auto result = tool->wait();
+    // pttl rounds to a millisecond; the trap runs after the shell's sleep; the margin is the holder's safety.
+    const Deadline earliest = end - 2 * margin;
+    if (died > end + 1ms) return "it died after the server's end";
+    if (died < earliest || signalled < earliest - grace) return "a signal came early";
+    if (signalled > earliest - grace + 4 * margin) return "SIGTERM came late";
     EXPECT_EQ(result.exit, 79);
     EXPECT_NE(result.err.find("was told to stop (SIGTERM)"), std::string::npos) << result.err;
     EXPECT_NE(result.err.find("was killed (SIGKILL): no renewal succeeds"), std::string::npos) << result.err;
     EXPECT_NE(result.err.find("exit code 137"), std::string::npos) << result.err;
-    // pttl rounds to a millisecond; the trap runs after the shell's sleep; the margin is the holder's safety.
-    if (died > end + 1ms) return "died after the server's end, by " + in_ms(died - end);
-    std::string fault = fault_of("death", died, end - margin - 20ms);
-    return fault.empty() ? fault_of("the word", signalled, end - margin - 20ms - grace, 100ms) : fault;
+    return {};
   });
 }
 
@@ -75,12 +76,13 @@ TEST_F(ToolRunLost, TheLargerOfGraceAndStopBeforeCounts) {
   ASSERT_GT(child_, 0);
   const Deadline end = cut_off();
   ASSERT_GT(pid_in("told"), 0);
-  EXPECT_GT(end - LeaseClock::now(), 2s);
+  EXPECT_GT(end - LeaseClock::now(), 1s);
   EXPECT_EQ(tool->wait().exit, 79);
 }
 
 TEST_F(ToolRunLost, LossIsReportedEvenIfCommandExitsCleanly) {
-  auto tool = through_proxy({"--ttl", "3s"}, std::string("trap 'echo $$ > $D/told; exit 0' TERM; ") + for_ever);
+  auto tool = through_proxy({"--ttl", "6s", "--grace", "3s"},
+                            std::string("trap 'echo $$ > $D/told; exit 0' TERM; ") + for_ever);
   ASSERT_GT(child_, 0);
   cut_off();
   const auto result = tool->wait();
@@ -92,13 +94,13 @@ TEST_F(ToolRunLost, LossIsReportedEvenIfCommandExitsCleanly) {
 }
 
 TEST_F(ToolRunLost, ShortOutageIsNotReported) {
-  auto tool = through_proxy({"--ttl", "6s", "--grace", "1s"},
+  auto tool = through_proxy({"--ttl", "6s", "--grace", "100ms"},
                             "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
   ASSERT_GT(child_, 0);
   cut_off();
   ::usleep(2'500'000);  // a renewal was due after 2 s
   proxy_.refuse(false);
-  ASSERT_TRUE(becomes([&] { return raw_.pttl("nightly") > 5'000; }));
+  ASSERT_TRUE(is_renewed());
   std::ofstream(file("end")) << "";
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 3);
@@ -115,7 +117,7 @@ TEST_F(ToolRunLost, PausedServerCausesLoss) {
 }
 
 TEST_F(ToolRunLost, StoppedCommandIsContinuedToReceiveSigterm) {
-  auto tool = through_proxy({"--ttl", "3s", "--grace", "1s"},
+  auto tool = through_proxy({"--ttl", "6s", "--grace", "3s"},
                             std::string("trap 'echo $$ > $D/told; exit 0' TERM; ") + for_ever);
   ASSERT_GT(child_, 0);
   ::kill(child_, SIGSTOP);
@@ -145,7 +147,7 @@ TEST_F(ToolRunLost, LeaseFoundGoneDuringGraceKillsCommandImmediately) {
   raw_.del("nightly");
   proxy_.refuse(false);
   const Deadline back = LeaseClock::now();
-  EXPECT_IN_TIME(death_of_child() - back, 15s);  // of the grace there are 25 s
+  EXPECT_LE(death_of_child() - back, 15s);  // of the grace there are 25 s
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 79);
   EXPECT_NE(result.err.find("(SIGKILL): the key is gone"), std::string::npos) << result.err;
@@ -176,13 +178,14 @@ TEST_F(ToolRunLost, TakenLeaseKillsCommandAtNextRenewal) {
   for (const bool taken : {true, false}) {
     ::unlink(file("pid").c_str());
     raw_.del("nightly");
-    REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}), std::string("trap 'echo > $D/told' TERM; ") + for_ever);
+    REDLEASE_RUNNING(tool, (Words{"--ttl", "4s", "--grace", "500ms"}),
+                     std::string("trap 'echo > $D/told' TERM; ") + for_ever);
     if (taken) {
       raw_.set("nightly", "someone");
     } else {
       EXPECT_EQ(run_tool({"break", "nightly", "--yes"}, with({})).exit, 0);
     }
-    const auto result = tool.wait(Millis(5'000));
+    const auto result = tool.wait();
     EXPECT_EQ(result.exit, 79);
     EXPECT_NE(result.err.find(taken ? "(SIGKILL): another holds it now" : "(SIGKILL): the key is gone"),
               std::string::npos)
@@ -211,14 +214,14 @@ TEST_F(ToolRunLost, FailedReleaseDoesNotFailCommand) {
 
 TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {
   const Stopwatch watch;
-  Tool tool(line({"--ttl", "30s", "--grace", "500ms", "--max-hold", "1500ms"},
+  Tool tool(line({"--ttl", "30s", "--grace", "3s", "--max-hold", "5s"},
                  {"sh", "-c", "trap 'echo $$ > $D/told' TERM; while :; do sleep 0.02; done"}),
             with({}));
   ASSERT_GT(pid_in("told"), 0);
   EXPECT_TRUE(raw_.exists("nightly"));
-  EXPECT_GE(watch.elapsed_ms(), Millis(900));
+  EXPECT_GE(watch.elapsed_ms(), Millis(1'900));
   const auto result = tool.wait();
-  EXPECT_GE(watch.elapsed_ms(), Millis(1'400));
+  EXPECT_GE(watch.elapsed_ms(), Millis(4'900));
   EXPECT_EQ(result.exit, 79);
   EXPECT_NE(result.err.find("--max-hold"), std::string::npos) << result.err;
   EXPECT_FALSE(raw_.exists("nightly"));

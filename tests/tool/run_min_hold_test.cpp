@@ -5,7 +5,6 @@
 #include <nlohmann/json.hpp>
 
 #include "run_support.hpp"
-#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -66,7 +65,7 @@ TEST_F(ToolRunMinHold, WaiterIsServedAfterMinHold) {
   EXPECT_EQ(cron("exit 0", {"--min-hold", "1500ms"}).exit, 0);
   const Stopwatch watch;
   EXPECT_EQ(cron("exit 0", {"--wait", "30s"}).exit, 0);
-  EXPECT_IN_TIME(watch.elapsed_ms(), 20s);
+  EXPECT_LE(watch.elapsed_ms(), 20s);
   EXPECT_EQ(runs(), 2U);
 }
 

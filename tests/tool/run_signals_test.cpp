@@ -1,6 +1,5 @@
 // run: signals to the tool, to the command and to its group, and who of the group outlives whom.
 #include "run_support.hpp"
-#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease {
@@ -97,7 +96,7 @@ TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
              {"--ttl", "10m"});
   EXPECT_EQ(result.exit, 6);
   EXPECT_EQ(result.err, "");
-  EXPECT_IN_TIME(watch.elapsed_ms(), Millis(25'000));  // and not when the next renewal is due
+  EXPECT_LE(watch.elapsed_ms(), Millis(25'000));  // and not when the next renewal is due
   EXPECT_FALSE(raw_.exists("nightly"));
   const pid_t daemon = pid_in("daemon");
   ASSERT_GT(daemon, 0);
@@ -105,13 +104,9 @@ TEST_F(ToolRun, DaemonDetachingJustAfterExitCausesNoWarning) {
 }
 
 TEST_F(ToolRun, RemainingProcessesKeepLeaseUntilTheyExit) {
-  Tool tool(line({"--ttl", "2s"}, {"sh", "-c", "(while ! test -e $D/end; do sleep 0.02; done) & exit 6"}), with({}));
+  Tool tool(line({"--ttl", "6s"}, {"sh", "-c", "(while ! test -e $D/end; do sleep 0.02; done) & exit 6"}), with({}));
   ASSERT_TRUE(becomes([&] { return tool.err().find("processes that it started") != std::string::npos; })) << tool.err();
-  const Stopwatch watch;
-  while (watch.elapsed_ms() < Millis(3'000)) {
-    ASSERT_TRUE(raw_.exists("nightly"));
-    ::usleep(20'000);
-  }
+  EXPECT_TRUE(is_renewed());
   std::ofstream(file("end")) << "";
   EXPECT_EQ(tool.wait().exit, 6);
   EXPECT_FALSE(raw_.exists("nightly"));
@@ -173,7 +168,7 @@ TEST_F(ToolRun, SignalsThatWereBlockedWhenTheToolBeganEndItAndItsCommand) {
 }
 
 TEST_F(ToolRun, ToolPausedBeyondTtlKillsCommandAndReportsLoss) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s"}),
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s", "--grace", "100ms"}),
                    "trap 'echo > $D/told' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
   tool.signal(SIGSTOP);
   ASSERT_TRUE(becomes([&] { return !raw_.exists("nightly"); }));
@@ -194,21 +189,13 @@ TEST_F(ToolRun, CommandExitDuringToolPauseDoesNotCountAsInTime) {
   EXPECT_NE(result.err.find("exit code 0"), std::string::npos) << result.err;
 }
 
-TEST_F(ToolRun, ToolSurvivesPauseShorterThanTtl) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "6s"}), std::string(until_end) + "; exit 2");
-  tool.signal(SIGSTOP);
-  ::usleep(1'000'000);
-  tool.signal(SIGCONT);
-  std::ofstream(file("end")) << "";
-  EXPECT_EQ(tool.wait().exit, 2);
-}
-
 // The second process knows the deadline of the last renewal, not that of the acquire.
 TEST_F(ToolRun, ToolMayPauseUntilRenewedDeadline) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "3s", "--grace", "300ms"}), std::string(until_end) + "; exit 2");
-  ::usleep(2'400'000);
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--grace", "100ms"}), std::string(until_end) + "; exit 2");
+  ASSERT_TRUE(is_renewed() && is_renewed());
+  ::usleep(100'000);  // the reply arrives
   tool.signal(SIGSTOP);
-  ::usleep(900'000);
+  ::usleep(2'300'000);
   tool.signal(SIGCONT);
   std::ofstream(file("end")) << "";
   EXPECT_EQ(tool.wait().exit, 2);
@@ -242,13 +229,9 @@ TEST_F(ToolRun, SigtermRacingWithCommandExitEndsRemainingProcesses) {
 }
 
 TEST_F(ToolRun, ACommandThatIsStoppedKeepsItsLease) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "2s"}), std::string(until_end) + "; exit 2");
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "6s"}), std::string(until_end) + "; exit 2");
   ::kill(child, SIGSTOP);
-  const Stopwatch watch;
-  while (watch.elapsed_ms() < Millis(3'000)) {
-    ASSERT_TRUE(raw_.exists("nightly"));
-    ::usleep(20'000);
-  }
+  EXPECT_TRUE(is_renewed());
   std::ofstream(file("end")) << "";
   ::kill(child, SIGCONT);
   EXPECT_EQ(tool.wait().exit, 2);

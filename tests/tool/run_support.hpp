@@ -5,9 +5,11 @@
 
 #include <cerrno>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "redlease/redlease.hpp"
@@ -32,6 +34,14 @@ inline pid_t parent_of(pid_t process) {
   const std::string status = about(process, "status");
   const auto at = status.find("\nPPid:\t");
   return at == status.npos ? 0 : std::stoi(status.substr(at + 7));
+}
+
+// A command is killed 1 % of the ttl before its lease ends, and a stall of the machine can take longer. So after a
+// fault the ttl is doubled, until that margin is about a second. `run` returns what was wrong, or nothing.
+inline void expect_on_time(Millis ttl, const std::function<std::string(Millis)>& run) {
+  std::string fault = run(ttl);
+  while (!fault.empty() && ttl < Millis(60'000)) fault = run(ttl *= 2);
+  EXPECT_EQ(fault, "");
 }
 
 class ToolRun : public ::testing::Test {
@@ -69,6 +79,15 @@ class ToolRun : public ::testing::Test {
   pid_t pid_in(const std::string& name, Millis limit = Millis(10'000)) const {
     const bool written = becomes([&] { return content(name).ends_with('\n'); }, limit);
     return written ? std::stoi(content(name)) : 0;
+  }
+
+  // Waits for a renewal. False if the lease ends instead.
+  bool is_renewed() {
+    auto before = raw_.pttl("nightly");
+    return becomes([&] {
+      const auto now = raw_.pttl("nightly");
+      return now > std::exchange(before, now);
+    });
   }
 
   RedisServer server_;

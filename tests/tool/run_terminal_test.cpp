@@ -260,16 +260,12 @@ TEST_F(ToolRunTerminal, CtrlZAtAnyTimeLeavesAJobThatCanBeContinued) {
 
 TEST_F(ToolRunTerminal, ASigstopToACommandInTheBackgroundDoesNotStopTheTool) {
   ASSERT_EQ(::mkfifo(file("go").c_str(), 0600), 0);
-  JobShell shell(job("echo $$ > $D/pid; read x < $D/go; exit 3", {"--ttl", "2s"}), JobShell::Start::background);
+  JobShell shell(job("echo $$ > $D/pid; read x < $D/go; exit 3", {"--ttl", "6s"}), JobShell::Start::background);
   const pid_t child = pid_in("pid");
   ASSERT_GT(child, 0);
   ::kill(child, SIGSTOP);
   ASSERT_TRUE(becomes([&] { return state(child) == 'T'; }));
-  const Stopwatch watch;
-  while (watch.elapsed_ms() < Millis(3'000)) {
-    ASSERT_TRUE(raw_.exists("nightly"));
-    ::usleep(20'000);
-  }
+  EXPECT_TRUE(is_renewed());
   ::kill(child, SIGCONT);
   std::ofstream(file("go")) << "\n";
   EXPECT_TRUE(has_reported(shell, "exited 3 ")) << shell.reports();

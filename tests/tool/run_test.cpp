@@ -27,16 +27,11 @@ TEST_F(ToolRun, RunExitsWithCommandsStatus) {
 }
 
 TEST_F(ToolRun, TheLeaseIsHeldAndRenewedWhileTheCommandRuns) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "2s", "--label", "backup"}), "echo $$ > $D/pid; sleep 4");
-  Client client(server_.unix_url());
-  const Deadline end = deadline_in(Millis(3'000));
-  while (LeaseClock::now() < end) {
-    const auto info = client.inspect("nightly");
-    ASSERT_TRUE(info.has_value());
-    ASSERT_TRUE(info.value().held);
-    ASSERT_EQ(info.value().label, "backup");
-    ::usleep(50'000);
-  }
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--label", "backup"}),
+                   "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
+  EXPECT_TRUE(is_renewed());
+  EXPECT_EQ(Client(server_.unix_url(), {.call_timeout = Millis(10'000)}).inspect("nightly").value().label, "backup");
+  std::ofstream(file("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
   EXPECT_FALSE(raw_.exists("nightly"));
 }

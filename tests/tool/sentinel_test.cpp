@@ -61,7 +61,7 @@ TEST(ToolSentinel, EveryCommandWorksAtThePrimary) {
   EXPECT_EQ(run({"wait", "nightly"}).exit, 0);
   EXPECT_EQ(run({"acquire", "nightly"}).exit, 0);
   EXPECT_EQ(json_of({"break", "nightly", "--yes", "--json"}).at("broken"), true);
-  const Json measured = json_of({"bench", "--for", "500ms", "--json"});
+  const Json measured = json_of({"bench", "--for", "2s", "--json"});
   for (const auto* what : {"ping", "cycle", "hand_over"}) EXPECT_GT(measured.at(what).at("count"), 1) << what;
 }
 
@@ -164,16 +164,21 @@ TEST(DoctorSentinel, DoctorWarnsIfUrlReachesOnlySomeSentinels) {
 }
 
 TEST(DoctorSentinel, SentinelsThatHangAreNamedAndWithoutAMajorityThereIsNoFailover) {
+  group().set_down_after(2s);
   for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).pause();
   const std::string name = "127.0.0.1:" + std::to_string(group().sentinel(1).port());
   Examined examined;
-  EXPECT_TRUE(becomes([&] {
-    examined = examine(group().url());
-    return examined.status("sentinel.majority") == "fail";
-  })) << examined.json;
+  EXPECT_TRUE(becomes(
+      [&] {
+        examined = examine(group().url());
+        return examined.status("sentinel.majority") == "fail";
+      },
+      60s))
+      << examined.json;
   expect_found(examined, "sentinel.servers", "warn", name);
   expect_found(examined, "sentinel.majority", "fail", "1 usable");
   for (const std::size_t hung : {1U, 2U}) group().sentinel(hung).resume();
+  group().set_down_after(60s);
   group().settle();
 }
 
@@ -202,7 +207,7 @@ TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
 TEST(ToolSentinelFailover, CommandSurvivesFailoverAndFindsNewPrimary) {
   const TempDir dir;
   ASSERT_EQ(std::system(("mkfifo " + dir.path() + "/go").c_str()), 0);
-  Tool tool({"run", "nightly", "--ttl", "6s", "--url", group().url(), "--", "sh", "-c",
+  Tool tool({"run", "nightly", "--ttl", "12s", "--url", group().url(), "--", "sh", "-c",
              "echo begun; read line < " + dir.path() + "/go; '" REDLEASE_TOOL "' show nightly --json"});
   Tool watch({"watch", "nightly", "--interval", "50ms", "--json"}, {.url = group().url()});
   ASSERT_TRUE(becomes([&] { return contains(tool.out(), "begun"); })) << tool.err();

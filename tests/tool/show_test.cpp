@@ -100,7 +100,7 @@ TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
   Tool tool({"wait", "nightly"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
   tool.signal(SIGINT);
-  EXPECT_EQ(tool.wait(Millis(2'000)).exit, 130);
+  EXPECT_EQ(tool.wait().exit, 130);
 }
 
 TEST_F(ToolShow, WaitSurvivesRestartButFailsFastIfDenied) {

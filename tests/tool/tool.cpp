@@ -6,10 +6,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
+#include <set>
 
 #include "support/sockets.hpp"
 
@@ -47,6 +49,14 @@ int full_pipe(int& unread) {
   return ends[1];
 }
 
+// The default op_timeout of a second is too short for a machine that stalls. A ttl of seconds may allow no longer one.
+bool takes_longer_timeout(const std::vector<std::string>& arguments) {
+  const std::set<std::string> commands{"acquire", "renew", "release", "run", "show", "ls", "wait", "watch", "trace"};
+  const auto ttl = std::ranges::find(arguments, "--ttl");
+  return !arguments.empty() && commands.contains(arguments[0]) && std::ranges::count(arguments, "--op-timeout") == 0 &&
+         (arguments.end() - ttl < 2 || ttl[1].ends_with('m'));
+}
+
 std::vector<std::string> environment(const ToolSetup& setup) {
   std::vector<std::string> out;
   for (char** entry = environ; *entry != nullptr; ++entry) {
@@ -78,6 +88,7 @@ Tool::Tool(const std::vector<std::string>& arguments, const ToolSetup& setup) {
   const int err = opened(dir_.path() + "/err", O_WRONLY | O_CREAT | O_APPEND);
   std::vector<std::string> words{REDLEASE_TOOL}, variables = environment(setup);
   words.insert(words.end(), arguments.begin(), arguments.end());
+  if (!setup.exact_arguments && takes_longer_timeout(arguments)) words.insert(words.begin() + 2, "--op-timeout=3s");
   const auto argv = pointers(words), env = pointers(variables);
 
   pid_ = ::fork();

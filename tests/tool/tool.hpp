@@ -24,6 +24,7 @@ struct ToolSetup {
   bool closed_output{false};                 ///< its standard output is a pipe that nobody reads
   std::optional<std::string> output_file{};  ///< its standard output goes there instead
   std::function<void()> before_exec{};       ///< in the forked process, once its descriptors are set up
+  bool exact_arguments{false};               ///< otherwise most commands get a longer --op-timeout
 };
 
 struct ToolResult {

@@ -29,7 +29,7 @@ TEST(ToolUsage, UsageErrorsNameTheSpecificMistake) {
       {{"show", "nightly", "--url", "unix://tmp/s"}, "three slashes, as in unix:///"},
       {{"run", "nightly", "--url", "http://127.0.0.1", "--", "true"}, "unknown scheme 'http' (known: redis"}};
   for (const auto& [words, said] : mistakes) {
-    const auto result = run_tool(words, {.url = url});
+    const auto result = run_tool(words, {.url = url, .exact_arguments = true});
     EXPECT_EQ(result.exit, 64) << result.err;
     EXPECT_NE(result.err.find(said), std::string::npos) << result.err;
   }

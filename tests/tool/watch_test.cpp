@@ -57,8 +57,8 @@ TEST_F(ToolWatch, WatchPrintsOneLinePerChange) {
 }
 
 TEST_F(ToolWatch, RenewalsAreNotShown) {
-  LeaseGuard guard(client_, "nightly", {.ttl = Millis(1'500)});
-  const auto tool = watch({"--for", "2s"});
+  LeaseGuard guard(client_, "nightly", {.ttl = Millis(6'000)});
+  const auto tool = watch({"--for", "3s"});
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 0);
   EXPECT_EQ(std::ranges::count(result.out, '\n'), 1) << result.out;

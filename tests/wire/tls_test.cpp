@@ -178,7 +178,7 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
 TEST_F(Tls, StalledHandshakeEndsAtDeadlineOrStop) {
   const Listener listener;
   const Endpoint silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
-  expect_takes(100ms, 150ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
+  expect_times_out(100ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
   // On a busy machine the time may run out while the certificates are loaded.
   EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "Does the server speak TLS"); }));
   std::stop_source source;

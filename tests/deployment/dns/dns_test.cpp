@@ -87,9 +87,9 @@ TEST_F(Dns, LateDnsReplyServesSentinelDiscovery) {
 }
 
 TEST_F(Dns, GuardSurvivesAnOutageBeforeItsFirstRenewal) {
-  Lease lease = taken(client, "job", {.ttl = 3s});
+  Lease lease = taken(client, "job", {.ttl = 6s});
   name_server.set({.error = EAI_AGAIN});
-  const LeaseGuard guard(client, std::move(lease), {.ttl = 3s});
+  const LeaseGuard guard(client, std::move(lease), {.ttl = 6s});
   const Deadline first = guard.deadline();
   EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }));
 }
@@ -98,7 +98,7 @@ TEST_F(Dns, LastAddressServesWhileTheNameServerHangs) {
   ASSERT_TRUE(acquires_at(client, server));
   name_server.set({.error = EAI_AGAIN, .delay = 10min});
   disconnect_clients(server);
-  EXPECT_TRUE(acquires_at(client, server, 4s));
+  EXPECT_TRUE(acquires_at(client, server, 8s));
 }
 
 TEST_F(Dns, NewConnectionFollowsChangedDnsRecord) {

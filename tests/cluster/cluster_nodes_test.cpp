@@ -1,0 +1,117 @@
+// What only real nodes show: MIGRATE, permissions, and a node without a cluster.
+#include <array>
+#include <atomic>
+#include <iostream>
+#include <vector>
+
+#include "lease/promise_support.hpp"
+#include "test_cluster.hpp"
+
+namespace redlease::testing_support {
+namespace {
+
+class ClusterNodes : public ::testing::Test {
+ protected:
+  static TestCluster& shared() {
+    static TestCluster cluster;
+    return cluster;
+  }
+  bool stands(const std::string& name) {
+    // ASKING, since the key may be there before its slot.
+    for (std::size_t i = 0; i < cluster.size(); ++i) {
+      RawClient node(cluster.node(i).unix_url());
+      node.command({"ASKING"});
+      if (node.command({"EXISTS", name}).integer == 1) return true;
+    }
+    return false;
+  }
+
+  TestCluster& cluster{shared()};
+  const std::string key{cluster.key_at(0)};
+};
+
+// Each holder stores its fence and compares it with the last one. All leases are in one slot, which moves all the time.
+TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {
+  struct Resource {
+    std::string name;
+    std::atomic<int> inside{0};
+    std::atomic<std::uint64_t> fence{0};
+  };
+  std::array<Resource, 3> resources;
+  for (std::size_t i = 0; i < resources.size(); ++i) resources[i].name = "{" + key + "}:" + std::to_string(i);
+  std::atomic<bool> over{false};
+  std::atomic<int> turns{0}, together{0}, backwards{0}, lost{0}, refused{0};
+  std::vector<std::jthread> workers;
+  for (std::size_t i = 0; i < 9; ++i) {
+    workers.emplace_back([&, i] {
+      Client own(cluster.url(i % 3));
+      Resource& resource = resources[i % resources.size()];
+      while (!over) {
+        try {
+          LeaseGuard guard(own, resource.name, {.wait = 60s, .op_timeout = 10s});
+          if (++resource.inside != 1) ++together;
+          const auto fence = to_integer(guard.fencing_token());
+          if (resource.fence.exchange(fence) >= fence) ++backwards;
+          std::this_thread::sleep_for(2ms);
+          --resource.inside;
+          lost += guard.held() ? 0 : 1;
+          ++turns;
+        } catch (const AcquireError& error) {
+          if (++refused == 1) std::cout << error.what() << '\n';
+        }
+      }
+    });
+  }
+  std::size_t to = 0;
+  int moves = 0;
+  for (const Deadline end = deadline_in(60s); (moves < 40 || turns <= moves) && LeaseClock::now() < end; ++moves) {
+    to = (to + 1) % 3;
+    cluster.begin_move(key, to);
+    std::this_thread::sleep_for(10ms);
+    cluster.move_keys(key, to);
+    std::this_thread::sleep_for(10ms);
+    cluster.move_keys(key, to);
+    cluster.end_move(key, to);
+    std::this_thread::sleep_for(50ms);
+  }
+  over = true;
+  workers.clear();
+  std::cout << turns << " turns, " << moves << " moves\n";
+  EXPECT_EQ(together, 0) << "two holders at once";
+  EXPECT_EQ(backwards, 0);
+  EXPECT_EQ(lost, 0);
+  EXPECT_EQ(refused, 0);
+  EXPECT_GT(turns, moves);
+  for (const Resource& resource : resources) EXPECT_FALSE(stands(resource.name));
+}
+
+// Without permission for CLUSTER SLOTS, the nodes' redirections are enough.
+TEST_F(ClusterNodes, AUserWhoMayNotListTheSlotsIsRedirected) {
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    RawClient(cluster.node(i).unix_url())
+        .command({"ACL", "SETUSER", "plain", "on", ">" + secret, "~*", "&*", "+@all", "-cluster"});
+  }
+  std::string url = cluster.url();
+  url.insert(url.find("//") + 2, "plain:" + secret + "@");
+  Client plain(url);
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    const std::string name = cluster.key_at(i);
+    Lease lease = taken(plain, name, limited(10s));
+    cluster.move(name, (i + 1) % 3);
+    EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
+    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  }
+}
+
+TEST_F(ClusterNodes, ASeedThatHasLeftTheClusterDelaysNobody) {
+  const RedisServer left({"cluster-enabled yes"});
+  const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
+  Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
+  EXPECT_EQ(one.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
+  const Error error = error_of(Client(seed).try_acquire(key, limited(3s)));
+  EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "knows no node that has slots")) << error.detail;
+}
+
+}  // namespace
+}  // namespace redlease::testing_support

@@ -1,0 +1,41 @@
+#pragma once
+#include <fmt/core.h>
+
+#include <array>
+
+#include "lease/promise_support.hpp"
+#include "sim/server/deployment.hpp"
+
+namespace redlease::testing_support {
+
+/// Only for programs that run entirely in virtual time.
+struct SimulatedServers : sim::Deployment {
+  explicit SimulatedServers(sim::Topology topology, std::size_t size = 3) : Deployment({topology, size}) {}
+
+  std::string url() const {
+    const auto all = urls();
+    return all.size() == 1 ? all[0] : fmt::format("quorum:{},{},{}", all[0], all[1], all[2]);
+  }
+  std::string key_at(std::size_t shard) const {
+    std::string key = fresh_key();
+    while (shard_of(key) != shard) key = fresh_key();
+    return key;
+  }
+  /// Whether the client gets a new lease, and from the primary of the first shard.
+  bool grants(Client& client, Millis op_timeout) const {
+    const std::string key = key_at(0);
+    const AcquireResult result = client.try_acquire(key, limited(op_timeout, 10min));
+    return result.outcome() == AcquireOutcome::acquired && primary().redis().find(key) != nullptr;
+  }
+};
+
+inline std::string topology_name(const ::testing::TestParamInfo<sim::Topology>& test) {
+  return std::array{"single", "sentinel", "cluster", "quorum"}[static_cast<std::size_t>(test.param)];
+}
+
+inline bool renewed_again(const LeaseGuard& guard) {
+  const Deadline before = guard.deadline();
+  return eventually([&] { return guard.deadline() > before; }, 15s) && guard.held();
+}
+
+}  // namespace redlease::testing_support
