@@ -35,9 +35,11 @@ class Known {
       const LeaseInfo free;
       const LeaseInfo* before = found != at_.end() ? &leases_.at(look.key) : first_ ? nullptr : &free;
       LeaseInfo now = std::move(look.info).value_or(LeaseInfo{});
-      const Millis elapsed = found != at_.end() ? std::chrono::floor<Millis>(look.at - found->second) : 0ms;
+      // The most that can have passed, so that a slow reply does not make an expiry look like a release.
+      const Millis elapsed =
+          found != at_.end() ? std::chrono::floor<Millis>(look.at + look.margin - found->second) : 0ms;
       for (const Change& change : changes(before, now, elapsed)) view.changed(look.key, change);
-      at_[look.key] = look.at;
+      at_[look.key] = look.at - look.margin;
       leases_[look.key] = std::move(now);
     }
     first_ = false;

@@ -246,7 +246,8 @@ std::vector<Look> look_at(Client& client, const std::vector<std::string>& names,
     for (std::size_t i = next++; i < looks.size() && !stop.stop_requested(); i = next++) {
       const Deadline before = LeaseClock::now();
       auto info = client.inspect(looks[i].key);
-      looks[i].at = before + (LeaseClock::now() - before) / 2;
+      looks[i].margin = (LeaseClock::now() - before) / 2;
+      looks[i].at = before + looks[i].margin;
       if (info.has_value()) {
         looks[i].info = std::move(info).value();
       } else if (info.error().code != Errc::not_a_lease) {

@@ -21,6 +21,7 @@ struct Look {
   std::string key;
   Deadline at;                    ///< the approximate time of the reply
   std::optional<LeaseInfo> info;  ///< empty: the key holds another type, or a stop was requested
+  LeaseClock::duration margin{};  ///< of look_at(): the server read the key at most so long before or after `at`
 };
 
 /// Looks at all names, several in parallel. Returns the results in the order of the names. Throws Failure.
