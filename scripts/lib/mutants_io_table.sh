@@ -469,7 +469,7 @@ mutant 'a child does not release the lease of its parent' lease/lease_state.cpp 
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
-mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/if (releasing.may_defer \&\& /if (false \&\& /' \
+mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/, at_the_end};/, false \&\& at_the_end};/' \
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' wire/connection.cpp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
@@ -533,17 +533,17 @@ mutant 'the first sentinel that replies is not trusted at once' wire/sentinels.c
 mutant 'a replica is not taken for the primary' wire/sentinel_query.cpp 's/role.items\[0\].text != "master"/false/' \
   sentinel_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
 mutant 'calls to a primary that was replaced are abandoned' wire/sentinels.cpp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
-  sentinel_test Failover.HungPrimaryIsAbandonedAndNeverUsedAgain
+  topology_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
 
 # --- Clusters ---
 mutant 'a request that follows ASK is sent with ASKING' store/redis/execute.cpp \
   's/out.asking = execution.asking/execution.asking/' \
-  cluster_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
+  cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirection(node, .redirection)/\&node/' \
-  cluster_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
+  cluster_move_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
 mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
-  cluster_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
+  cluster_move_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' simulate single
