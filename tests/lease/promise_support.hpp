@@ -70,13 +70,6 @@ inline Busy busy_of(const AcquireResult& result) {
   if (const auto* busy = result.busy()) return *busy;
   throw std::runtime_error("not busy but " + describe(result));
 }
-// A wait's last try has 20 ms. Where the machine is too busy for that the end is in doubt, which is the truth: again.
-template <class Acquire>
-AcquireResult without_doubt(Acquire acquire) {
-  AcquireResult result = acquire();
-  for (int i = 0; i < 5 && result.outcome() == AcquireOutcome::unknown; ++i) result = acquire();
-  return result;
-}
 // A lease to begin with, and a connection, however many tries the machine needs.
 inline Lease taken(Client& client, const LeaseKey& key, const LeaseOptions& options = {}) {
   AcquireResult result = client.try_acquire(key, options);
@@ -96,14 +89,6 @@ inline Claim unanswered(Client& client, FaultProxy& proxy, const std::string& ke
   EXPECT_TRUE(reachable(client));
   proxy.withhold_replies();
   return claim_of(client.try_acquire(key, limited(1s)));
-}
-
-// What the best of three runs took, or the first that is good enough: the machine may have other things to do.
-template <class Run>
-Millis best_of_three(Millis enough, Run run) {
-  Millis best = 1h;
-  for (int i = 0; i < 3 && best > enough; ++i) best = std::min<Millis>(best, run());
-  return best;
 }
 
 // `next` takes over with a copy of all data, `key` included, and `former` becomes its replica. In between, `lead` leads

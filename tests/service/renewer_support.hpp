@@ -56,49 +56,6 @@ struct RenewerEvents : Observer {
   void connected(const Event& e) noexcept override { connections += e.error == nullptr; }
 };
 
-// How long the machine let a thread wait that does next to nothing. Where that is long, nobody can be on time.
-class Witness {
- public:
-  Witness() = default;
-  // One that goes on counts too: whoever asks may have been woken first.
-  Millis longest_stall() const {
-    const auto asleep = std::chrono::duration_cast<Millis>(LeaseClock::now() - asleep_since_.load());
-    return std::max(Millis(longest_.load()), asleep - sleep_time);
-  }
-
- private:
-  static constexpr Millis sleep_time{5};
-  std::atomic<Millis::rep> longest_{0};
-  std::atomic<Deadline> asleep_since_{LeaseClock::now()};
-  std::jthread thread_{[this](const std::stop_token& stop) {
-    while (!stop.stop_requested()) {
-      const Stopwatch watch;
-      asleep_since_ = LeaseClock::now();
-      std::this_thread::sleep_for(sleep_time);
-      longest_ = std::max(longest_.load(), (watch.elapsed_ms() - sleep_time).count());
-    }
-  }};
-};
-
-// Runs it until it finds no fault. One that it finds while the machine stalled for longer than `allowed` proves
-// nothing: again, up to ten times.
-template <class Run>
-void unless_stalled(Millis allowed, Run run) {
-  std::string fault;
-  for (int i = 0; i < 10; ++i) {
-    const Witness witness;
-    try {
-      fault = run();
-    } catch (const AcquireError& error) {
-      fault = error.what();
-    }
-    if (fault.empty()) return;
-    const Millis stall = witness.longest_stall();
-    ASSERT_GT(stall, allowed) << fault << "; the machine's longest stall: " << stall.count() << " ms";
-  }
-  FAIL() << "the machine stalls too much to tell: " << fault;
-}
-
 inline std::string in_ms(LeaseClock::duration d) {
   return std::to_string(std::chrono::duration<double, std::milli>(d).count()) + " ms";
 }
