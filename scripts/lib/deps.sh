@@ -15,7 +15,7 @@ asio_packages="libasio-dev:- $boost_package:-"
 optional_test_packages="$asio_packages $peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
   libbenchmark-dev:- libspdlog-dev:- prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 docs_packages="doxygen:doxygen"
-coverage_packages="gcovr:gcovr"
+coverage_packages="llvm:llvm-cov"
 clang_packages="clang:clang++ libclang-rt-dev:-"
 lint_packages="clang:clang++ clang-tidy:clang-tidy clang-format:clang-format lua-check:luacheck"
 

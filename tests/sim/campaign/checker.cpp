@@ -62,7 +62,8 @@ void Checker::check_grant(const Call& call, const Grant& grant) {
 void Checker::on_lost(const Call& call, LossCause cause, const LeaseOptions& options) const {
   ++summary().losses;
   call.record(fmt::format("lost: {}", to_string(cause)));
-  if (cause == LossCause::max_hold || (cause == LossCause::deadline && !options.renew)) return;
+  const bool renewable = options.renew && op_timeout_of(options) >= scenario_.min_timeout;
+  if (cause == LossCause::max_hold || (cause == LossCause::deadline && !renewable)) return;
   if (!(cause == LossCause::deadline ? availability : exclusion).applies_since(call.begin))
     report_violation("loss", call.key, fmt::format("of {} was lost, and no fault explains it", call.actor));
 }

@@ -48,12 +48,13 @@ void silence_connection(Fault& fault) {
   fault.recovery = keepalive_timeout;  // until then, a waiter may learn of its turn only by a heartbeat
 }
 
-void stall_connection(Fault& fault) {
-  const auto socket = any_socket(fault.any_client());
-  if (!socket) return;
-  fault.strike_network(fmt::format("{} to {} stalls", socket->address(), socket->peer_address()));
-  socket->stall(fault.duration);
-  fault.last();
+// So requests on different connections overtake each other.
+void stall_connections(Fault& fault) {
+  const Host& host = fault.any_host();
+  fault.strike_network(fmt::format("connections of {} stall", host.ip));
+  for (const Duration end = now() + fault.duration; now() < end; sleep_for(between(1ms, 200ms))) {
+    if (const auto socket = any_socket(host)) socket->stall(std::min(between(10ms, 2s), end - now()));
+  }
 }
 
 void partition_network(Fault& fault) {
@@ -131,7 +132,7 @@ void restart_client(Fault& fault) {
 // A run has only some of the kinds. Otherwise the drastic ones would always hide the subtle ones.
 std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
   std::vector<FaultKind> all = server_faults(scenario);
-  all.insert(all.end(), {delay_packets, cut_connections, stall_connection, partition_network, restart_client});
+  all.insert(all.end(), {delay_packets, cut_connections, stall_connections, partition_network, restart_client});
   if (one_in(2)) all.push_back(silence_connection);
   if (scenario.passwords) all.push_back(disturb_provider);
   // All processes share the library's resolver, so none may stop while it uses that.
@@ -145,11 +146,11 @@ std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
 
 void inject_faults(World& world) {
   const std::vector<FaultKind> kinds = choose_kinds(world.scenario);
-  const Duration max_interval = between(200ms, 3s);
+
   FaultState state;
   std::vector<std::jthread> threads;
   for (const Duration end = now() + world.scenario.fault_phase; now() < end;) {
-    sleep_for(dice().up_to(max_interval));
+    sleep_for(dice().up_to(world.scenario.max_fault_interval));
     threads.emplace_back([&] {
       Fault fault(world, state);
       pick(kinds)(fault);

@@ -41,7 +41,7 @@ class Fault {
   const Scenario& scenario{world.scenario};
   Deployment& servers{world.servers};
   Checker& checker{world.checker};
-  const Duration duration{between(one_in(2) ? 1ms : 300ms, 5s)};
+  const Duration duration{one_in(4) ? between(1ms, 5s) : dice().up_to(2 * scenario.max_fault_interval)};
   /// How soon after its end the service must be as before. A waiter that could send requests, but could not subscribe,
   /// polls for six heartbeats.
   Duration recovery{8s};

@@ -46,7 +46,9 @@ struct Scenario {
   Millis fence_retention{one_in(4) && !is(Topology::quorum) ? 1s : 10min};
   std::size_t clients{2 + dice().one_of(3)}, keys{1 + dice().one_of(6)};
   Duration latency{between(20us, 2ms)};
+  Duration min_timeout{20ms + 30 * latency};  ///< enough to connect, without faults
   Duration fault_phase{between(2s, 12s)};
+  Duration max_fault_interval{between(30ms, 3s)};
 };
 
 }  // namespace redlease::sim

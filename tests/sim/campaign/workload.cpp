@@ -111,11 +111,12 @@ class Worker {
   }
 
   LeaseOptions random_options(bool is_order) const {
-    const Duration min_timeout = 20ms + 30 * world_.scenario.latency;  // enough to connect, without faults
+    const Duration min_timeout = world_.scenario.min_timeout;
     LeaseOptions options{.ttl = is_order ? world_.scenario.max_ttl : millis_between(6 * min_timeout, 3s),
                          .label = name_};
     if (!one_in(3)) options.wait = millis_between(1ms, 3s);
     if (one_in(2)) options.op_timeout = millis_between(min_timeout, op_timeout_of(options));
+    if (is_impatient_ && !is_order) options.op_timeout = millis_between(1ms, min_timeout);
     if (one_in(8)) options.stop_before = dice().up_to(options.ttl / 2);
     if (one_in(16)) options.max_hold = options.stop_before + millis_between(1ms, 3s);
     if (one_in(16) && !is_order) options.min_hold = millis_between(1ms, 500ms);
@@ -324,7 +325,7 @@ class Worker {
   Process& process_;
   Client& client_;
   const std::string name_;
-  const bool is_async_{one_in(4)};
+  const bool is_async_{one_in(4)}, is_impatient_{one_in(4)};
   const std::uint64_t long_hold_one_in_{one_in(3) ? 4U : 200U}, stop_one_in_{one_in(3) ? 1U : 10U};
 };
 

@@ -38,8 +38,8 @@ void run_phases(World& world) {
 
   record_milestone("service must be as before");
   world.phase = World::Phase::recovery;
-  // At a quorum, rivals may split the votes and back off.
-  const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 5ms) + 40 * world.scenario.latency;
+  // An idle connection may prove dead, which costs one retry. At a quorum, rivals may split the votes and back off.
+  const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 20ms) + 40 * world.scenario.latency;
   if (const Duration after = run_convoy(world); after > before + tolerance)
     report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
 
