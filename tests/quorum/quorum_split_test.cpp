@@ -7,6 +7,7 @@
 #include <set>
 #include <stop_token>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -75,6 +76,24 @@ TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
   EXPECT_LT(stopped_at.load(), acquired_at);
   EXPECT_GT(next.fencing_token(), guard.fencing_token());
   EXPECT_NE(here.client().try_acquire("job", {.op_timeout = 300ms}).outcome(), AcquireOutcome::acquired);
+}
+
+TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
+  FaultProxy proxy(servers[0].url());
+  Client client(quorum_of({proxy.url(), servers[1].url(), servers[2].url()}), without_quarantine());
+  ASSERT_TRUE(client.ping().has_value());
+  proxy.withhold_requests();
+  (void)client.try_acquire("overdue", {.op_timeout = 100ms});  // so the connection is replaced
+  Lease lease = lease_of(client.try_acquire("job", {.ttl = 1h, .op_timeout = 3s}));
+  std::this_thread::sleep_for(200ms);
+  ASSERT_TRUE(eventually([&] { return client.ping().has_value() && proxy.connections() > 1; }));
+  std::this_thread::sleep_for(20ms);
+  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+  (void)lease_of(client.try_acquire("job"));  // the server forgets that the first token is spent
+  std::this_thread::sleep_for(2s);
+  proxy.heal();
+  ASSERT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 1; }));
+  EXPECT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 0; }));
 }
 
 }  // namespace

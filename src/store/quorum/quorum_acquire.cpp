@@ -84,6 +84,14 @@ class AcquireAttempt {
   // data, the next fence could be lower. Usually past, and at most 10 ms away.
   Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
+  UnansweredAcquire unanswered(Deadline connected) const noexcept {
+    ServerSet servers = round.maybe_granted();
+    for (std::size_t i = 0; i < servers_.size(); ++i) {
+      if (round.votes.ballot().vote(i) == Ballot::Vote::yes) servers &= ~only(i);
+    }
+    return {servers, connected, round.requests.refused_after()};
+  }
+
   FencedRound round;
 
  private:
@@ -152,6 +160,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
     const Outcome outcome = votes.outcome();
+    const UnansweredAcquire unanswered = attempt.unanswered(connected);
     const Deadline now = loop().now();
 
     if (outcome == Outcome::acquired) {
@@ -161,7 +170,8 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
                    .until = now + request.ttl,
                    .ordered_since = connected,
                    .servers = attempt.round.maybe_granted(),
-                   .granted_at = now},
+                   .granted_at = now,
+                   .unanswered = unanswered},
                   now);
       if (now < attempt.fence_reached_at()) co_await loop().sleep_until(attempt.fence_reached_at(), limits);
       co_return Granted{votes.fence(), counted_from, votes.ballot().count(Ballot::Vote::yes) < servers_.size()};
@@ -172,7 +182,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
     const bool over = loop().expired(limits) || times_found == holds_after;
     if (outcome == Outcome::unknown && (over || !contended)) {
       doubt.refused_after = attempt.round.requests.refused_after();
-      grants_.put(request.token, {.until = now + request.ttl + Millis(60'000)}, now);
+      grants_.put(request.token, {.until = now + request.ttl + Millis(60'000), .unanswered = unanswered}, now);
       co_return Doubtful{doubt,
                          {Errc::unknown_outcome,
                           attempt.error().detail + ". A majority may have granted the lease: retry or withdraw"}};
@@ -190,7 +200,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
     }
 
     // Waiters are not told: they would get the same minority, give it back, and wake each other without end.
-    post_release({std::string(request.key), std::string(request.token), connected, false},
+    post_release({std::string(request.key), std::string(request.token), connected, false, {}, unanswered},
                  attempt.round.maybe_granted());
     if (outcome == Outcome::unavailable) co_return attempt.error();
     co_return attempt.busy();

@@ -49,7 +49,7 @@ class QuorumBackend final : public ServerBackend {
   struct Deferred {
     struct Entry {
       QuorumRelease release;
-      Deadline since;
+      Deadline due;
     };
     std::deque<Entry> entries;
     TaskGroup task;

@@ -12,6 +12,13 @@
 
 namespace redlease::inline v0::detail {
 
+// The requests of an acquire that got no reply. A release on another connection may overtake them.
+struct UnansweredAcquire {
+  std::uint32_t servers{0};                 // a bit mask
+  Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant; renewals do not change this one
+  Deadline refused_after{Deadline::min()};
+};
+
 // By owner token: the fence and the holder's name, with which a renewal puts the lease back at a server that lost it,
 // and whether a request of the token may overtake its release. Thread-safe.
 class QuorumGrants {
@@ -26,6 +33,7 @@ class QuorumGrants {
     std::uint32_t servers{~0U};            // those that may have the lease, as a bit mask
     Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the store's clock
     Deadline granted_at{Deadline::max()};  // at the latest, by LeaseClock
+    UnansweredAcquire unanswered{};
   };
 
   // Adds a token or replaces what is known of it. Throws std::bad_alloc.

@@ -14,6 +14,7 @@ namespace {
 constexpr Millis background_timeout{1'000};
 // By then no older request of the token can arrive any more, with a usual op_timeout and clocks that differ a little.
 constexpr Millis deferred_for{1'100};
+constexpr Millis max_deferred_for{10'000};  // after a longer op_timeout, since it delays the releases behind it
 constexpr std::chrono::minutes max_deferred_age{10};  // leases are rarely longer
 constexpr std::size_t max_deferred = 4'096;           // for each server
 
@@ -43,8 +44,17 @@ struct QuorumBackend::Release {
 
   Released on_result(FanOut::Result& result, ReleaseKind kind) {
     Released released = decode_release(result, kind);
-    if (nothing_left(released.outcome)) unconfirmed &= ~only(result.index);
+    if (!nothing_left(released.outcome)) return released;
+    unconfirmed &= ~only(result.index);
+    // A server refuses only the token that was given back last, so such a release is repeated.
+    if (may_have_overtaken(result)) unconfirmed |= only(result.index);
     return released;
+  }
+  bool may_have_overtaken(const FanOut::Result& result) const noexcept {
+    const UnansweredAcquire& acquire = release.unanswered;
+    if ((acquire.servers & only(result.index)) == 0 || result.sent_at >= acquire.refused_after) return false;
+    Connection* const connection = result.node->commands.find(result.connection);
+    return connection == nullptr || connection->state().opened_at > acquire.ordered_since;
   }
 
   const QuorumRelease release;
@@ -65,10 +75,11 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
   const Deadline ordered_since = !known && request.doubt == nullptr ? Deadline::max()
                                  : withdrawal                       ? Deadline::min()
                                                                     : grant.ordered_since;
-  auto release = std::make_unique<Release>(
-      servers_,
-      QuorumRelease{std::string(request.key), std::string(request.token), ordered_since, true, request.min_hold},
-      grant.servers, limits);
+  if (withdrawal) grant.unanswered.ordered_since = Deadline::min();
+  auto release = std::make_unique<Release>(servers_,
+                                           QuorumRelease{std::string(request.key), std::string(request.token),
+                                                         ordered_since, true, request.min_hold, grant.unanswered},
+                                           grant.servers, limits);
   if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);
 
@@ -119,6 +130,8 @@ void QuorumBackend::post_release(QuorumRelease what, ServerSet holders) {
 
 Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release) {
   const Deadline begun = loop().cached_now();
+  const auto due =
+      std::clamp<Deadline>(release->release.unanswered.refused_after, begun + deferred_for, begun + max_deferred_for);
   for (;;) {
     FanOut::Result* const result = co_await release->requests.next();
     if (result == nullptr) break;
@@ -128,7 +141,7 @@ Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release) {
     if ((release->unconfirmed & only(i)) == 0) continue;
     Deferred& deferred = deferred_[i];
     if (deferred.entries.size() >= max_deferred) deferred.entries.pop_front();
-    deferred.entries.push_back({{release->release.key, release->release.token}, begun});
+    deferred.entries.push_back({{release->release.key, release->release.token}, due});
     if (deferred.task.empty()) deferred.task.spawn(send_deferred(i));
   }
 }
@@ -138,11 +151,11 @@ Task<void> QuorumBackend::send_deferred(std::size_t server) {
   while (!entries.empty()) {
     const Deferred::Entry entry = std::move(entries.front());
     entries.pop_front();
-    co_await loop().sleep_until(entry.since + deferred_for);
+    co_await loop().sleep_until(entry.due);
 
     const auto encode = [&](Encoder& out) { encode_quorum_release(out, retention_, entry.release); };
     const Command command{.encode = encode};
-    for (Backoff backoff(Millis(50), Millis(500)); loop().now() < entry.since + max_deferred_age;) {
+    for (Backoff backoff(Millis(50), Millis(500)); loop().now() < entry.due + max_deferred_age;) {
       const Limits limits{loop().now() + background_timeout, {}};
       const Execution execution = co_await execute(servers_[server], command, limits);
       if (execution.was_received() && execution.error.code != Errc::not_ready) break;
