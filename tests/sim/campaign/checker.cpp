@@ -44,6 +44,12 @@ void Checker::check_grant(const Call& call, const Grant& grant) {
     ++summary().excused_overlaps;
   }
 
+  // Otherwise a loss of data at this moment would make the next fence fall. See docs/limits.md for its form.
+  const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
+  const auto fence = static_cast<std::int64_t>(grant.fence);
+  if (const Duration lead = (fence >> 20) * 1s + fence % (1 << 20) * 1us - (now() + max_offset_); lead > 20ms)
+    report_violation("fence", call.key, fmt::format("is {} ahead of all clocks", in_millis(lead)));
+
   const Grant& last = key.highest;
   const bool intact = !exclusion.applies_since(std::min(grant.requested, last.requested));
   if (intact && grant.received - last.requested < last.min_hold * 99 / 100 - 1ms)
@@ -52,7 +58,6 @@ void Checker::check_grant(const Call& call, const Grant& grant) {
     key.highest = grant;
     return;
   }
-  const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
   const bool remembered = intact && lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
   if (remembered || lag < grant.requested - last.received)
     report_violation("fence", call.key,
