@@ -16,7 +16,6 @@
 
 #include "os/socket.hpp"
 #include "redlease/endpoint.hpp"
-#include "support/in_time.hpp"
 #include "support/sleepless.hpp"
 #include "support/temp_dir.hpp"
 

@@ -54,7 +54,7 @@ class QuorumBackend final : public ServerBackend {
   struct Deferred {
     struct Entry {
       QuorumRelease release;
-      Deadline since;
+      Deadline due;
     };
     std::deque<Entry> entries;
     TaskGroup task;
