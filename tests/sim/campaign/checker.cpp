@@ -53,7 +53,12 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
   if (total.permits > total.limit)
     report_violation("limit", call.key, fmt::format("has {} of {} permits in use", total.permits, total.limit));
 
-<<<<<<< HEAD
+  clock_lag();  // updates max_offset_
+  // Otherwise a loss of data at this moment would make the next fence fall. See docs/limits.md for its form.
+  const auto fence = static_cast<std::int64_t>(grant.fence);
+  if (const Duration lead = (fence >> 20) * 1s + fence % (1 << 20) * 1us - (now() + max_offset_); lead > 20ms)
+    report_violation("fence", call.key, fmt::format("is {} ahead of all clocks", in_millis(lead)));
+
   for (const auto& [other, last] : key.highest) {
     if (place.excludes(other)) check_succession(call, last, grant);
   }
@@ -66,22 +71,6 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
     report_violation("min_hold", call.key, "was granted again too early");
   if (grant.fence > last.fence) return;
   const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
-=======
-  // Otherwise a loss of data at this moment would make the next fence fall. See docs/limits.md for its form.
-  const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
-  const auto fence = static_cast<std::int64_t>(grant.fence);
-  if (const Duration lead = (fence >> 20) * 1s + fence % (1 << 20) * 1us - (now() + max_offset_); lead > 20ms)
-    report_violation("fence", call.key, fmt::format("is {} ahead of all clocks", in_millis(lead)));
-
-  const Grant& last = key.highest;
-  const bool intact = !exclusion.applies_since(std::min(grant.requested, last.requested));
-  if (intact && grant.received - last.requested < last.min_hold * 99 / 100 - 1ms)
-    report_violation("min_hold", call.key, "was granted again too early");
-  if (grant.fence > last.fence) {
-    key.highest = grant;
-    return;
-  }
->>>>>>> main
   const bool remembered = intact && lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
   if (remembered || lag < grant.requested - last.received)
     report_violation("fence", call.key,

@@ -107,8 +107,7 @@ void contend_with_any_kind(World& world, Client& client, const Call& call, Lease
 
   const bool leads = options.wait > 0ms && one_in(5);
   if (leads && is_job && one_in(4)) {  // its lease ends during its work
-    options = {
-        .ttl = std::chrono::ceil<Millis>(120ms + 180 * world.scenario.latency), .wait = options.wait, .renew = false};
+    options = {.ttl = std::chrono::ceil<Millis>(6 * world.scenario.min_timeout), .wait = options.wait, .renew = false};
     turn.hold_time = 2 * options.ttl;
   }
   // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
