@@ -10,7 +10,7 @@ if [[ $PWD == *" "* ]]; then
   exit 1
 fi
 . scripts/lib/deps.sh
-install_missing "$build_packages" "$server_packages" "libgtest-dev:- python3:python3"
+install_missing "$build_packages" "$server_packages" "$test_packages python3:python3"
 . scripts/lib/build.sh
 . scripts/lib/mutants.sh
 

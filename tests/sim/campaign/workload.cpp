@@ -114,6 +114,15 @@ class Worker {
     return result;
   }
 
+  // A request has failed.
+  void expect_fault(const Call& call, const LeaseOptions& options, std::string_view what) const {
+    const Checker& checker = world_.checker;
+    if (op_timeout_of(options) < world_.scenario.min_timeout || checker.availability.applies_since(call.begin) ||
+        checker.exclusion.applies_since(call.begin))
+      return;
+    report_violation("outcome", call.key, fmt::format("of {}: {} failed, and no fault explains it", name_, what));
+  }
+
   LeaseOptions random_options(bool is_order) const {
     const Duration min_timeout = world_.scenario.min_timeout;
     LeaseOptions options{.ttl = is_order ? world_.scenario.max_ttl : millis_between(6 * min_timeout, 3s),
@@ -148,6 +157,8 @@ class Worker {
     if (options.wait == 0ms) {
       AcquireResult result = client_.try_acquire(call.key, options);
       call.expect_within(timeout, "try_acquire");
+      if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr)
+        expect_fault(call, options, "try_acquire");
       return on_result(call, options, std::move(result));
     }
     const RandomStop stop(one_in(stop_one_in_));
@@ -162,10 +173,14 @@ class Worker {
     std::optional<AsyncClient> leases(std::in_place, client_, [&](auto function) { loop.post(std::move(function)); });
     const RandomStop stop(one_in(stop_one_in_));
     AsyncResult result;
+    int completions = 0;
     leases->acquire(call.key,
                     {options.ttl, options.wait, options.op_timeout, options.renew, options.max_hold, options.min_hold,
                      options.stop_before, options.fence_floor, options.label},
-                    stop.token(), [&](AsyncResult given) { result = std::move(given); });
+                    stop.token(), [&](AsyncResult given) {
+                      result = std::move(given);
+                      ++completions;
+                    });
     if (one_in(16)) {
       sleep_for(between(1us, 500ms));
       return call.record("is dropped with its event loop");
@@ -185,7 +200,8 @@ class Worker {
       releasing.expect_within(awaited ? op_timeout_of(options) : 0ms, "an asynchronous release");
     }
     leases.reset();
-    if (!loop.is_empty()) report_violation("completion", call.key, "has completed twice for " + name_);
+    if (completions != 1 || !loop.is_empty())
+      report_violation("completion", call.key, "has completed twice for " + name_);
   }
 
   void on_result(const Call& call, const LeaseOptions& options, AcquireResult result) {
@@ -225,10 +241,13 @@ class Worker {
       }
     }
     if (one_in(8) && lease.held() && options.ttl < world_.scenario.max_ttl) {
+      const Deadline deadline = lease.deadline();
       Lease adopted = client_.adopt(call.key, lease.token(), options);
       lease.abandon();
       lease = std::move(adopted);
-      call.record(fmt::format("adoption: {}", to_string(lease.renew())));
+      const RenewOutcome renewed = lease.renew();
+      call.record(fmt::format("adoption: {}", to_string(renewed)));
+      if (renewed != RenewOutcome::renewed && LeaseClock::now() < deadline) expect_fault(call, options, "adoption");
     }
     release(call, options, std::move(lease));
   }
@@ -273,7 +292,11 @@ class Worker {
   void release(const Call& call, const LeaseOptions& options, auto lease) const {
     const auto outcome = within(op_timeout_of(options), call.key, "release", [&] {
       auto last = std::move(lease);
-      return one_in(2) ? to_string(last.release()) : "by its destructor";
+      if (one_in(2)) return std::string_view("by its destructor");
+      const ReleaseOutcome released = last.release();
+      if (released != ReleaseOutcome::released && LeaseClock::now() < last.deadline())
+        expect_fault(call, options, "release");
+      return to_string(released);
     });
     call.record(fmt::format("release: {}", outcome));
   }

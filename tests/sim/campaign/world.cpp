@@ -28,19 +28,21 @@ void run_phases(World& world) {
   for (Process& process : world.processes) start_process(world, process);
   sleep_for(600ms);
   while (!world.rivals.empty()) sleep_for(100ms);
+  // An idle connection may prove dead, which costs one retry. At a quorum, rivals may split the votes and back off.
+  const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 20ms) + 40 * world.scenario.latency;
   const Duration before = run_convoy(world);
+  if (before > tolerance)
+    report_violation("progress", "convoy", fmt::format("needed {} for a hand-over", in_millis(before)));
 
   record_milestone(fmt::format("faults begin; the slowest hand-over took {}", in_millis(before)));
   world.phase = World::Phase::faults;
-  inject_faults(world);
+  one_in(10) ? sleep_for(6s) : inject_faults(world);  // without faults, no failure is excused
   record_milestone("all faults are healed");
   world.phase = World::Phase::settling;
   while (world.checker.availability.applies_since(now())) sleep_for(100ms);
 
   record_milestone("service must be as before");
   world.phase = World::Phase::recovery;
-  // An idle connection may prove dead, which costs one retry. At a quorum, rivals may split the votes and back off.
-  const Duration tolerance = (world.scenario.is(Topology::quorum) ? 100ms : 20ms) + 40 * world.scenario.latency;
   if (const Duration after = run_convoy(world); after > before + tolerance)
     report_violation("recovery", "convoy", fmt::format("needed {} for a hand-over", in_millis(after)));
 
