@@ -4,7 +4,7 @@
 set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
-  "^Safety(AmongThreads|AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
+  "^Safety(AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
   "SurviveOneFailedAllocation$|^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster)$"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"

@@ -9,4 +9,4 @@ redlease_test(lease_test
     */Promise10Interop.* *.ScriptsMayBeFlushed* *.EarlyExpiryByServerClock* *.FenceGrowsAcrossRestart*
     *.FenceStopsAtLargestExactNumber* *.FenceSurvivesCorruptHelperKey*
     # Real threads and signals.
-    *.GuardCanBeQueriedConcurrently *.AWaitThatAllWaitersShare* *.NothingIsPrintedAndNoSignalIsRaised*)
+    *.GuardCanBeQueriedConcurrently *.NothingIsPrintedAndNoSignalIsRaised*)

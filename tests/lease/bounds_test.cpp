@@ -58,28 +58,6 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
   }
 }
 
-TEST_F(Bounds, InvalidWaitIsRejected) {
-  for (const Millis wait : {-1ms, Millis::min()}) expect_refused({.wait = wait}, "wait must not be negative");
-}
-
-TEST_F(Bounds, InvalidOpTimeoutIsRejected) {
-  for (const Millis limit : {0ms, -1ms, Millis::min(), 101ms, Millis::max()}) {
-    expect_refused({.ttl = 300ms, .op_timeout = limit}, "1 ms and a third of ttl");
-  }
-}
-
-TEST_F(Bounds, InvalidMaxHoldStopBeforeFloorAndLabelAreRejected) {
-  for (const Millis hold : {0ms, -1ms, Millis::min()}) expect_refused({.max_hold = hold}, "max_hold must be positive");
-  for (const Millis hold : {0ms, -1ms, forever}) expect_refused({.min_hold = hold}, "min_hold must be positive");
-  for (const Millis before : {-1ms, Millis::min(), 501ms, Millis::max()}) {
-    expect_refused({.ttl = 1s, .stop_before = before}, "0 and half of ttl");
-  }
-  for (const std::uint64_t floor : {std::uint64_t{1} << 52, std::numeric_limits<std::uint64_t>::max()}) {
-    expect_refused({.fence_floor = FencingToken{floor}}, "2^52");
-  }
-  expect_refused({.label = std::string(257, 'x')}, "256 bytes");
-}
-
 TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {

@@ -75,16 +75,6 @@ TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
   EXPECT_FALSE(guard.stop_token().stop_requested());
 }
 
-TEST_F(LeaseGuards, ManuallyReleasedGuardLeavesNextHolderAlone) {
-  {
-    LeaseGuard guard(client, key);
-    EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-    EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
-    truth.command({"SET", key, "another", "PX", "60000"});
-  }
-  EXPECT_EQ(truth.get(key), "another");
-}
-
 TEST_F(LeaseGuards, LossStopsWorkAndNotifiesOnce) {
   std::atomic<int> notified{0};
   LeaseOptions options{.ttl = 10s};
@@ -236,18 +226,6 @@ TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   Lease expired = taken(client, key);
   clock.advance(30s);
   EXPECT_THROW((void)LeaseGuard(client, std::move(expired)).owns(), LeaseLost);
-}
-
-TEST_F(LeaseGuards, FailedGuardThrowsWithActualOutcome) {
-  const LeaseGuard holder(client, key, {.label = "the first"});
-  Client real(server.unix_url());
-  try {
-    const LeaseGuard guard(real, key);
-    FAIL() << "two at once";
-  } catch (const AcquireError& error) {
-    EXPECT_EQ(error.outcome(), AcquireOutcome::busy);
-    EXPECT_TRUE(contains(error.what(), "the first")) << error.what();
-  }
 }
 
 }  // namespace

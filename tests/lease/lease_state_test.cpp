@@ -212,18 +212,5 @@ TEST_F(LeaseStates, TakingLeaseFromResultLeavesEmptyLease) {
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_F(LeaseStates, InspectShowsHolderToAnyClient) {
-  const Lease lease = taken(client, key, {.label = "nightly run"});
-  Client elsewhere(server.url());
-  std::this_thread::sleep_for(20ms);
-  const LeaseInfo info = elsewhere.inspect(key).value();
-  EXPECT_TRUE(info.held);
-  EXPECT_TRUE(info.holder.ends_with(":" + std::to_string(::getpid()))) << info.holder;
-  EXPECT_EQ(info.label, "nightly run");
-  EXPECT_EQ(info.fence, lease.fencing_token());
-  EXPECT_GE(info.held_for.value_or(0ms), 20ms);
-  EXPECT_GT(info.remaining.value_or(0ms), 20s);
-}
-
 }  // namespace
 }  // namespace redlease

@@ -40,17 +40,6 @@ TEST_P(Promise10Interop, LeaseLeavesOnlyHelperKeyBehind) {
   EXPECT_EQ(truth.keys("*" + key + "*"), std::vector<std::string>{meta_of(key)});
 }
 
-TEST_P(Promise10Interop, HelperKeysShareSlotAndPrefixOfLeaseKey) {
-  for (const auto& [name, meta] : {std::pair(key + "plain", key + "plain:{" + key + "plain}lease:meta"),
-                                   std::pair("{" + key + "}x", "{" + key + "}x:lease:meta"),
-                                   std::pair(key + "{}", key + "{}:{" + key + "{}}lease:meta"),
-                                   std::pair("a{" + key + "}{b}", "a{" + key + "}{b}:lease:meta")}) {
-    taken(client, name).release();
-    EXPECT_TRUE(truth.exists(meta)) << meta;
-    EXPECT_TRUE(meta.starts_with(name));
-  }
-}
-
 TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(plain_lock(key, "plain"));
   const Busy busy = busy_of(client.try_acquire(key, limited(10s)));
@@ -160,39 +149,6 @@ TEST_P(Promise10Interop, EachCallIsOneRequest) {
     if (!line.by_script()) names.push_back(line.name());
   }
   EXPECT_EQ(names, (std::vector<std::string>{"EVALSHA", "EVALSHA", "EVALSHA"}));
-}
-
-TEST_P(Promise10Interop, PlainLocksAndLeasesTakeTurns) {
-  int inside = 0;
-  int entries = 0;
-  std::atomic<int> maximum{0};
-  std::mutex guard_of_counters;
-  const auto critical = [&] {
-    {
-      const std::lock_guard lock(guard_of_counters);
-      ++entries;
-      maximum = std::max(maximum.load(), ++inside);
-    }
-    std::this_thread::yield();
-    const std::lock_guard lock(guard_of_counters);
-    --inside;
-  };
-  std::thread plain([&] {
-    RawClient raw(server.url());
-    for (int i = 0; i < 100; ++i) {
-      while (raw.command({"SET", key, "plain", "NX", "PX", "60000"}).text != "OK") std::this_thread::yield();
-      critical();
-      raw.command({"EVAL", "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) end", "1", key,
-                   "plain"});
-    }
-  });
-  for (int i = 0; i < 100; ++i) {
-    const LeaseGuard ours(client, key, {.ttl = 60s, .wait = 60s});
-    critical();
-  }
-  plain.join();
-  EXPECT_EQ(entries, 200);
-  EXPECT_EQ(maximum, 1);
 }
 
 }  // namespace

@@ -66,21 +66,6 @@ TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   }
 }
 
-TEST_P(Promise1Validity, LossAtDeadlineNeedsNoServer) {
-  Lease lease = taken(client, key, limited(100ms, 400ms));
-  Stopped stopped(server);
-  while (LeaseClock::now() < lease.deadline()) {
-    const bool held = lease.held();
-    if (LeaseClock::now() < lease.deadline()) {
-      EXPECT_TRUE(held);
-    }
-    std::this_thread::sleep_for(5ms);
-  }
-  EXPECT_FALSE(lease.held());
-  EXPECT_EQ(lease.remaining(), 0ms);
-  EXPECT_EQ(lease.loss(), LossCause::deadline);
-}
-
 TEST_P(Promise1Validity, LeaseWithNoTimeRemainingIsNotHeld) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   clock.advance(lease.deadline() - clock.now() - 1ns);

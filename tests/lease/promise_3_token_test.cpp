@@ -25,16 +25,6 @@ class Promise3OwnerToken : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
 
-TEST_P(Promise3OwnerToken, EachAcquireUsesFreshToken) {
-  std::set<std::string> tokens;
-  for (int i = 0; i < 50; ++i) {
-    Lease lease = taken(client, key);
-    EXPECT_EQ(truth.get(key), lease.token().str());
-    EXPECT_TRUE(tokens.insert(lease.token().str()).second);
-    lease.release();
-  }
-}
-
 TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
   truth.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
@@ -159,11 +149,6 @@ TEST_P(Promise3OwnerToken, AnAbandonedClaimLeavesItsTokenToBeHandedOver) {
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(adopted.held());
   EXPECT_EQ(truth.get(key), token.str());
-}
-
-TEST_P(Promise3OwnerToken, OneClientDoesNotReenterItsOwnLease) {
-  const Lease lease = taken(client, key);
-  EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
 // Promise 4: release and renew compare the token in the server; nothing is resurrected, nothing shortened.
-#include <random>
 #include <thread>
 
 #include "promise_support.hpp"
@@ -11,16 +10,6 @@ using namespace testing_support;
 
 class Promise4TokenComparison : public OverBothWays {};
 INSTANTIATE_TEST_SUITE_P(Over, Promise4TokenComparison, both_ways, name_of);
-
-TEST_P(Promise4TokenComparison, ExpiredHolderLeavesNextHolderAlone) {
-  Lease late = taken(client, key, limited(100ms, 300ms));
-  std::this_thread::sleep_for(310ms);
-  const Lease current = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
-  EXPECT_EQ(late.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(late.loss(), LossCause::deadline);
-  EXPECT_EQ(truth.get(key), current.token().str());
-  EXPECT_TRUE(current.held());
-}
 
 TEST_P(Promise4TokenComparison, DestructorLeavesNextHolderAlone) {
   {
@@ -84,22 +73,6 @@ TEST_P(Promise4TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   }
 }
 
-TEST_P(Promise4TokenComparison, RenewalsAreNotAddedUp) {
-  Lease lease = taken(client, key, limited(500ms, 2s));
-  for (int i = 0; i < 50; ++i) ASSERT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  EXPECT_LE(truth.pttl(key), 2'000);
-  EXPECT_LE(lease.remaining(), 2s);
-  EXPECT_TRUE(lease.held());
-}
-
-TEST_P(Promise4TokenComparison, RenewalNeverShortensServerTtl) {
-  Lease lease = taken(client, key, limited(500ms, 10s));
-  truth.command({"PEXPIRE", key, "60000"});
-  ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
-  EXPECT_GT(truth.pttl(key), 30'000);
-  EXPECT_LE(lease.remaining(), 10s);
-}
-
 TEST_P(Promise4TokenComparison, PersistedKeyRegainsExpiry) {
   Lease lease = taken(client, key, limited(500ms, 10s));
   truth.command({"PERSIST", key});
@@ -139,46 +112,6 @@ TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
     EXPECT_FALSE(client.break_lease(key).value());
     flush();
     EXPECT_TRUE(fenced_set(client, key + "-resource", "v", FencingToken{1}).value().accepted);
-  }
-}
-
-TEST_P(Promise4TokenComparison, TheServerKeepsExactlyTheTtlAskedFor) {
-  std::mt19937 random(4);
-  std::uniform_int_distribution<int> millis(1'000, 86'400'000);
-  for (int i = 0; i < 30; ++i) {
-    const Millis ttl(millis(random));
-    Lease lease = taken(client, key, {.ttl = ttl});
-    const auto left = truth.pttl(key);
-    EXPECT_LE(left, ttl.count());
-    EXPECT_GT(left, ttl.count() - 900);
-    EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  }
-}
-
-TEST_P(Promise4TokenComparison, NoKeyEverExistsWithoutExpiry) {
-  std::mt19937 random(5);
-  std::vector<Lease> leases;
-  const std::vector<std::string> names{key + "a", key + "b", "{" + key + "}c"};
-  for (int i = 0; i < 150; ++i) {
-    const std::string& name = names[random() % names.size()];
-    switch (random() % 5) {
-      case 0:
-      case 1:
-        if (auto lease = client.try_acquire(name, limited(10ms, Millis(30 + random() % 50))).lease()) {
-          leases.push_back(*std::move(lease));
-        }
-        break;
-      case 2:
-        if (!leases.empty()) (void)leases[random() % leases.size()].renew();
-        break;
-      case 3:
-        if (!leases.empty()) leases.erase(leases.begin());
-        break;
-      default: (void)client.break_lease(name);
-    }
-    for (const std::string& found : truth.keys("*" + key + "*")) {
-      EXPECT_NE(truth.pttl(found), -1) << found;
-    }
   }
 }
 

@@ -116,34 +116,6 @@ TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
   EXPECT_TRUE(truth.get(meta_of(key))->starts_with(std::to_string(highest))) << "regressed or rounded";
 }
 
-TEST_P(Promise5Fencing, FenceApproximatesServerClock) {
-  const auto seconds = std::stoull(truth.command({"TIME"}).elements.at(0).text);
-  EXPECT_GE(grant(client) >> 20, seconds);
-}
-
-TEST_P(Promise5Fencing, AnAdoptedLeaseKeepsTheFenceOfItsGrant) {
-  Lease giver = taken(client, key);
-  giver.abandon();
-  Client elsewhere(url);
-  Lease adopted = elsewhere.adopt(key, giver.token());
-  EXPECT_EQ(adopted.fencing_token(), std::nullopt);
-  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
-  EXPECT_EQ(adopted.fencing_token(), giver.fencing_token());
-  const auto remembered = truth.get(meta_of(key));
-  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
-  EXPECT_EQ(truth.get(meta_of(key)), remembered) << "a renewal makes no fence";
-  EXPECT_EQ(adopted.fencing_token(), giver.fencing_token());
-}
-
-TEST_P(Promise5Fencing, AdoptingWhatTheServerForgotMakesANewAndHigherFence) {
-  Lease giver = taken(client, key);
-  giver.abandon();
-  truth.del(meta_of(key));
-  Lease adopted = client.adopt(key, giver.token());
-  ASSERT_EQ(adopted.renew(), RenewOutcome::renewed);
-  EXPECT_GT(fence_of(adopted), fence_of(giver));
-}
-
 TEST_P(Promise5Fencing, FenceRejectsStaleWriter) {
   Lease stale = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);

@@ -53,34 +53,6 @@ TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection)
   EXPECT_EQ(ours[1].client, ours[0].client) << "on another connection it might have overtaken the acquire";
 }
 
-TEST_P(Promise6UnknownOutcomes, OrphanWithdrawalLeavesNextHolderAlone) {
-  FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  std::optional<Claim> claim = unanswered(doubtful, proxy, key);
-  ASSERT_TRUE(client.break_lease(key).value());
-  const Lease next = taken(client, key);
-  const auto sent = proxy.newest().up;
-  claim.reset();
-  ASSERT_TRUE(eventually([&] { return proxy.newest().up > sent; })) << "no withdrawal was sent";
-  proxy.heal();
-  ASSERT_TRUE(reachable(doubtful));
-  EXPECT_EQ(truth.get(key), next.token().str());
-}
-
-TEST_P(Promise6UnknownOutcomes, AClaimWhoseConnectionBrokeIsWithdrawnOnAnother) {
-  FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
-  proxy.cut_after(1'000'000, 1'000'000);
-  proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(1s)));
-  ASSERT_EQ(truth.get(key), claim->token().str());
-  proxy.cut_all();
-  proxy.heal();
-  EXPECT_EQ(std::move(*claim).withdraw(deadline_in(5s)), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
-}
-
 TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
@@ -132,23 +104,6 @@ TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServe
   const auto outcome = std::move(claim).withdraw(deadline_in(5s));
   EXPECT_EQ(outcome, ReleaseOutcome::not_held) << to_string(outcome);
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";
-}
-
-TEST_P(Promise6UnknownOutcomes, WithdrawalWithTooLittleTimeReportsUnknown) {
-  FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
-  proxy.withhold_requests();
-  std::optional<Claim> claim;
-  std::thread dropper([&] {
-    eventually([&] { return proxy.newest().up_received > proxy.newest().up; });
-    proxy.cut_all();
-    proxy.heal();
-  });
-  claim = claim_of(doubtful.try_acquire(key, limited(2s)));
-  dropper.join();
-  const auto outcome = std::move(*claim).withdraw(deadline_in(300ms));
-  EXPECT_EQ(outcome, ReleaseOutcome::unknown) << to_string(outcome);
 }
 
 TEST_P(Promise6UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {

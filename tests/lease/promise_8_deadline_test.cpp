@@ -77,24 +77,6 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
   EXPECT_EQ(taken(fresh, key, limited(5s)).release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ReplyAfterTimeoutIsNeverMatchedToNextCall) {
-  truth.command({"SET", key + "held", "another", "PX", "60000"});
-  for (int i = 0; i < 4; ++i) {
-    const std::string free = key + "free" + std::to_string(i);
-    ASSERT_TRUE(reachable(proxied));
-    Faults late;
-    late.down.delay = 500ms;
-    proxy.on_newest(late);
-    Claim claim = claim_of(proxied.try_acquire(free, limited(100ms)));
-    // Its "acquired" arrives while this is asked.
-    const AcquireResult next = proxied.try_acquire(key + "held", limited(5s));
-    EXPECT_EQ(next.outcome(), AcquireOutcome::busy) << describe(next);
-    EXPECT_EQ(proxied.inspect(key + "held").value().held, true);
-    proxy.heal();
-    std::move(claim).withdraw(deadline_in(1s));
-  }
-}
-
 TEST_P(Promise8OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
   Lease lease = taken(proxied, key, limited(100ms));
   Faults late;

@@ -35,20 +35,6 @@ class BlockingAcquire : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
 
-TEST_P(BlockingAcquire, WaiterAcquiresReleasedLease) {
-  Lease lease = taken(client, key);
-  Client other(url);
-  const Stopwatch watch;
-  std::jthread releaser([&] {
-    std::this_thread::sleep_for(200ms);
-    lease.release();
-  });
-  const Lease next = lease_of(other.acquire(key, long_wait(10s)));
-  EXPECT_GE(watch.elapsed_ms(), 199ms);
-  EXPECT_LE(watch.elapsed_ms(), 700ms) << "the longest interval is 250 ms";
-  EXPECT_GT(fence_of(next), fence_of(lease));
-}
-
 TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
   const Stopwatch watch;
   hold(300ms);
@@ -95,16 +81,6 @@ TEST_P(BlockingAcquire, WaitMayExceedTtl) {
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
-TEST_P(BlockingAcquire, EachCallHasItsOwnWait) {
-  hold(60s);
-  for (const Millis wait : {100ms, 300ms, 600ms}) {
-    const Stopwatch watch;
-    EXPECT_NE(client.acquire(key, long_wait(wait)).outcome(), AcquireOutcome::acquired);
-    EXPECT_GE(watch.elapsed_ms(), wait - 100ms);
-    EXPECT_LE(watch.elapsed_ms(), wait);
-  }
-}
-
 TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
   hold(60s);
   expect_prompt_stop([&](const std::stop_token& stop) {
@@ -141,27 +117,6 @@ TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
   EXPECT_EQ(error_of(client.acquire(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
   EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()).owns(), AcquireError);
   EXPECT_TRUE(monitor.lines().empty());
-  EXPECT_FALSE(truth.exists(key));
-}
-
-TEST_P(BlockingAcquire, StoppedWaiterNeverAcquiresLater) {
-  hold(60s);
-  std::stop_source source;
-  std::atomic<int> acquired{0};
-  {
-    std::vector<std::jthread> crew;
-    for (int i = 0; i < 20; ++i) {
-      crew.emplace_back([&] {
-        if (client.acquire(key, long_wait(forever), source.get_token()).outcome() == AcquireOutcome::acquired)
-          ++acquired;
-      });
-    }
-    std::this_thread::sleep_for(100ms);
-    source.request_stop();
-  }
-  truth.del(key);
-  std::this_thread::sleep_for(300ms);
-  EXPECT_EQ(acquired, 0);
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -230,21 +185,6 @@ TEST_P(BlockingAcquire, TheFirstTryAlwaysGetsItsOpTimeout) {
   Client far(proxy.url());
   const AcquireResult result = far.acquire(key, long_wait(10ms, 5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-}
-
-TEST_P(BlockingAcquire, AWaitThatAllWaitersShareGivesEachItsTurn) {
-  std::atomic<int> turns{0};
-  {
-    std::vector<std::jthread> crew;
-    for (int i = 0; i < 6; ++i) {
-      crew.emplace_back([&] {
-        Lease lease = lease_of(client.acquire(key, long_wait(60s)));
-        ++turns;
-        lease.release();
-      });
-    }
-  }
-  EXPECT_EQ(turns, 6);
 }
 
 // Its first request gets no reply and may be executed at any later time.

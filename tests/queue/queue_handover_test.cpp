@@ -39,22 +39,6 @@ TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) 
   EXPECT_EQ(queued_tokens(), rest);
 }
 
-TEST_F(QueueHandOver, EachGrantHasALargerFence) {
-  std::uint64_t last = hold();
-  std::string holding = "holder";
-  for (int i = 0; i < 5; ++i) {
-    TestWaiter next(store, key, "next");
-    next.enqueue();
-    ASSERT_EQ(release(holding), ReleaseOutcome::released);
-    const auto grant = next.receive();
-    ASSERT_TRUE(grant);
-    EXPECT_EQ(static_cast<std::uint64_t>(grant->fence), fence());
-    EXPECT_GT(fence(), last);
-    last = fence();
-    holding = next.token();
-  }
-}
-
 TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b");

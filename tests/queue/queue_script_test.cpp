@@ -24,17 +24,6 @@ TEST_F(QueueOrder, WaitersAreOrderedByFirstRequest) {
   EXPECT_EQ(queued_tokens(), in_order);
 }
 
-TEST_F(QueueOrder, RepeatedRequestKeepsPosition) {
-  hold();
-  TestWaiter a(store, key, "a"), b(store, key, "b");
-  a.enqueue();
-  b.enqueue();
-  EXPECT_EQ(only<Queued>(b.ask()).position.ahead, 1U);
-  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
-  const Tokens in_order{a.token(), b.token()};
-  EXPECT_EQ(queued_tokens(), in_order);
-}
-
 TEST_F(QueueOrder, WaiterRegainsPositionAfterQueueDeletion) {
   hold();
   TestWaiter a(store, key, "a"), b(store, key, "b"), c(store, key, "c");

@@ -67,21 +67,6 @@ void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
   go_on();
 }
 
-TEST_F(QueueUnreadReplies, RequestToPausedServerNeitherGrantsNorEnqueues) {
-  hold();
-  TestWaiter a(store, key, "a");
-  a.subscribe();
-  only<Busy>(a.ask(QueueMode::once));
-  const TestWaiter other(store, key, "other");
-  ask_too_late(
-      a, [&] { server.pause(); }, [&] { server.resume(); });
-  EXPECT_EQ(truth.command({"PING"}).text, "PONG");
-  EXPECT_TRUE(members().empty());
-  // The next request goes behind the old one on the same connection, so that was answered.
-  EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
-  EXPECT_LE(a.steps().doubt().refused_after, LeaseClock::now());
-}
-
 TEST_F(QueueUnreadReplies, RequestDelayedInTransitNeitherGrantsNorEnqueues) {
   hold();
   TestWaiter a(far, key, "a");

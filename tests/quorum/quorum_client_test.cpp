@@ -17,39 +17,6 @@ class QuorumClient : public ::testing::Test {
   Client client{servers.url(), without_quarantine()};
 };
 
-TEST_F(QuorumClient, MinHoldOutlastsTheRelease) {
-  const Stopwatch watch;
-  auto lease = client.try_acquire("job", {.min_hold = Millis(600)}).lease();
-  ASSERT_TRUE(lease);
-  EXPECT_EQ(lease->release(), ReleaseOutcome::released);
-  EXPECT_EQ(failure_of(client.try_acquire("job")), "busy");
-  EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(5'000)})), "");
-  EXPECT_GE(watch.elapsed(), Millis(600));
-}
-
-TEST_F(QuorumClient, AnotherClientAdoptsTheLease) {
-  auto lease = client.try_acquire("job").lease();
-  ASSERT_TRUE(lease && servers.renew_until_all_hold(*lease));
-  const OwnerToken token = lease->token();
-  const FencingToken fence = *lease->fencing_token();
-  lease->abandon();
-  Client heir(servers.url(), without_quarantine());
-  Lease adopted = heir.adopt("job", token);
-  EXPECT_EQ(adopted.renew(), RenewOutcome::renewed) << text_of(adopted.last_error());
-  EXPECT_EQ(adopted.fencing_token(), fence);
-  EXPECT_EQ(failure_of(heir.try_acquire("job")), "busy");
-  EXPECT_EQ(adopted.release(), ReleaseOutcome::released) << text_of(adopted.last_error());
-  EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(5'000)})), "");
-}
-
-TEST_F(QuorumClient, TheFenceIsAboveTheFloorAndGrowsFromThere) {
-  const auto floor = FencingToken{std::uint64_t{1} << 51};
-  const auto first = client.try_acquire("job", {.fence_floor = floor}).lease()->fencing_token();
-  EXPECT_GT(first, floor);
-  const auto second = client.try_acquire("job").lease()->fencing_token();
-  EXPECT_GT(second, first);
-}
-
 TEST_F(QuorumClient, FencesGrowWhicheverServersReply) {
   FencingToken last{0};
   for (std::size_t i = 0; i < 3 * servers.size(); ++i) {

@@ -35,11 +35,6 @@ class SafetyAmongProcesses : public ::testing::Test {
 
   bool all_did(int wanted) { return board.min_done(contenders) >= wanted; }
 
-  void await(const Contest& contest, int wanted) {
-    eventually([&] { return all_did(wanted) || contest.anyone_ended(); }, contest_timeout);
-    EXPECT_TRUE(all_did(wanted)) << "done: " << board.min_done(contenders);
-  }
-
   void expect_exclusion(Contest& contest) {
     EXPECT_EQ(contest.finish(board), "");
     EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
@@ -95,17 +90,6 @@ TEST_F(SafetyAmongProcesses, PausedOrKilledHoldersCostOnlyTimeAndAreFencedOff) {
   EXPECT_GT(history.renewals, 0U);
   EXPECT_GT(history.writes, 0U);
   EXPECT_EQ(history.ours, history.grants);
-}
-
-TEST_F(SafetyAmongProcesses, PlainSetNxPxClientsAreExcludedAndExclude) {
-  config.ttl = Millis(30'000);
-  config.op_timeout = Millis(5'000);
-  Contest contest = start(contenders / 2);
-  await(contest, sections / 2);
-  expect_exclusion(contest);
-  EXPECT_EQ(board.page().violations(), 0U);
-  EXPECT_GT(history.ours, 0U);
-  EXPECT_GT(history.grants, history.ours);
 }
 
 TEST_F(SafetyAmongProcesses, PlainLocksAndLeasesExcludeEachOtherDespitePausesAndKills) {

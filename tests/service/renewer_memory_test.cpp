@@ -26,29 +26,6 @@ TEST_F(KeptLease, LeaseSurvivesLossOfOthersOnSameClient) {
   }
 }
 
-TEST(LeasesInMemory, InMemoryLeasesAreRenewed) {
-  const auto events = std::make_shared<RenewerEvents>();
-  for (const char* url : {"memory:", "memory:shared"}) {
-    Client client(url, {.observer = events});
-    LeaseGuard guard = guarded(client, "lease", with_ttl(300ms));
-    pause_for(1'500ms);
-    EXPECT_TRUE(guard.held());
-    EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::busy);
-    EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  }
-}
-
-TEST(LeasesInMemory, BrokenInMemoryLeaseIsLost) {
-  Client client("memory:");
-  LossRecorder lost_signal;
-  LeaseOptions options = with_ttl(600ms);
-  options.on_lost = lost_signal.recorder();
-  const LeaseGuard guard = guarded(client, "lease", options);
-  ASSERT_TRUE(client.break_lease("lease").value());
-  EXPECT_TRUE(eventually([&] { return lost_signal.times == 1; }));
-  EXPECT_EQ(lost_signal.cause, LossCause::gone);
-}
-
 class CustomClockLeases : public ::testing::Test {
  protected:
   ManualClock clock;

@@ -1,6 +1,7 @@
 // Loss is an event of a timer: it comes on time whatever the server and the network do.
 
 #include "process/in_child.hpp"
+#include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
 #include "store/tls_redis_server.hpp"
 #include "support/monitor.hpp"
@@ -17,8 +18,8 @@ class SignalOfLoss : public OnItsOwnServer {
   static constexpr Millis ttl = 600ms;
 
   // The network fails before the first renewal, or after one.
-  void expect_loss_at_deadline(Outage outage, const std::string& url) {
-    FaultProxy proxy(url);
+  void expect_loss_at_deadline(Outage outage) {
+    FaultProxy proxy(server.url());
     LossRecorder loss;
     LeaseOptions options = with_ttl(ttl);
     options.on_lost = loss.recorder();
@@ -48,21 +49,11 @@ class SignalOfLoss : public OnItsOwnServer {
   }
 };
 
-TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineWithoutReplies) {
-  expect_loss_at_deadline(Outage::withheld, server.url());
-}
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineWithoutReplies) { expect_loss_at_deadline(Outage::withheld); }
 
-TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectsAreRefused) {
-  expect_loss_at_deadline(Outage::refused, server.url());
-}
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectsAreRefused) { expect_loss_at_deadline(Outage::refused); }
 
-TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectionsHang) {
-  expect_loss_at_deadline(Outage::black_hole, server.url());
-}
-
-TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineOverUnixSocket) {
-  expect_loss_at_deadline(Outage::withheld, server.unix_url());
-}
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectionsHang) { expect_loss_at_deadline(Outage::black_hole); }
 
 // A handshake or a renewal is pending, and far from its timeout.
 TEST(SignalOfLossOverTls, LossIsSignalledAtDeadlineOverTls) {

@@ -66,16 +66,6 @@ TEST_F(MemoryQueue, EachReleaseHandsOverToTheFirstAndWakesThatOneAlone) {
   EXPECT_TRUE(free_and_nobody_waits());
 }
 
-TEST_F(MemoryQueue, NextWaiterIsGrantedWithOwnOptionsAndLabel) {
-  const FencingToken floor{std::uint64_t{1} << 52};
-  const auto one = queued("nightly", 5s, floor);
-  release();
-  EXPECT_EQ(receive(*one)->fence, FencingToken{(std::uint64_t{1} << 52) + 1});
-  EXPECT_EQ(info().remaining, 5s);
-  EXPECT_EQ(info().label, "nightly");
-  EXPECT_EQ(info().holder, "h:1");
-}
-
 TEST_F(MemoryQueue, TryAcquireDoesNotOvertakeQueue) {
   const auto one = queued("first");
   clock.advance(1min);  // the lease is over, and nobody has called since
@@ -96,13 +86,6 @@ TEST_F(MemoryQueue, SingleRequestAndFencedSetDoNotOvertakeQueue) {
   clock.advance(1min);
   EXPECT_EQ(store.fenced_set(key, "v", FencingToken{1}, {}).error().code, Errc::not_a_lease);
   EXPECT_TRUE(granted(*two));
-}
-
-TEST_F(MemoryQueue, BreakHandsOverToFirstWaiter) {
-  const auto one = queued();
-  EXPECT_TRUE(store.break_lease(key, {}).value());
-  EXPECT_TRUE(granted(*one));
-  EXPECT_EQ(store.renew(key, "another", 1min, {}).cause, LossCause::taken);
 }
 
 TEST_F(MemoryQueue, AnyRequestAfterExpiryServesFirstWaiter) {

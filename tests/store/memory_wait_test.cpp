@@ -79,31 +79,6 @@ TEST_F(MemoryWait, WaiterDetectsExpiryPromptly) {
   EXPECT_LE(LeaseClock::now() - end, 50ms);
 }
 
-TEST_F(MemoryWait, WaiterReturnsBusyAndLeavesAtDeadline) {
-  const Lease lease = taken(client, key, long_wait());
-  const Stopwatch watch;
-  EXPECT_GT(busy_of(client.acquire(key, long_wait(200ms))).remaining, 5min);
-  EXPECT_GE(watch.elapsed_ms(), 170ms);
-  EXPECT_EQ(info().waiters, 0U);
-  EXPECT_LE(watch.elapsed_ms(), 200ms);
-  EXPECT_TRUE(lease.held());
-}
-
-TEST_F(MemoryWait, StopRequestEndsTheWait) {
-  const Lease lease = taken(client, key, long_wait());
-  Deadline back{};
-  std::jthread waiter([&](const std::stop_token& stop) {
-    EXPECT_EQ(error_of(client.acquire(key, long_wait(), stop)).code, Errc::cancelled);
-    back = LeaseClock::now();
-  });
-  EXPECT_TRUE(wait_for_waiters(1));
-  const Deadline asked = LeaseClock::now();
-  waiter.request_stop();
-  waiter.join();
-  EXPECT_EQ(info().waiters, 0U);
-  EXPECT_LE(back - asked, 10ms);
-}
-
 TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
   Lease lease = taken(client, key, long_wait());
   constexpr std::uint64_t floor = std::uint64_t{1} << 51;

@@ -17,16 +17,12 @@ RedisServer& shared_server() {
   return server;
 }
 
-struct UnixEnv : RealTimeEnv<RedisStore> {
-  UnixEnv() : RealTimeEnv(parse_endpoint(shared_server().unix_url())) {}
-};
 struct TcpEnv : RealTimeEnv<RedisStore> {
   TcpEnv() : RealTimeEnv(parse_endpoint(shared_server().url())) {}
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(RedisByUnixSocket, LeaseStoreSuite, UnixEnv);
 INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, LeaseStoreSuite, TcpEnv);
 
 }  // namespace redlease

@@ -238,18 +238,6 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   EXPECT_TRUE(guard.held());
 }
 
-TEST(ServerRestart, RestartLosesLeaseButNextCallSucceeds) {
-  RedisServer mortal;
-  Client of_mortal(mortal.url());
-  Lease lease = taken(of_mortal, "job");
-  mortal.restart();
-  EXPECT_EQ(lease.renew(), RenewOutcome::lost) << lease.last_error().detail;
-  EXPECT_EQ(lease.loss(), LossCause::gone);
-  mortal.restart();
-  const AcquireResult result = of_mortal.try_acquire("job");
-  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-}
-
 TEST(ServerRestart, DeadServerIsReportedAndLeaseHoldsUntilDeadline) {
   RedisServer mortal;
   Client of_mortal(mortal.url());

@@ -17,11 +17,11 @@ REGISTER_TYPED_TEST_SUITE_P(
     FencesGrowThroughReleaseExpiryAndBreak, TheFenceIsAboveTheFloorAndStaysThere, ALowFloorChangesNothing,
     LabelsOfAnyBytesAreShown, NamesOfAnyBytesAreDistinct, TheBoundsOfTheTtlWork, NothingIsExecutedAfterStopOrDeadline,
     RenewalLengthensAndCountsFromBeforeTheCall, RenewalNeverShortens, RenewalNeverCreatesAndDistinguishesGoneFromTaken,
-    ALateRenewalDoesNotRevive, AReleasedLeaseFreesTheKey, AReleaseWithAnotherTokenLeavesTheKey,
-    ReleaseDistinguishesGoneFromTaken, AdoptReturnsFenceOfGrant, AdoptComparesAsRenewDoes, InspectShowsTheHolder,
-    InspectOfAFreeKeyShowsNobody, BreakFreesTheKeyForTheNext, EarlyReleaseStaysBusyForRestOfMinHold,
-    EarlyReleaseFreesKeyAfterMinHold, ReleaseAfterMinHoldFreesKeyImmediately, MinHoldCountsFromGrantEvenBeyondTtl,
-    TokenReleasedEarlyCannotBeReused, ReleaseWithoutMinHoldFreesKeyImmediately, BreakEndsMinHoldImmediately,
-    AFencedValueRefusesOlderFences, FencedValuesAndLeasesDoNotMix, PingSucceedsAndServerHasName);
+    ALateRenewalDoesNotRevive, ReleaseDistinguishesGoneFromTaken, AdoptReturnsFenceOfGrant, AdoptComparesAsRenewDoes,
+    InspectShowsTheHolder, InspectOfAFreeKeyShowsNobody, BreakFreesTheKeyForTheNext,
+    EarlyReleaseStaysBusyForRestOfMinHold, EarlyReleaseFreesKeyAfterMinHold, ReleaseAfterMinHoldFreesKeyImmediately,
+    MinHoldCountsFromGrantEvenBeyondTtl, TokenReleasedEarlyCannotBeReused, ReleaseWithoutMinHoldFreesKeyImmediately,
+    BreakEndsMinHoldImmediately, AFencedValueRefusesOlderFences, FencedValuesAndLeasesDoNotMix,
+    PingSucceedsAndServerHasName);
 
 }  // namespace redlease

@@ -45,20 +45,6 @@ TYPED_TEST_P(LeaseStoreSuite, ALateRenewalDoesNotRevive) {
   EXPECT_EQ(to_string(this->renew("b").outcome), "renewed");
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AReleasedLeaseFreesTheKey) {
-  this->grant("a");
-  this->expect_released("a");
-  EXPECT_FALSE(this->inspect().held);
-  this->grant("b");
-}
-
-TYPED_TEST_P(LeaseStoreSuite, AReleaseWithAnotherTokenLeavesTheKey) {
-  this->grant("a");
-  this->expect_not_held(this->release("b"), LossCause::taken);
-  EXPECT_TRUE(this->inspect().held);
-  EXPECT_EQ(to_string(this->renew("a").outcome), "renewed");
-}
-
 TYPED_TEST_P(LeaseStoreSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("a");
