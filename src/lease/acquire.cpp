@@ -77,7 +77,9 @@ void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, Dead
 // The process was paused between the request and its reply, or the reply took too long.
 AcquireResult LeaseMaker::too_late(const AcquireSpec& spec, const OwnerToken& token, const Limits& limits) {
   // If this process was paused beyond the limit, there is still time for a quick answer.
-  const Deadline until = std::min(std::max(limits.deadline, deadline_in(Millis(25))), deadline_in(spec.op_timeout));
+  const Deadline now = LeaseClock::now();
+  const Deadline until =
+      std::min<Deadline>(now < limits.deadline ? limits.deadline : now + Millis(25), now + spec.op_timeout);
   Error error{
       Errc::timed_out,
       fmt::format("acquire {} at {}: the lease was granted, but its time was over when the answer was read; it ",

@@ -141,5 +141,18 @@ TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   EXPECT_LE(watch.elapsed(), 2ms);
 }
 
+TEST(ClaimRetry, GivingBackAnExpiredGrantEndsAtTheDeadline) {
+  RedisServer server;
+  FaultProxy proxy(server.url());
+  Client client(proxy.url());
+  (void)client.try_acquire("job");
+  proxy.delay(100ms);
+  Claim claim = client.try_acquire("job", {.ttl = 90ms}).claim().value();
+  const Deadline deadline = deadline_in(210ms);
+  const Claim late = std::move(claim).retry(deadline).claim().value();
+  EXPECT_LT(LeaseClock::now(), deadline + 5ms);
+  EXPECT_NE(late.error().detail.find("was granted"), std::string::npos) << late.error().detail;
+}
+
 }  // namespace
 }  // namespace redlease
