@@ -74,9 +74,9 @@ Result<RecordReply> OnceCall::swap(const RecordRequest& request, const Limits& r
     Error error = reply.error();
     const bool unknown = error.code == Errc::unknown_outcome;
     in_doubt = in_doubt || unknown;
-    const bool may_pass =
+    const bool retryable =
         unknown || is_transient(error.code) || is_unreachable(error.code) || error.code == Errc::too_many_connections;
-    if (may_pass && LeaseClock::now() < retries.deadline) {
+    if (retryable && LeaseClock::now() < retries.deadline) {
       if (sleep_caller(*core_, backoff.next(), retries)) continue;
       error.code = Errc::cancelled;
     }

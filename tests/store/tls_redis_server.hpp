@@ -22,6 +22,7 @@ class TlsRedisServer {
   static std::string url(std::uint16_t port) { return "rediss://127.0.0.1:" + std::to_string(port); }
   std::string url() const { return url(port_); }
   std::uint16_t port() const { return port_; }
+
  private:
   const TempDir dir_;
   const std::uint16_t port_{free_port()};
