@@ -15,6 +15,8 @@ if(NOT ASIO_INCLUDE_DIR OR NOT Boost_FOUND)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   add_compile_options(-Wno-tsan -Wno-mismatched-new-delete)  # about Asio's fences and its coroutine frames
+else()
+  add_compile_options(-fno-sanitize=function)  # with it, clang 14 cannot compile coroutine templates
 endif()
 set(test_in_one_process TRUE)  # their tests have the same names
 redlease_test(asio_test asio_run_test.cpp asio_test.cpp)

@@ -204,7 +204,7 @@ TEST_F(ShareRules, BreakEndsOneHolderOrAll) {
 }
 
 TEST_F(ShareRules, NothingElsePassesForAShare) {
-  for (const std::string& other : {std::string(49, 'a') + "+r", "0" + reader, token(1, "+0/2"), token(1, "+3/2"),
+  for (const std::string& other : {fmt::format("{:a<49}+r", ""), "0" + reader, token(1, "+0/2"), token(1, "+3/2"),
                                    token(1, "+1/1000001"), token(1, "+1/2x"), token(1, "+r1")}) {
     EXPECT_EQ(share_of(other).kind, Share::Kind::exclusive) << other;
     grant(other);
