@@ -199,10 +199,12 @@ void add_run(CLI::App& app, Context& context) {
   add_busy_exit(*command, given->busy_exit);
   const auto once_options = add_once_options(*command);
   command->callback([&context, given, kind_options, once_options] {
-    given->wanted = kind_options();
     given->once = once_options();
     given->options.op_timeout = context.op_timeout();
-    context.action = [&context, given] { return run(context, *given); };
+    context.action = [&context, given, kind_options] {
+      given->wanted = kind_options();
+      return run(context, *given);
+    };
   });
 }
 
