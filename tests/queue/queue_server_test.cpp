@@ -20,7 +20,10 @@ class QueueServerFaults : public QueueFaults {
   }
 };
 
-TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueDeletion) { take_turns_despite({"DEL", queue_of(key)}); }
+TEST_F(QueueServerFaults, WaitersSurviveRepeatedQueueDeletion) {
+  work_time = 50ms;  // the others take turns during the heartbeat that a deleted waiter needs to return
+  take_turns_despite({"DEL", queue_of(key)});
+}
 
 TEST_F(QueueServerFaults, WaitersSurviveKilledSubscriptionConnections) {
   take_turns_despite({"CLIENT", "KILL", "TYPE", "pubsub"});

@@ -122,8 +122,8 @@ TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
   Client client(servers.url(), without_quarantine());
   const LeaseOptions options{.ttl = Millis(60'000), .op_timeout = Millis(60)};
   const auto contend = [&](Millis time) {
-    std::vector<std::jthread> threads;
     const Deadline end = deadline_in(time);
+    std::vector<std::jthread> threads;
     for (int i = 0; i < 4; ++i) {
       threads.emplace_back([&, i] {
         while (LeaseClock::now() < end) {

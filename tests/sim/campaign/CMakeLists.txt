@@ -5,5 +5,5 @@ foreach(topology single sentinel cluster quorum)
   add_test(NAME Simulation.${topology} COMMAND simulate --topology ${topology} --seed 2 --runs 4 --min-acquisitions 100)
 endforeach()
 add_test(NAME Simulation.SameSeedGivesSameHistory COMMAND sh -ec [[
-  first=$("$0" --runs 1 --trace)
-  test "$first" = "$("$0" --runs 1 --trace)"]] $<TARGET_FILE:simulate>)
+  first=$("$0" --seed 2 --runs 1 --trace)
+  test "$first" = "$("$0" --seed 2 --runs 1 --trace)"]] $<TARGET_FILE:simulate>)

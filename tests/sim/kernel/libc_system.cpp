@@ -42,6 +42,11 @@ Duration deadline_at(clockid_t clock, const timespec* time) noexcept {
 extern "C" {
 
 int clock_gettime(clockid_t clock, timespec* time) noexcept {
+  // The library reads this clock before main(). The real uptime would get into the history.
+  if (scheduler == nullptr && clock == CLOCK_BOOTTIME) {
+    *time = {};
+    return 0;
+  }
   if (scheduler == nullptr) return REDLEASE_REAL(clock_gettime)(clock, time);
   scheduler->step();
   const auto nanos = read_clock(clock).count();
