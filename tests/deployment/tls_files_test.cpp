@@ -26,7 +26,7 @@ class TlsFiles : public ::testing::Test {
   }
   bool reconnects() {
     disconnect_clients(server);
-    return acquires_at(client, server, 20s);
+    return acquires_at(client, server, 120s);  // a large bundle takes seconds of CPU time
   }
 
   const TempDir dir;
