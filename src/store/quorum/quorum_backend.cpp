@@ -132,9 +132,10 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
                                               const Limits& limits) {
   if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
   if (only) {
-    Error error{Errc::unsupported,
-                "a quorum's servers may know one grant by different fences; nothing was sent. Leave the fence out"};
-    co_return named("break", key, std::move(error));
+    const Error error{
+        Errc::unsupported,
+        "a quorum's servers may know one grant by different fences; nothing was sent. Leave the fence out"};
+    co_return named("break", key, error);
   }
   bool removed = false;
   const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key); };
