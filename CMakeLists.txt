@@ -111,8 +111,8 @@ target_sources(redlease PRIVATE
   src/os/fork.cpp
   src/os/poll.cpp
   src/os/socket.cpp
+  src/os/thread.cpp
   src/os/waker.cpp
-  src/plan/orphans.cpp
   src/plan/quorum_round.cpp
   src/plan/renewal_plan.cpp
   src/plan/wait_plan.cpp
@@ -121,7 +121,9 @@ target_sources(redlease PRIVATE
   src/service/renewer.cpp
   src/service/renewer_requests.cpp
   src/service/renewer_step.cpp
+  src/service/services.cpp
   src/service/waits_for.cpp
+  src/service/withdrawals.cpp
   src/store/backend.cpp
   src/store/blocking.cpp
   src/store/cluster/cluster_router.cpp
@@ -139,6 +141,7 @@ target_sources(redlease PRIVATE
   src/store/quorum/fenced_round.cpp
   src/store/quorum/local_queues.cpp
   src/store/quorum/quorum_acquire.cpp
+  src/store/quorum/quorum_admission.cpp
   src/store/quorum/quorum_backend.cpp
   src/store/quorum/quorum_commands.cpp
   src/store/quorum/quorum_dialer.cpp
@@ -160,6 +163,7 @@ target_sources(redlease PRIVATE
   src/store/redis/subscriber.cpp
   src/store/redis_store.cpp
   src/store/server_store.cpp
+  src/store/withdrawal_queue.cpp
   src/wire/connect.cpp
   src/wire/connection.cpp
   src/wire/credential_cache.cpp
@@ -167,6 +171,7 @@ target_sources(redlease PRIVATE
   src/wire/encoder.cpp
   src/wire/handshake.cpp
   src/wire/link.cpp
+  src/wire/link_connect.cpp
   src/wire/primary_dialer.cpp
   src/wire/primary_tracker.cpp
   src/wire/resp.cpp

@@ -30,7 +30,8 @@ enum class Errc {
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
-  too_many_connections,  ///< the backlog of requests for one server is full
+  overloaded,    ///< the server could not have answered in time, so the request was not sent
+  too_many_connections = overloaded,  ///< its former name
 };
 
 }  // namespace redlease::inline v0
@@ -44,7 +45,7 @@ namespace redlease::inline v0 {
 /// The category "redlease". Lives until the process ends. Its codes compare equal to the std::errc that means the same:
 /// timed_out, operation_canceled (cancelled), device_or_resource_busy (busy), permission_denied (denied),
 /// connection_refused (connect_failed), connection_reset (connection_closed), host_unreachable (resolve_failed),
-/// not_supported (unsupported), resource_unavailable_try_again (not_ready, too_many_connections).
+/// not_supported (unsupported), resource_unavailable_try_again (not_ready, overloaded).
 REDLEASE_EXPORT const std::error_category& category() noexcept;
 /// The code in category(). Called by std::error_code, so that an Errc can be written where a code is expected.
 REDLEASE_EXPORT std::error_code make_error_code(Errc) noexcept;

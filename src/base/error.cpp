@@ -1,6 +1,12 @@
 #include "redlease/error.hpp"
 
 #include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include "error_table.hpp"
 #include "immortal.hpp"
 
 namespace redlease::inline v0 {
@@ -8,50 +14,83 @@ using namespace detail;
 
 namespace {
 
+enum class ErrorKind : std::uint8_t { transient, unreachable, final };
+
+struct ErrorRow {
+  Errc code;
+  std::string_view name;
+  ErrorKind kind;
+  std::string_view message;
+  std::errc condition{};  // the std::errc that means the same, if any
+};
+
+constexpr auto error_rows = [] {
+  using enum ErrorKind;
+  using std::errc;
+  return std::to_array<ErrorRow>({
+      {Errc::busy, "busy", transient, "another holds the lease", errc::device_or_resource_busy},
+      {Errc::unknown_outcome, "unknown_outcome", transient,
+       "the request left and no reply came, so its outcome is not known"},
+      {Errc::lost, "lost", transient, "the lease is no longer ours"},
+      {Errc::timed_out, "timed_out", unreachable, "the deadline passed and nothing was executed", errc::timed_out},
+      {Errc::cancelled, "cancelled", transient, "cancelled by its stop token", errc::operation_canceled},
+      {Errc::resolve_failed, "resolve_failed", unreachable, "the host name has no address", errc::host_unreachable},
+      {Errc::connect_failed, "connect_failed", unreachable, "no address of the host took a connection",
+       errc::connection_refused},
+      {Errc::connection_closed, "connection_closed", unreachable, "the connection was closed", errc::connection_reset},
+      {Errc::tls_failed, "tls_failed", final, "no trusted TLS connection could be made"},
+      {Errc::denied, "denied", final, "the server denied access", errc::permission_denied},
+      {Errc::not_ready, "not_ready", transient, "the server cannot serve this now",
+       errc::resource_unavailable_try_again},
+      {Errc::not_a_lease, "not_a_lease", final, "the key holds something that is not a lease"},
+      {Errc::no_quorum, "no_quorum", transient, "fewer than a majority of the servers agreed"},
+      {Errc::too_few_acks, "too_few_acks", transient,
+       "fewer replicas than asked for have acknowledged, or it is not on disk"},
+      {Errc::unsupported, "unsupported", final, "the server lacks what was asked for", errc::not_supported},
+      {Errc::server_error, "server_error", final, "the server answered with an error"},
+      {Errc::bad_reply, "bad_reply", transient, "the reply does not belong to what was asked"},
+      {Errc::overloaded, "overloaded", transient, "the server is overloaded, so the request was not sent",
+       errc::resource_unavailable_try_again},
+  });
+}();
+
+// Null for a number that is no Errc.
+const ErrorRow* row_of(int code) noexcept {
+  const auto* const row = std::ranges::find(error_rows, static_cast<Errc>(code), &ErrorRow::code);
+  return row != error_rows.end() ? row : nullptr;
+}
+
+// An error of the system, such as a lack of memory, may pass.
+ErrorKind kind_of(const std::error_code& code) noexcept {
+  const ErrorRow* const row = code.category() == category() ? row_of(code.value()) : nullptr;
+  return row != nullptr ? row->kind : ErrorKind::transient;
+}
+
 class Category final : public std::error_category {
  public:
   const char* name() const noexcept override { return "redlease"; }
   std::string message(int code) const override {
-    switch (static_cast<Errc>(code)) {
-      case Errc::busy: return "another holds the lease";
-      case Errc::unknown_outcome: return "the request left and no reply came, so its outcome is not known";
-      case Errc::lost: return "the lease is no longer ours";
-      case Errc::timed_out: return "the deadline passed and nothing was executed";
-      case Errc::cancelled: return "cancelled by its stop token";
-      case Errc::resolve_failed: return "the host name has no address";
-      case Errc::connect_failed: return "no address of the host took a connection";
-      case Errc::connection_closed: return "the connection was closed";
-      case Errc::tls_failed: return "no trusted TLS connection could be made";
-      case Errc::denied: return "the server denied access";
-      case Errc::not_ready: return "the server cannot serve this now";
-      case Errc::not_a_lease: return "the key holds something that is not a lease";
-      case Errc::no_quorum: return "fewer than a majority of the servers agreed";
-      case Errc::too_few_acks: return "fewer replicas than asked for have acknowledged, or it is not on disk";
-      case Errc::unsupported: return "the server lacks what was asked for";
-      case Errc::server_error: return "the server answered with an error";
-      case Errc::bad_reply: return "the reply does not belong to what was asked";
-      case Errc::too_many_connections: return "too many requests are waiting for the server";
-    }
-    return fmt::format("unknown redlease error {}", code);
+    const ErrorRow* const row = row_of(code);
+    return row != nullptr ? std::string(row->message) : fmt::format("unknown redlease error {}", code);
   }
   std::error_condition default_error_condition(int code) const noexcept override {
-    switch (static_cast<Errc>(code)) {
-      case Errc::busy: return std::errc::device_or_resource_busy;
-      case Errc::timed_out: return std::errc::timed_out;
-      case Errc::cancelled: return std::errc::operation_canceled;
-      case Errc::resolve_failed: return std::errc::host_unreachable;
-      case Errc::connect_failed: return std::errc::connection_refused;
-      case Errc::connection_closed: return std::errc::connection_reset;
-      case Errc::denied: return std::errc::permission_denied;
-      case Errc::unsupported: return std::errc::not_supported;
-      case Errc::not_ready:
-      case Errc::too_many_connections: return std::errc::resource_unavailable_try_again;
-      default: return {code, *this};
-    }
+    const ErrorRow* const row = row_of(code);
+    if (row != nullptr && row->condition != std::errc{}) return row->condition;
+    return {code, *this};
   }
 };
 
 }  // namespace
+
+bool detail::is_final(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::final; }
+
+bool detail::is_unreachable(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::unreachable; }
+
+std::string_view detail::code_name(const std::error_code& code) noexcept {
+  if (code.category() != category()) return "system_error";
+  const ErrorRow* const row = row_of(code.value());
+  return row != nullptr ? row->name : "unknown_error";
+}
 
 const std::error_category& category() noexcept { return immortal<Category>(); }
 

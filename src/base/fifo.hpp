@@ -31,6 +31,8 @@ class Fifo {
   void pop_front() noexcept {
     if (++first_ == items_.size()) clear();
   }
+  // Removes the newest items, so that `size` are left.
+  void truncate(std::size_t size) noexcept { items_.resize(first_ + size); }
   void clear() noexcept {
     items_.clear();
     first_ = 0;

@@ -34,6 +34,7 @@ class IntrusiveList {
   bool has_several() const noexcept { return head_.next_ != head_.previous_; }
   // Null if the list is empty.
   T* front() const noexcept { return empty() ? nullptr : static_cast<T*>(head_.next_); }
+  T* back() const noexcept { return empty() ? nullptr : static_cast<T*>(head_.previous_); }
   T* pop_front() noexcept {
     T* const first = front();
     head_.next_->unlink();

@@ -41,7 +41,7 @@ int run_tool(int argc, char** argv, const Inherited& inherited) {
   } catch (const std::invalid_argument& refused) {
     return failed(context, "usage", with_flags(without_speaker(refused.what())), number(Exit::usage));
   } catch (const LeaseLost& lost) {  // lost between the grant and the first check
-    return failed(context, code_name(lost.code()), with_flags(lost.what()), number(Exit::lost));
+    return failed(context, std::string(code_name(lost.code())), with_flags(lost.what()), number(Exit::lost));
   } catch (const std::exception& error) {  // no process, thread, descriptor or memory was to be had
     return failed(context, "system_error", error.what(), number(Exit::unavailable));
   }

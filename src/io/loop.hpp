@@ -125,6 +125,8 @@ class Loop {
   bool expired(const Limits& limits) noexcept { return limits.stop.stop_requested() || now() >= limits.deadline; }
   std::uint64_t random() noexcept { return random_(); }
   LeaseClock::duration random_below(LeaseClock::duration max) noexcept;
+  // Up to a quarter longer, so that clients which fail together do not retry together.
+  LeaseClock::duration jittered(LeaseClock::duration delay) noexcept { return delay + random_below(delay / 4); }
   Task<void> sleep_until(Deadline);
   Task<void> sleep_until(Deadline, const Limits&);
   // Waits for one of the poll events, or an error. False: the limits were reached.

@@ -16,7 +16,8 @@ AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits)
     return settle(spec, token, spec.core->store->acquire(spec.request(token.str()), limits), begun, limits);
   } catch (...) {
     // Out of memory or threads: the request may have been sent.
-    clean_up(spec, token, Deadline::max());
+    Doubt doubt;
+    clean_up_all(spec, token, doubt);
     throw;
   }
 }
@@ -24,13 +25,11 @@ AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits)
 AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token, const Granted& granted, Deadline begun,
                                const Limits& limits, const Doubt& unanswered, bool contended, LateGrant late) {
   Core& core = *spec.core;
-  if (core.silent_until.load() != Deadline::min()) core.silent_until = Deadline::min();  // the server answers again
   auto state = std::make_unique<Lease::State>(spec, token, Phase::held);
   state->acquired = granted.counted_from;
   state->fence = granted.fence;
   if (unanswered.refused_after > LeaseClock::now()) {
-    state->aside = std::make_unique<Lease::State::Aside>(
-        Lease::State::Aside{.refused_after = unanswered.refused_after, .queue_entry = unanswered.queue_entry});
+    state->aside = std::make_unique<Lease::State::Aside>(Lease::State::Aside{.doubt = unanswered});
   }
   state->slot = granted.slot;
   state->partial = granted.partial;
@@ -39,7 +38,7 @@ AcquireResult LeaseMaker::hold(const AcquireSpec& spec, const OwnerToken& token,
   state->count_from(granted.counted_from);
   const Deadline now = core.clock.now();
   if (now >= state->deadline && late == LateGrant::withdraw) {
-    clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
+    clean_up(spec, token, unanswered);
     return too_late(spec, token, limits);
   }
   core.notify(&Observer::acquired, {.key = spec.key.str(), .elapsed = now - begun});
@@ -54,7 +53,7 @@ AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& toke
   const Core& core = *spec.core;
   Event event{.key = spec.key.str(), .elapsed = core.reported_at() - begun};
   if (auto* busy = std::get_if<Busy>(&acquisition)) {
-    clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
+    clean_up(spec, token, unanswered);
     core.notify(&Observer::busy, event);
     return std::move(*busy);
   }
@@ -63,16 +62,20 @@ AcquireResult LeaseMaker::settle(const AcquireSpec& spec, const OwnerToken& toke
     core.notify(&Observer::unknown, event);
     return claim(spec, token, std::move(*doubtful));
   }
-  clean_up(spec, token, unanswered.refused_after, unanswered.queue_entry);
+  clean_up(spec, token, unanswered);
   auto& error = std::get<Error>(acquisition);
   event.error = &error;
   core.notify(&Observer::unavailable, event);
   return Unavailable{std::move(error)};
 }
 
-void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, Deadline refused_after,
-                          std::string_view queue_entry) noexcept {
-  if (refused_after != Deadline::min()) spec.withdraw_later(token, spec.min_hold, refused_after, queue_entry);
+void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, const Doubt& doubt) noexcept {
+  if (doubt.refused_after != Deadline::min()) spec.withdraw_later(token, spec.min_hold, doubt);
+}
+
+void LeaseMaker::clean_up_all(const AcquireSpec& spec, const OwnerToken& token, Doubt& doubt) noexcept {
+  doubt.refused_after = doubt.unordered_until = Deadline::max();
+  clean_up(spec, token, doubt);
 }
 
 // The process was paused between the request and its reply, or the reply took too long.

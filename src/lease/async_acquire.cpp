@@ -80,7 +80,7 @@ class AcquireOperation final : public Dispatcher::Operation {
         sequence_(std::in_place, core, request_.wanted, request_.options, stop_),
         completion_(std::move(continuation)),
         on_cancel_(cancelled, [this] { stop_.request_stop(); }),
-        on_close_(core->dispatcher.get().closed(), [this] { close(); }),
+        on_close_(core->services.get().dispatcher.closed(), [this] { close(); }),
         on_abort_(aborted, [this] {
           complete_unknown("its AsyncClient or AsioClient was destroyed");
           close();
@@ -163,11 +163,9 @@ class PostScheduler final : public Scheduler {
 AsyncClient::AsyncClient(Client& client, Post post)
     : scheduler_(std::make_shared<PostScheduler>(std::move(post))), scope_(client) {}
 
-AsyncScope::AsyncScope(Client& client) : state_(std::make_shared<State>(LeaseMaker::core(client))) {
-  (void)state_->core->dispatcher.get();  // so that the Client finds one to close
-}
+AsyncScope::AsyncScope(Client& client) : state_(std::make_shared<State>(LeaseMaker::core(client))) {}
 
-std::stop_token AsyncScope::client_closed() const { return state_->core->dispatcher.get().closed(); }
+std::stop_token AsyncScope::client_closed() const { return state_->core->services.get().dispatcher.closed(); }
 
 AsyncRequest AsyncScope::validated(Wanted wanted, const AsyncOptions& options) const {
   AsyncRequest request{std::move(wanted),
@@ -192,7 +190,7 @@ void AsyncScope::start_acquire(AsyncRequest request, std::stop_source stop, cons
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<AcquireOperation>(core, std::move(request), std::move(stop), cancelled,
                                          state_->destroyed.get().get_token(), std::move(continuation));
-  core->dispatcher.get().submit(operation, core);
+  core->services.get().dispatcher.submit(operation);
 }
 
 }  // namespace redlease::inline v0

@@ -41,10 +41,10 @@ class ReleaseOperation final : public Dispatcher::Operation {
       : guard_(std::move(guard)), lease_(*LeaseMaker::state(guard_)), releasing_(releasing), group_(std::move(group)) {}
 
   Task<void> run(Dispatcher& dispatcher) override {
-    const Dispatcher::Release in_flight(dispatcher, releasing_.request.key);
-    Backend& backend = lease_.core().backend();
-    if (!lease_.should_send(releasing_)) co_return;
-    releasing_.result = co_await backend.release(releasing_.request, releasing_.limits);
+    const std::string_view key = releasing_.request.key;
+    Dispatcher::Release in_flight(dispatcher, key, lease_.core().backend().server_of(key));
+    co_await in_flight.turn();
+    releasing_.result = co_await lease_.send_release(releasing_);
   }
   void finish() noexcept override {
     const ReleaseOutcome outcome = lease_.end_release(releasing_);
@@ -58,7 +58,7 @@ class ReleaseOperation final : public Dispatcher::Operation {
   const std::shared_ptr<ReleaseGroup> group_;  // null: nobody waits for it
 };
 
-// Without memory or a thread, end_release() leaves the lease to the Renewer.
+// Without memory or a thread, end_release() leaves the lease to the background.
 void queue_release(LeaseGuard& guard, const std::shared_ptr<ReleaseGroup>& group) noexcept {
   ReleaseOutcome outcome = ReleaseOutcome::not_held;
   LeaseMaker::State* const lease = LeaseMaker::unregister(guard);
@@ -66,7 +66,7 @@ void queue_release(LeaseGuard& guard, const std::shared_ptr<ReleaseGroup>& group
     std::unique_ptr<Dispatcher::Operation> operation;
     try {
       operation = std::make_unique<ReleaseOperation>(guard, *releasing, group);
-      return lease->core().dispatcher.get().submit(operation, lease->context.core);
+      return lease->core().services.get().dispatcher.submit(operation);
     } catch (const std::exception&) {
       if (operation) return operation->finish();
       outcome = lease->end_release(*releasing);

@@ -27,7 +27,7 @@ AcquireResult LeaseMaker::retry(Claim claim, const Limits& limits) {
       return settle(s.spec, s.token, std::move(outcome), begun, limits, doubt);
     } catch (...) {
       // Out of memory or threads: the request may have been sent.
-      clean_up(s.spec, s.token, Deadline::max(), doubt.queue_entry);
+      clean_up_all(s.spec, s.token, doubt);
       throw;
     }
   }
@@ -54,7 +54,7 @@ Released Claim::State::withdraw(const Limits& limits) {
   Released withdrawn =
       backend.loop().run([&] { return backend.withdraw(spec.full_key(), token.str(), *doubt, limits); });
   if (nothing_left(withdrawn.outcome)) {
-    LeaseMaker::clean_up(spec, token, doubt->refused_after, doubt->queue_entry);
+    LeaseMaker::clean_up(spec, token, *doubt);
     doubt.reset();
   }
   return withdrawn;
@@ -80,15 +80,7 @@ Claim::~Claim() {
 }
 
 void Claim::State::orphan() noexcept {
-  if (!doubt) return;
-  try {
-    Backend& backend = spec.core->backend();
-    const std::scoped_lock lock(backend.loop());
-    backend.post_withdrawal(spec.request(token.str()), *doubt);
-  } catch (...) {
-    // Out of memory: the Renewer may still succeed.
-  }
-  spec.withdraw_later(token, spec.min_hold, doubt->refused_after, doubt->queue_entry);
+  if (doubt) spec.withdraw_later(token, spec.min_hold, *doubt);
 }
 
 const OwnerToken& Claim::token() const noexcept { return state_->token; }

@@ -42,11 +42,10 @@ Client::Client(std::shared_ptr<LeaseStore> store, ClientOptions options)
           State{std::make_shared<Core>(given_store(std::move(store), checked(options)), options)})) {}
 
 Client::~Client() {
-  if (Dispatcher* const dispatcher = state_->core->dispatcher.existing()) dispatcher->close();
   try {
-    state_->core->renewer.get().close();  // created if necessary: leases that outlive the Client must find it closed
+    state_->core->services.get().close();  // created if necessary: leases that outlive the Client must find it closed
   } catch (const std::bad_alloc&) {
-    // There was no Renewer yet, and there is no memory to create one.
+    // There were no services yet, and there is no memory to create them.
   }
 }
 

@@ -44,8 +44,7 @@ Core::Core(std::shared_ptr<LeaseStore> s, const ClientOptions& options)
       stopped(stopped_token()),
       holder(&host_and_pid),
       custom_engine(per_process_engine(nullptr, [this](Engine& made) { set_up_custom_store(made, *store); })),
-      renewer([this] { return new Renewer(*engine().renewals, store, observer, clock, prefix, stopped); }),
-      dispatcher([this] { return new Dispatcher(engine().call_loop); }) {}
+      services([this] { return new Services(engine(), weak_from_this(), store, observer, clock, prefix, stopped); }) {}
 
 LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, const LeaseOptions& options)
     : core(c),
@@ -56,14 +55,13 @@ LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, co
   if (full != k.str()) prefixed = std::make_shared<const std::string>(std::move(full));
 }
 
-void LeaseContext::withdraw_later(const OwnerToken& token, Millis min_hold, Deadline refused_after,
-                                  std::string_view queue_entry, std::optional<Millis> release_hold) const noexcept {
+void LeaseContext::withdraw_later(const OwnerToken& token, Millis min_hold, const Doubt& doubt,
+                                  std::optional<Millis> release_hold) const noexcept {
   const Deadline now = LeaseClock::now();
-  const Deadline from = refused_after == Deadline::max() ? now : std::max(now, refused_after);
-  const Deadline over = deadline_after(from, std::max<Millis>(ttl, min_hold));
+  const Deadline from = doubt.refused_after == Deadline::max() ? now : std::max(now, doubt.refused_after);
+  const Deadline expires_by = deadline_after(from, std::max<Millis>(ttl, min_hold));
   try {
-    core->renewer.get().withdraw(
-        {full_key(), token.str(), op_timeout, refused_after, over, std::string(queue_entry), release_hold});
+    core->services.get().withdrawals.add({full_key(), token.str(), op_timeout, doubt, expires_by, release_hold});
   } catch (...) {
     // Out of memory: the lease stays on the server until its ttl ends.
   }

@@ -1,6 +1,5 @@
 #pragma once
 // What a Client, its leases and its claims share.
-#include <atomic>
 #include <chrono>
 #include <cmath>
 #include <cstdint>
@@ -18,8 +17,7 @@
 #include "../base/out_of_memory.hpp"
 #include "../base/share.hpp"
 #include "../os/fork.hpp"
-#include "../service/dispatcher.hpp"
-#include "../service/renewer.hpp"
+#include "../service/services.hpp"
 #include "../store/engine.hpp"
 #include "redlease/async/guard.hpp"
 #include "redlease/client.hpp"
@@ -31,7 +29,7 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-struct Core {
+struct Core : std::enable_shared_from_this<Core> {
   Core(std::shared_ptr<LeaseStore>, const ClientOptions&);
 
   std::shared_ptr<LeaseStore> store;
@@ -44,11 +42,7 @@ struct Core {
   std::stop_token stopped;           // has stopped: for work that has no lease
   PerProcess<std::string> holder;    // "host:pid"
   PerProcess<Engine> custom_engine;  // for a store of the program's own
-  PerProcess<Renewer> renewer;
-  PerProcess<Dispatcher> dispatcher;
-  // A release has not been answered. Until then, destructors leave theirs to the Renewer, so that a program with many
-  // leases ends in time.
-  std::atomic<Deadline> silent_until{Deadline::min()};
+  PerProcess<Services> services;
 
   // How much earlier than the server the holder counts the lease as expired, since the two clocks may run at slightly
   // different rates.
@@ -109,8 +103,8 @@ struct LeaseContext {
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
   bool in_forked_child() const noexcept { return generation != fork_generation(); }
   // Withdraws in the background what may be left of this token on the server. It lasts there for the ttl or min_hold,
-  // whichever is longer, from now or from refused_after. `queue_entry`: see Doubt. `release_hold`: Orphan::min_hold.
-  void withdraw_later(const OwnerToken&, Millis min_hold, Deadline refused_after, std::string_view queue_entry,
+  // whichever is longer, from now or from Doubt::refused_after. `release_hold`: Orphan::min_hold.
+  void withdraw_later(const OwnerToken&, Millis min_hold, const Doubt&,
                       std::optional<Millis> release_hold = {}) const noexcept;
 };
 
@@ -155,9 +149,8 @@ struct Lease::State {
   FencingToken fence{0};  // 0: none
   // Allocated separately: few leases need it, and there may be very many leases.
   struct Aside {
-    Error error{};              // no code: no error
-    Deadline refused_after{};   // until then the server may still execute unanswered requests
-    std::string queue_entry{};  // and they may create this entry again: see Doubt::queue_entry
+    Error error{};  // no code: no error
+    Doubt doubt{};  // the acquire's requests that the server may still execute
   };
   std::unique_ptr<Aside> aside{};
 
@@ -183,14 +176,12 @@ struct Lease::State {
     Deadline begun;
     bool was_held, too_late;
     bool may_overtake;  // an unanswered acquire of this token
-    bool may_defer;     // see Core::silent_until
-    Limits limits{};
+    bool may_defer;     // see Backend::release_within
     Released result{ReleaseOutcome::unknown, {}, {Errc::unknown_outcome, out_of_memory}};
   };
   // Empty: it is not held, and nothing is to be sent.
   std::optional<Releasing> begin_release(bool at_the_end) noexcept;
-  // Sets the limits if the request is to be sent now, and else the result. Calls no code of the program.
-  bool should_send(Releasing&) const;
+  Task<Released> send_release(const Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
 
   void abandon() noexcept;
@@ -252,9 +243,10 @@ struct LeaseMaker {
   // Returns the lease, unless its deadline has passed already.
   static AcquireResult hold(const AcquireSpec&, const OwnerToken&, const Granted&, Deadline begun, const Limits&,
                             const Doubt& = {}, bool contended = false, LateGrant = LateGrant::withdraw);
-  // Withdraws the token once more after `refused_after`, in the background. Deadline::min(): there is no need.
-  static void clean_up(const AcquireSpec&, const OwnerToken&, Deadline refused_after,
-                       std::string_view queue_entry = {}) noexcept;
+  // Withdraws the token in the background, unless none of its requests is in doubt.
+  static void clean_up(const AcquireSpec&, const OwnerToken&, const Doubt&) noexcept;
+  // The same after an exception, when any request may have been sent.
+  static void clean_up_all(const AcquireSpec&, const OwnerToken&, Doubt&) noexcept;
 
  private:
   static AcquireResult settle(const AcquireSpec&, const OwnerToken&, Acquisition, Deadline begun, const Limits&,

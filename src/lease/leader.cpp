@@ -10,8 +10,9 @@
 #include <system_error>
 #include <utility>
 
+#include "../base/error_table.hpp"
+#include "core.hpp"
 #include "redlease/leader.hpp"
-#include "wait.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -59,7 +60,7 @@ void run_as_leader(Client& client, const LeaseKey& key, LeaseOptions options, co
       guard.emplace(client, key, options, stop);
     } catch (const AcquireError& error) {
       // Even a wait without a limit ends if its grant is read too late.
-      if (!stop.stop_requested() && (options.wait != forever || !is_retryable({error.code(), {}}))) throw;
+      if (!stop.stop_requested() && (options.wait != forever || is_final(error.code()))) throw;
     }
     if ((guard && !lead(*guard, stop, work)) || stop.stop_requested()) return;
     guard.reset();
@@ -90,7 +91,7 @@ void watch_leader(Client& client, const LeaseKey& key, const std::stop_token& st
     if (info.has_value()) {
       leader = leader_in(info.value());
       known_until = deadline_after(sent, info.value().remaining.value_or(forever));
-    } else if (!is_retryable(info.error())) {
+    } else if (is_final(info.error().code)) {
       throw std::system_error(info.error().code, info.error().detail);
     }
     if (std::exchange(known, leader) != leader || first) on_change(known);

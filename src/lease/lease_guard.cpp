@@ -89,7 +89,7 @@ struct LeaseGuard::State {
     return renewals;
   }
 
-  Renewer& renewer() const { return lease.core().renewer.get(); }
+  Renewer& renewer() const { return lease.core().services.get().renewer; }
   bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
   // The cause of the loss if the deadline passes.
   LossCause end() const noexcept {
@@ -209,7 +209,7 @@ std::stop_token LeaseGuard::stop_token() const noexcept {
   if (!state_) return {};
   if (state_->in_forked_child()) return state_->lease.core().stopped;
   std::stop_token token = state_->renewer().stop_token(state_->entry);
-  (void)state_->renewer().notice(state_->entry);  // may destroy this guard
+  if (state_->renewer().is_closed()) (void)state_->renewer().notice(state_->entry);  // may destroy this guard
   return token;
 }
 

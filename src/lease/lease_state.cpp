@@ -7,7 +7,6 @@
 #include "../base/immortal.hpp"
 #include "../base/out_of_memory.hpp"
 #include "../plan/renewal_plan.hpp"
-#include "../store/custom_backend.hpp"
 #include "core.hpp"
 #include "redlease/lease.hpp"
 
@@ -179,7 +178,7 @@ ReleaseOutcome Lease::State::release(bool at_the_end) noexcept {
   std::optional<Releasing> releasing = begin_release(at_the_end);
   if (!releasing) return ReleaseOutcome::not_held;
   try {
-    if (should_send(*releasing)) releasing->result = call_store(*core().store, releasing->request, releasing->limits);
+    releasing->result = core().backend().loop().run([&] { return send_release(*releasing); });
   } catch (...) {
     // The result stays unknown.
   }
@@ -202,7 +201,7 @@ std::optional<Lease::State::Releasing> Lease::State::begin_release(bool at_the_e
   }
   // Compared with the time before the release is sent: the release may overtake an older request that is refused only
   // by the time of the release's reply.
-  const bool may_overtake = aside && LeaseClock::now() < aside->refused_after;
+  const bool may_overtake = aside && LeaseClock::now() < aside->doubt.refused_after;
   // The previous owner of an adopted lease may have released it already, with a min_hold.
   std::optional<Millis> release_hold;
   if (min_hold > Millis(0) || !was_held) release_hold = min_hold;
@@ -211,36 +210,25 @@ std::optional<Lease::State::Releasing> Lease::State::begin_release(bool at_the_e
       {context.full_key(), token.str(), kind, release_hold}, begun, was_held, too_late, may_overtake, at_the_end};
 }
 
-bool Lease::State::should_send(Releasing& releasing) const {
-  const Deadline at = LeaseClock::now();
-  if (releasing.may_defer && at < core().silent_until.load() && core().renewer.get().open()) {
-    releasing.result = {
-        .error = {
-            Errc::timed_out,
-            fmt::format("release {}: {} has just not answered another release. This one is sent in the background",
-                        in_quotes(name()), core().backend().server())}};
-    return false;
-  }
-  releasing.limits.deadline = at + context.op_timeout;
-  return true;
+Task<Released> Lease::State::send_release(const Releasing& releasing) const {
+  // After the Client's end, nobody waits for the background.
+  const Services* const services = core().services.existing();
+  const bool may_defer = releasing.may_defer && (services == nullptr || !services->renewer.is_closed());
+  return core().backend().release_within(releasing.request, context.op_timeout, may_defer);
 }
 
 ReleaseOutcome Lease::State::end_release(Releasing& releasing) noexcept {
-  auto& [request, begun, was_held, too_late, may_overtake, may_defer, limits, released] = releasing;
-  if (limits.deadline != Deadline::max()) {
-    const bool silent = !nothing_left(released.outcome) && LeaseClock::now() >= limits.deadline;
-    core().silent_until = silent ? deadline_in(context.op_timeout) : Deadline::min();
-  }
+  auto& [request, begun, was_held, too_late, may_overtake, may_defer, released] = releasing;
   std::optional<Millis> release_hold = request.min_hold;
   const Deadline answered = core().reported_at();
   if (may_overtake || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
     // A grant that arrives after the release covers no work, so min_hold does not apply to it.
     if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
-    if (may_overtake) {
-      context.withdraw_later(token, min_hold, aside->refused_after, aside->queue_entry, release_hold);
-    } else {
-      context.withdraw_later(token, min_hold, Deadline::min(), {}, release_hold);
-    }
+    // The withdrawal follows the release, whose connection may not be that of an unanswered acquire.
+    Doubt doubt = may_overtake ? std::move(aside->doubt) : Doubt();
+    doubt.unordered_until = doubt.refused_after;
+    doubt.connection = released.connection;
+    context.withdraw_later(token, min_hold, doubt, release_hold);
   }
   remember(std::move(released.error));
   Event event{.key = name(), .elapsed = answered - begun, .error = last_error()};

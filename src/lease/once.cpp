@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "../base/backoff.hpp"
+#include "../base/error_table.hpp"
 #include "../base/helper_names.hpp"
-#include "../wire/server_errors.hpp"
 #include "core.hpp"
 #include "once_call.hpp"
 
@@ -72,11 +72,8 @@ Result<RecordReply> OnceCall::swap(const RecordRequest& request, const Limits& r
     Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), retries.stop});
     if (reply.has_value()) return reply;
     Error error = reply.error();
-    const bool unknown = error.code == Errc::unknown_outcome;
-    in_doubt = in_doubt || unknown;
-    const bool retryable =
-        unknown || is_transient(error.code) || is_unreachable(error.code) || error.code == Errc::too_many_connections;
-    if (retryable && LeaseClock::now() < retries.deadline) {
+    in_doubt = in_doubt || error.code == Errc::unknown_outcome;
+    if (!is_final(error.code) && LeaseClock::now() < retries.deadline) {
       if (sleep_caller(*core_, backoff.next(), retries)) continue;
       error.code = Errc::cancelled;
     }

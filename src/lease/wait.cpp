@@ -9,6 +9,7 @@
 #include <utility>
 #include <variant>
 
+#include "../base/error_table.hpp"
 #include "../base/helper_names.hpp"
 
 namespace redlease::inline v0 {
@@ -22,13 +23,6 @@ LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped
 }
 
 }  // namespace
-
-bool detail::is_retryable(const Error& error) noexcept {
-  for (const Errc final : {Errc::denied, Errc::not_a_lease, Errc::unsupported, Errc::server_error, Errc::tls_failed}) {
-    if (error.code == final) return false;
-  }
-  return true;
-}
 
 Wait::Wait(AcquireSpec spec, Millis limit, std::stop_token stop)
     : spec_(std::move(spec)),
@@ -58,7 +52,7 @@ void Wait::block() {
 
 // Out of memory or threads: a request may have been sent.
 void Wait::on_exception() noexcept {
-  if (attempts_ > 0) LeaseMaker::clean_up(spec_, token_, Deadline::max(), doubt_.queue_entry);
+  if (attempts_ > 0) LeaseMaker::clean_up_all(spec_, token_, doubt_);
 }
 
 AcquireResult Wait::result(LateGrant late) {
@@ -67,14 +61,14 @@ AcquireResult Wait::result(LateGrant late) {
                             contended_, late);
   }
   if (auto* doubtful = std::get_if<Doubtful>(&latest_)) return LeaseMaker::claim(spec_, token_, std::move(*doubtful));
-  if (doubt_.refused_after > left_at_) LeaseMaker::clean_up(spec_, token_, doubt_.refused_after, doubt_.queue_entry);
+  if (doubt_.refused_after > left_at_) LeaseMaker::clean_up(spec_, token_, doubt_);
   if (auto* busy = std::get_if<Busy>(&latest_)) return std::move(*busy);
   return Unavailable{std::get<Error>(std::move(latest_))};
 }
 
 Task<Unit> Wait::wait(const LeaseClock::duration& grace) {
   Waiter waiter(backend_.loop(), spec_.request(), token_, doubt_);
-  const auto withdraw_later = [this] { LeaseMaker::clean_up(spec_, token_, doubt_.refused_after); };
+  const auto withdraw_later = [this] { LeaseMaker::clean_up(spec_, token_, doubt_); };
   waiter.withdraw_later = withdraw_later;
   const bool subscribed = backend_.attach(waiter);
   if (backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
@@ -88,6 +82,7 @@ Task<Unit> Wait::wait(const LeaseClock::duration& grace) {
                  .seed = backend_.loop().random()});
 
   bool done = false;
+  bool listened = false, notified = false;  // since the latest request
   while (!done && !stop_.stop_requested()) {
     plan.on_round_trip(waiter.round_trip.known());
     step_begun_ = now();
@@ -96,12 +91,17 @@ Task<Unit> Wait::wait(const LeaseClock::duration& grace) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
       done = co_await request(waiter, plan, next.how, grace);
+      if (listened && !notified && waiter.mailbox && std::holds_alternative<Granted>(latest_))
+        waiter.mailbox->on_unannounced_grant();
+      listened = notified = false;
     } else if (next.step == WaitPlan::Step::subscribe) {
       co_await subscribe(waiter, plan, next.until);
     } else if (const auto notification = waiter.mailbox ? waiter.mailbox->take() : std::nullopt) {
       done = on_notification(*notification, plan);
+      notified = true;
     } else {
       co_await waiter.wakeup.wait(on_loop(next.until), stop_);
+      listened = true;
     }
   }
   if (std::holds_alternative<Granted>(latest_) || std::holds_alternative<Doubtful>(latest_)) co_return Unit{};
@@ -147,8 +147,10 @@ Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClo
   }
 
   contended_ = true;
+  const bool is_late = backend_.loop().cached_now() >= limits.deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
   const auto* const error = std::get_if<Error>(&reply.outcome);
+  const bool is_timeout = error != nullptr && (error->code == Errc::timed_out || error->code == Errc::overloaded);
   const auto report = [&] {
     const auto method = busy != nullptr    ? &Observer::busy
                         : error != nullptr ? &Observer::unavailable
@@ -163,11 +165,12 @@ Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClo
   } else if (busy != nullptr) {
     plan.on_busy(now(), busy->remaining);
   } else {
-    plan.on_failure(now());
+    // A refusal inside the script may have left the queue entry.
+    plan.on_failure(now(), {.maybe_executed = !is_timeout, .timed_out = is_timeout || (error == nullptr && is_late)});
   }
-  const bool final = error != nullptr && !is_retryable(*error);
+  const bool final = error != nullptr && is_final(error->code);
   // If the wait ended before this request was sent, its error says nothing about the lease.
-  const bool cut_short = error != nullptr && error->code == Errc::timed_out && timeout < whole && attempts_ > 1;
+  const bool cut_short = is_timeout && timeout < whole && attempts_ > 1;
   if (!cut_short || std::holds_alternative<Doubtful>(latest_)) latest_ = std::move(reply.outcome);
   co_return final;
 }

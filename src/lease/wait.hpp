@@ -7,11 +7,6 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-namespace detail {
-// Whether another try may succeed.
-REDLEASE_EXPORT bool is_retryable(const Error&) noexcept;
-}  // namespace detail
-
 // One acquire() that may wait, in any topology. Carries out the steps of a WaitPlan and reports their results to it.
 // Notifies the observer when the wait begins and ends.
 class Wait {

@@ -1,5 +1,6 @@
 #include "fork.hpp"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -50,15 +51,28 @@ OwnedFd::Slot* take_slot(int fd) noexcept {
   return slot;
 }
 
+// A program that was started with a closed stderr gets descriptor 2 for its next socket, and its log lines would then
+// go to the server. Returns -1 and sets errno on failure.
+int above_standard_streams(int fd) noexcept {
+  if (fd < 0 || fd > STDERR_FILENO) return fd;
+  const int moved = ::fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+  const int error = errno;
+  ::close(fd);
+  errno = error;
+  return moved;
+}
+
 }  // namespace
 
 std::uint64_t fork_generation() noexcept { return forks.load(); }
 
-OwnedFd::OwnedFd(int fd) noexcept : slot_(fd < 0 ? nullptr : take_slot(fd)) {
-  if (fd >= 0 && slot_ == nullptr) {
-    ::close(fd);
-    errno = ENOMEM;
-  }
+OwnedFd::OwnedFd(int fd) noexcept {
+  fd = above_standard_streams(fd);
+  if (fd < 0) return;
+  slot_ = take_slot(fd);
+  if (slot_ != nullptr) return;
+  ::close(fd);
+  errno = ENOMEM;
 }
 
 OwnedFd::~OwnedFd() {

@@ -16,6 +16,7 @@ std::uint64_t fork_generation() noexcept;
 class OwnedFd {
  public:
   OwnedFd() noexcept = default;
+  // A descriptor of 0, 1 or 2 is replaced by a higher one. On failure get() is -1, and errno says why.
   explicit OwnedFd(int fd) noexcept;
   OwnedFd(OwnedFd&& other) noexcept : slot_(std::exchange(other.slot_, nullptr)) {}
   OwnedFd& operator=(OwnedFd&& other) noexcept {

@@ -7,45 +7,59 @@
 #include <type_traits>
 #include <utility>
 
+#include "semaphore.hpp"
+
 namespace redlease::inline v0::detail {
 
+// Whether the calling thread is pinned to other processors, or has another priority, than the process had at its start.
+bool has_own_scheduling() noexcept;
+// Gives the calling thread the processors and the priority that the process had at its start.
+void restore_scheduling() noexcept;
+
+// Blocks all signals of the calling thread while it lives. New threads inherit that.
+class SignalsBlocked {
+ public:
+  SignalsBlocked() noexcept {
+    sigset_t all;
+    sigfillset(&all);  // may be a macro
+    ::pthread_sigmask(SIG_SETMASK, &all, &before_);
+  }
+  SignalsBlocked(const SignalsBlocked&) = delete;
+  SignalsBlocked& operator=(const SignalsBlocked&) = delete;
+  ~SignalsBlocked() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
+ private:
+  sigset_t before_;
+};
+
+// Starts a thread that inherits nothing from the caller which could delay a renewal: it blocks all signals, and it is
+// neither pinned to the caller's processor nor has its priority. Throws std::system_error if no thread can be started.
+// `name`: a literal of up to 15 characters, as shown by ps and debuggers.
 template <class Work>
-std::jthread named_thread([[maybe_unused]] const char* name, Work work) {
+std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
+  const SignalsBlocked blocked;
+  Semaphore restored;
+  Semaphore* const to_restore = has_own_scheduling() ? &restored : nullptr;
+  std::jthread thread([=, run = std::move(work)]([[maybe_unused]] const std::stop_token& stop) mutable {
 #ifdef __APPLE__  // a thread can only name itself
-  return std::jthread([name, run = std::move(work)](const std::stop_token& stop) mutable {
     ::pthread_setname_np(name);
+#endif
+    if (to_restore != nullptr) {
+      restore_scheduling();
+      to_restore->post();
+    }
     if constexpr (std::is_invocable_v<Work, std::stop_token>) {
       run(stop);
     } else {
       run();
     }
   });
-#else
-  std::jthread thread(std::move(work));
 #if defined(__linux__) || defined(__FreeBSD__)
   ::pthread_setname_np(thread.native_handle(), name);
 #endif
+  // Behind a real-time caller on the same processor, the new thread runs only while that caller waits.
+  if (to_restore != nullptr) restored.wait();
   return thread;
-#endif
-}
-
-// Starts a thread that blocks all signals, since a signal handler could interrupt it during a renewal. Throws
-// std::system_error if no thread can be started. `name`: a literal of up to 15 characters, as shown by ps and
-// debuggers.
-template <class Work>
-std::jthread start_thread(const char* name, Work work) {
-  sigset_t all;
-  sigset_t before;
-  sigfillset(&all);  // may be a macro
-  ::pthread_sigmask(SIG_SETMASK, &all, &before);
-  try {
-    std::jthread thread = named_thread(name, std::move(work));
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    return thread;
-  } catch (...) {
-    ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    throw;
-  }
 }
 
 }  // namespace redlease::inline v0::detail

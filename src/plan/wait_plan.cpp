@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "../base/backoff.hpp"
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -66,6 +68,8 @@ WaitPlan::Next WaitPlan::next(Deadline now) const noexcept {
 
 // Subscriptions that failed during an outage say nothing about the server that replies now.
 void WaitPlan::on_reply(Deadline now) noexcept {
+  timeout_backoff_ = max_interval;
+  holder_expires_ = Deadline::min();
   if (!std::exchange(outage_, false) || !config_.queue || !contended_ || subscription_ == SubscriptionState::up) return;
   unsubscribed_since_.reset();
   subscribe_at_ = now;
@@ -119,16 +123,26 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
     no_later(std::max<LeaseClock::duration>(grown(), turns * poll_per_position));
   } else if (subscription_ != SubscriptionState::none) {
     interval_ = first_interval;  // otherwise it paces the attempts to get a subscription
+    if (!position.foreign) holder_expires_ = deadline_after(now, position.remaining.value_or(forever));
   }
   ask_at_ = deadline_after(now, delay);
 }
 
-void WaitPlan::on_failure(Deadline now) noexcept {
+void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
   asked_ = outage_ = true;
-  if (how() == QueueMode::queue || how() == QueueMode::reserve) in_queue_ = true;  // the request may have been executed
+  if (failure.maybe_executed && (how() == QueueMode::queue || how() == QueueMode::reserve)) in_queue_ = true;
   over_ = near_end(now);
   reference_.reset();
-  ask_at_ = deadline_after(now, grown());
+  ask_at_ = deadline_after(now, failure.timed_out ? after_timeout(now) : grown());
+}
+
+// Waiters that ask sooner because the server is slow would keep it slow.
+LeaseClock::duration WaitPlan::after_timeout(Deadline now) noexcept {
+  const LeaseClock::duration heartbeat = heartbeat_;
+  const LeaseClock::duration backoff = std::exchange(timeout_backoff_, std::min(2 * timeout_backoff_, heartbeat));
+  const auto until_expiry = subscription_ == SubscriptionState::up ? time_left(holder_expires_, now) : Millis(0);
+  if (until_expiry >= heartbeat) return heartbeat * 9 / 10 + jitter(heartbeat / 10);
+  return std::min(std::max(until_expiry, backoff) + jitter(backoff), heartbeat - jitter(heartbeat / 2));
 }
 
 void WaitPlan::on_subscribed(Deadline now) noexcept {
@@ -163,10 +177,13 @@ void WaitPlan::on_subscription_refused(Deadline now) noexcept {
   ask_at_ = now;
 }
 
-void WaitPlan::on_hint(Deadline at) noexcept { ask_at_ = at; }
+void WaitPlan::on_hint(Deadline at) noexcept {
+  ask_at_ = at;
+  holder_expires_ = Deadline::min();
+}
 
 std::optional<Deadline> WaitPlan::on_grant(Deadline now, std::int64_t server_time) noexcept {
-  ask_at_ = now;
+  on_hint(now);
   if (!reference_ || server_time < reference_->server_time) return std::nullopt;
   // Floating point, since a message may hold any number and integers could overflow.
   const double since = 1e3 * (static_cast<double>(server_time) - static_cast<double>(reference_->server_time));

@@ -52,8 +52,13 @@ class WaitPlan {
   /// what is left of the holder's ttl, if it has one; 0 or less means: ask again soon.
   void on_busy(Deadline now, std::optional<Millis> remaining) noexcept;
   void on_queued(Deadline now, const QueuePosition&) noexcept;
-  /// The server could not be reached, or the outcome of the request is unknown.
-  void on_failure(Deadline now) noexcept;
+  struct Failure {
+    bool maybe_executed{true};
+    bool timed_out{false};  ///< the server hangs or is overloaded
+  };
+  /// The server could not be reached, or the outcome of the request is unknown. After a timeout, a waiter that has a
+  /// position in the queue asks no sooner than it would have anyway. Others back off from max_interval to a heartbeat.
+  void on_failure(Deadline now, Failure) noexcept;
 
   /// The state of the subscription: it is open; it was lost or could not be opened; it is not to be used. If none can
   /// be opened for a heartbeat, the plan does without and tries again only every six heartbeats, or at the first reply
@@ -84,6 +89,7 @@ class WaitPlan {
   bool near_end(Deadline now) const noexcept;
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
   LeaseClock::duration grown() noexcept;
+  LeaseClock::duration after_timeout(Deadline now) noexcept;
   Deadline latest() const noexcept;
 
   enum class SubscriptionState : std::uint8_t { none, up, refused };
@@ -101,6 +107,8 @@ class WaitPlan {
   };
   std::optional<TimeReference> reference_{};  // from the latest "queued" reply
   LeaseClock::duration interval_{first_interval};
+  LeaseClock::duration timeout_backoff_{max_interval};
+  Deadline holder_expires_{Deadline::min()};  // by the latest reply, if this waiter expects to be notified
   SubscriptionState subscription_;
   std::uint8_t no_subscriber_count_{0};
   bool contended_{false}, in_queue_{false}, asked_{false}, had_subscription_{false}, over_{false};

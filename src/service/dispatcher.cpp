@@ -14,16 +14,15 @@ namespace {
 constexpr Millis dispatcher_linger{1'000};
 constexpr Millis memory_retry{2};
 constexpr std::chrono::microseconds delay_per_operation{200};
-// Very many guards may end at once. Their releases must fit into a Link's backlog, and into their timeouts.
-constexpr std::size_t max_releases = 2'048;
+constexpr std::size_t max_releases = 2'048;  // in flight, at each server
 
 }  // namespace
 
-void Dispatcher::submit(std::unique_ptr<Operation>& operation, std::shared_ptr<void> owner) {
+void Dispatcher::submit(std::unique_ptr<Operation>& operation) {
   {
     const MutexLock lock(mutex_);
     if (!running_) {
-      thread_ = start_thread("redlease-async", [this, owner, former = std::move(thread_)]() mutable {
+      thread_ = start_thread("redlease-async", [this, owner = owner_.lock(), former = std::move(thread_)]() mutable {
         join(former);
         run_thread();
       });
@@ -76,8 +75,7 @@ Task<Unit> Dispatcher::serve() {
     }
     Millis timeout = dispatcher_linger;
     try {
-      while (!queued.empty() && releases_.size() < max_releases)
-        operations.spawn(execute(*queued.front(), progress), caller);
+      while (!queued.empty()) operations.spawn(execute(*queued.front(), progress), caller);
     } catch (const std::bad_alloc&) {
       timeout = memory_retry;
     }
@@ -111,10 +109,21 @@ Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits)
   }
 }
 
-Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key)
-    : all_(dispatcher.releases_), own_(all_.try_emplace({key, ++dispatcher.last_release_}).first) {}
+Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key, ServerId server)
+    : all_(dispatcher.releases_),
+      window_(dispatcher.windows_[server]),
+      turn_(dispatcher.loop_),
+      own_(all_.try_emplace({key, ++dispatcher.last_release_}).first) {
+  if (++window_.size > max_releases) {
+    window_.waiting.push_back(turn_);
+  } else {
+    turn_.set();
+  }
+}
 
 Dispatcher::Release::~Release() {
+  --window_.size;
+  if (Follower* const next = window_.waiting.pop_front()) next->set();
   while (Follower* const follower = own_->second.pop_front()) follower->set();
   all_.erase(own_);
 }

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -9,7 +10,7 @@
 
 #include "../base/intrusive_list.hpp"
 #include "../base/mutex.hpp"
-#include "../io/loop.hpp"
+#include "../store/backend.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -25,12 +26,13 @@ class Dispatcher {
     virtual void finish() noexcept = 0;
   };
 
-  explicit Dispatcher(Loop& loop) : loop_(loop) {}
+  // `owner` keeps this object alive while its thread runs.
+  Dispatcher(Loop& loop, std::weak_ptr<void> owner) : loop_(loop), owner_(std::move(owner)) {}
   ~Dispatcher() { close(); }
 
-  // Operations start in the order of these calls. `owner` keeps this object alive. Throws std::system_error if no
+  // Operations start in the order of these calls. It does not take the loop's lock. Throws std::system_error if no
   // thread can be started, and then leaves the operation to the caller.
-  void submit(std::unique_ptr<Operation>&, std::shared_ptr<void> owner);
+  void submit(std::unique_ptr<Operation>&);
   // Stops closed() and waits for the operations, unless one of them calls this. Later ones still run.
   void close() noexcept;
   std::stop_token closed() const noexcept { return closed_.get_token(); }
@@ -49,6 +51,11 @@ class Dispatcher {
     using Signal::Signal;
   };
   using Releases = std::map<std::pair<std::string_view, std::uint64_t>, IntrusiveList<Follower>>;  // by key and number
+  // The releases at one server.
+  struct Window {
+    std::size_t size{0};  // those that wait included
+    IntrusiveList<Follower> waiting;
+  };
 
   void run_thread() noexcept;
   Task<Unit> serve();
@@ -56,8 +63,10 @@ class Dispatcher {
   Task<void> execute(Operation&, Signal& progress);
 
   Loop& loop_;
+  const std::weak_ptr<void> owner_;
   std::stop_source closed_;
   Releases releases_;
+  std::map<ServerId, Window> windows_;
   std::uint64_t last_release_{0};
   LeaseClock::duration queueing_delay_{};
 
@@ -70,13 +79,19 @@ class Dispatcher {
 
 class Dispatcher::Release {
  public:
-  Release(Dispatcher&, std::string_view key);
+  Release(Dispatcher&, std::string_view key, ServerId);
   Release(const Release&) = delete;
   Release& operator=(const Release&) = delete;
   ~Release();
 
+  // Very many guards may end at once. Their releases must fit into the server's backlog and into their timeouts, so
+  // each waits for this before it is sent.
+  [[nodiscard]] Signal::Awaiter turn() noexcept { return turn_.wait(); }
+
  private:
   Releases& all_;
+  Window& window_;
+  Follower turn_;
   const Releases::iterator own_;
 };
 

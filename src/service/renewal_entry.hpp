@@ -71,11 +71,13 @@ class RenewalEntry {
 
   std::atomic<Deadline> deadline;
   RenewalPlan plan;
-  TaskGroup renewals;  // in flight
+  TaskGroup renewals;  // those in flight, or the withdrawal of a lost lease
 
   const Deadline acquired;
   std::shared_ptr<Notice> notice;  // null: no on_lost, and stop_token() was not called
   const std::chrono::duration<std::int32_t, std::milli> min_hold;
+  std::atomic<bool> has_stop_token{false};  // from then on, the holder may read the notice's token at any time
+  bool use_call_loop{false};                // for the next renewal
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,7 +1,5 @@
 #include "renewer.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <mutex>
 #include <new>
@@ -21,17 +19,18 @@ constexpr Millis stall{100};
 
 }  // namespace
 
-Renewer::Renewer(Backend& backend, std::shared_ptr<LeaseStore> store, std::shared_ptr<Observer> observer,
-                 const Clock& clock, std::string prefix, std::stop_token stopped)
+Renewer::Renewer(Backend& backend, CallLoop call_loop, Notifier& notifier, std::shared_ptr<LeaseStore> store,
+                 std::shared_ptr<Observer> observer, const Clock& clock, std::string prefix, std::stop_token stopped)
     : backend_(backend),
       loop_(backend.loop()),
+      call_loop_(call_loop),
+      notifier_(notifier),
       store_(std::move(store)),
       observer_(std::move(observer)),
       clock_(clock),
       real_clock_(&clock == &Clock::real()),
       prefix_(std::move(prefix)),
-      stopped_(std::move(stopped)),
-      notifier_(observer_, store_->server()) {}
+      stopped_(std::move(stopped)) {}
 
 void Renewer::keep(RenewalEntry& entry) {
   const std::scoped_lock lock(loop_);
@@ -67,18 +66,19 @@ void Renewer::unregister(RenewalEntry& entry) noexcept {
     free_slot(entry);
     busy_until_ = loop_.cached_now();
     entry.plan.end();
-    if (entry.loss.load()) orphans_.forget(entry.token());
   }
   if (entry.notice) entry.notice->withdraw();
 }
 
 std::stop_token Renewer::stop_token(RenewalEntry& entry) noexcept {
+  if (entry.has_stop_token.load(std::memory_order_acquire)) return entry.notice->stop_token(false);
   const std::scoped_lock lock(loop_);
   const bool counted = needs_notice(entry);
   std::stop_token token;
   try {
     if (!entry.notice) entry.notice = std::make_shared<Notice>();
     token = entry.notice->stop_token(entry.stopped);
+    entry.has_stop_token.store(true, std::memory_order_release);
   } catch (const std::bad_alloc&) {
     return stopped_;  // better than a token that is never stopped
   }
@@ -90,22 +90,8 @@ std::stop_token Renewer::stop_token(RenewalEntry& entry) noexcept {
   return token;
 }
 
-void Renewer::withdraw(Orphan orphan) noexcept {
-  Outbox out;
-  try {
-    const std::scoped_lock lock(loop_);
-    if (closed_) return;
-    start();
-    max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
-    adopt(std::move(orphan), loop_.cached_now(), out);
-    wakeup_->post();
-  } catch (...) {
-    return;
-  }
-  call_here(out);
-}
-
 bool Renewer::notice(RenewalEntry& entry) noexcept {
+  if (!closed_ && entry.loss.load()) return true;
   Outbox out;
   {
     const std::scoped_lock lock(loop_);
@@ -116,11 +102,9 @@ bool Renewer::notice(RenewalEntry& entry) noexcept {
   return false;
 }
 
-void Renewer::close() noexcept {
+Deadline Renewer::close() noexcept {
   std::unique_lock lock(loop_);
-  if (closed_.exchange(true)) return;
-  close_by_ = loop_.now() + max_op_timeout_;
-  orphans_.hurry(loop_.now());
+  closed_ = true;
   for (const Slot& slot : slots_) {
     if (slot.entry != nullptr) free_slot(*slot.entry);
   }
@@ -130,8 +114,7 @@ void Renewer::close() noexcept {
     finished_.wait();
     lock.lock();  // now the task's frame is gone too
   }
-  lock.unlock();
-  notifier_.close(close_by_);
+  return loop_.now() + max_op_timeout_;
 }
 
 void Renewer::take_slot(RenewalEntry& entry) {
@@ -192,20 +175,17 @@ Task<void> Renewer::run() {
     if (!served) busy_until_ = now;
     until = real_clock_ ? std::min<Deadline>(wake_at_, now + (served ? longest_wait : until_next_thread))
                         : now + fake_clock_step;
-    until = std::max(now, closed_ ? std::min(until, close_by_) : until);
+    until = std::max(now, until);
   } while (!is_finished());
-  withdrawals_.cancel();
   backend_.stand_by(false);
   wakeup_ = nullptr;
   if (closed_) finished_.post();
 }
 
-// There is no work left, or no time left for it after close().
 bool Renewer::is_finished() noexcept {
   const Deadline now = loop_.cached_now();
-  if (closed_) return orphans_.empty() || now >= close_by_;
-  if (!orphans_.empty() || entry_count_ > 0) busy_until_ = now;
-  return now - busy_until_ >= linger;
+  if (entry_count_ > 0) busy_until_ = now;
+  return closed_ || now - busy_until_ >= linger;
 }
 
 void Renewer::call_here(Outbox& out) const noexcept {
@@ -225,21 +205,6 @@ void Renewer::notify_renewal(EventQueue::Method method, const RenewalEntry& entr
   if (!observer_) return;
   auto error = event.error != nullptr ? shared_error([&] { return *event.error; }) : nullptr;
   outbox_.events.add(method, name_under(prefix_, entry.key()), event, std::move(error), true);
-}
-
-void Renewer::adopt(Orphan orphan, Deadline first, Outbox& out) {
-  const auto dropped = orphans_.add(std::move(orphan), first);
-  if (dropped) give_up(*dropped, Errc::unknown_outcome, "too many others were to be withdrawn", out);
-}
-
-void Renewer::give_up(const Orphan& orphan, Errc code, std::string_view why, Outbox& out) noexcept {
-  if (!observer_) return;
-  notify(out, &Observer::orphan_withdrawn, orphan.key, {}, shared_error([&] {
-           return Error{code,
-                        fmt::format("what a lost call or a lost lease may have left of {} at {} was not withdrawn: "
-                                    "{}. It ends with its ttl at the latest",
-                                    in_quotes(orphan.key), store_->server(), why)};
-         }));
 }
 
 }  // namespace redlease::inline v0::detail

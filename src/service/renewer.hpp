@@ -8,28 +8,36 @@
 #include <string_view>
 #include <vector>
 
-#include "../plan/orphans.hpp"
 #include "../store/backend.hpp"
+#include "dispatcher.hpp"
 #include "notifier.hpp"
 #include "renewal_entry.hpp"
 #include "timer_heap.hpp"
+#include "withdrawals.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Renews the leases of one Client, signals their loss, and withdraws leases that nobody wants any more. It is a task on
+// Renews the leases of one Client and signals their loss. It is a task on
 // the store's renewal loop, and ends after a second without work. Thread-safe: the loop's lock guards it.
 //
 // Renewals that are due are sent together, those with the earliest deadline first. The program's functions and its
 // Observer are called on the Notifier's threads. What the program handed in is destroyed there too.
 class Renewer {
  public:
-  // The backend must outlive it. `prefix`: see name_under(). `stopped`: a token that has stopped, for when there is no
-  // memory for another.
-  Renewer(Backend&, std::shared_ptr<LeaseStore>, std::shared_ptr<Observer>, const Clock&, std::string prefix,
-          std::stop_token stopped);
+  // What runs on the call loop. The Renewer reaches it only through the dispatcher, since any thread of the program may
+  // hold that loop's lock.
+  struct CallLoop {
+    Backend& backend;
+    Dispatcher& dispatcher;
+    Withdrawals& withdrawals;
+  };
+
+  // All references must outlive it. `prefix`: see name_under(). `stopped`: a token that has stopped, for when there is
+  // no memory for another.
+  Renewer(Backend&, CallLoop, Notifier&, std::shared_ptr<LeaseStore>, std::shared_ptr<Observer>, const Clock&,
+          std::string prefix, std::stop_token stopped);
   Renewer(const Renewer&) = delete;
   Renewer& operator=(const Renewer&) = delete;
-  ~Renewer() { close(); }
 
   // Renews and watches this lease from now on. Does nothing after close(). Throws std::bad_alloc, and std::system_error
   // if no thread can be started.
@@ -41,7 +49,7 @@ class Renewer {
   void unregister(RenewalEntry&) noexcept;
 
   // A token that is stopped when the lease is lost or about to be lost. If there is no memory for one, the token
-  // returned is stopped already.
+  // returned is stopped already. Only the first call takes the lock: work of low priority may poll it.
   std::stop_token stop_token(RenewalEntry&) noexcept;
 
   // Called by a holder that has seen the deadline pass. After this call that deadline does not change, even if a
@@ -52,13 +60,9 @@ class Renewer {
   // The same for a holder that only looks: it signals nothing.
   void settle() noexcept { const std::scoped_lock lock(loop_); }
 
-  // Withdraws the orphan in the background, unless the Renewer is closed or out of memory.
-  void withdraw(Orphan) noexcept;
-  // Whether withdraw() still takes something: the Client is there.
-  bool open() const noexcept { return !closed_; }
-
-  // Ends keeping all leases. Gives the orphans one op_timeout, and waits for the program's functions that are running.
-  void close() noexcept;
+  // Ends keeping all leases. Returns until when the observer should still be told of their events.
+  Deadline close() noexcept;
+  bool is_closed() const noexcept { return closed_; }
 
  private:
   // Calls to be made without the lock.
@@ -95,8 +99,6 @@ class Renewer {
   void notify(Outbox&, EventQueue::Method, std::string_view key, const Event&,
               std::shared_ptr<const Error> = {}) noexcept;
   void notify_renewal(EventQueue::Method, const RenewalEntry&, const Event&) noexcept;
-  void adopt(Orphan, Deadline first, Outbox&);
-  void give_up(const Orphan&, Errc, std::string_view why, Outbox&) noexcept;
   void take_slot(RenewalEntry&);
   void free_slot(RenewalEntry&);
 
@@ -108,8 +110,8 @@ class Renewer {
   void on_renewal(RenewalEntry&, std::uint32_t number, const Renewal&) noexcept;
   void on_overdue(RenewalEntry&, std::uint32_t number) noexcept;
   void expire_in_flight(Deadline now) noexcept;
-  void send_withdrawals();
-  Task<void> withdraw_orphan(Orphan, std::uint64_t id, std::uint32_t number);
+  Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);
+  Task<void> withdraw_lost(const RenewalEntry&);
 
   // Timers and signals: renewer_step.cpp. If memory is short for one part, the rest is done, and the next step comes
   // soon.
@@ -126,6 +128,8 @@ class Renewer {
 
   Backend& backend_;
   Loop& loop_;
+  const CallLoop call_loop_;
+  Notifier& notifier_;
   const std::shared_ptr<LeaseStore> store_;
   const std::shared_ptr<Observer> observer_;
   const Clock& clock_;
@@ -149,18 +153,15 @@ class Renewer {
   std::size_t window_used_{0};
   Deadline window_began_{};
 
-  Orphans orphans_;
   Millis max_op_timeout_{1};
   Signal* wakeup_{nullptr};            // of run(), while it runs
   Deadline wake_at_{Deadline::min()};  // when its current wait ends
   Deadline busy_until_{};              // when there was work last
-  Deadline close_by_{};
   std::atomic<bool> closed_{false};
   Semaphore finished_;              // run() has ended, after close()
   std::size_t pending_notices_{0};  // kept leases with a Notice that are not lost
   bool stands_by_{false};           // the Notifier keeps a thread ready
-  Notifier notifier_;
-  TaskGroup task_, withdrawals_;
+  TaskGroup task_;
 };
 
 }  // namespace redlease::inline v0::detail

@@ -5,9 +5,14 @@
 #include <cstddef>
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <new>
+#include <optional>
+#include <string>
+#include <utility>
 
 #include "../base/out_of_memory.hpp"
+#include "../io/future.hpp"
 #include "renewer.hpp"
 
 namespace redlease::inline v0::detail {
@@ -20,6 +25,44 @@ constexpr Millis window_time{2};
 // A request's own timeout comes first, since it has the better error.
 constexpr Millis timeout_grace{1};
 constexpr Millis near_the_end{50};
+
+// It has copies of the texts, since the lease may end before it.
+class RenewOperation final : public Dispatcher::Operation {
+ public:
+  RenewOperation(Backend& backend, const RenewRequest& request, Deadline deadline,
+                 std::shared_ptr<Future<Renewal>> result)
+      : backend_(backend),
+        key_(request.key),
+        token_(request.token),
+        request_{key_, token_, request.ttl, request.adopt},
+        limits_{deadline, {}},
+        result_(std::move(result)) {}
+
+  Task<void> run(Dispatcher&) override {
+    Renewal renewal = co_await backend_.renew(request_, limits_);
+    result_->fulfil([&] { return std::move(renewal); });
+  }
+  void finish() noexcept override {}
+
+ private:
+  Backend& backend_;
+  const std::string key_, token_;
+  const RenewRequest request_;
+  const Limits limits_;
+  const std::shared_ptr<Future<Renewal>> result_;
+};
+
+class WithdrawOperation final : public Dispatcher::Operation {
+ public:
+  WithdrawOperation(Withdrawals& withdrawals, Orphan orphan) : withdrawals_(withdrawals), orphan_(std::move(orphan)) {}
+
+  Task<void> run(Dispatcher&) override { co_return withdrawals_.add_locked(std::move(orphan_)); }
+  void finish() noexcept override {}
+
+ private:
+  Withdrawals& withdrawals_;
+  Orphan orphan_;
+};
 
 }  // namespace
 
@@ -85,9 +128,13 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const RenewRequest request{
       entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left, on_result};
   try {
-    const Renewal renewal = co_await backend_.renew(request, limits);
+    const bool on_call_loop = std::exchange(entry.use_call_loop, false);
+    Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
+    const Renewal renewal = co_await renewing;
+    // A server that accepts no more connections still answers on the one that the calls have.
+    if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
     on_result(renewal);
-  } catch (const std::exception&) {  // out of memory
+  } catch (const std::exception&) {  // out of memory or threads
     entry.plan.on_unsent(in_flight.number, now);
     out_of_step_ = true;
     if (!stepping_) wakeup_->set();
@@ -137,27 +184,29 @@ void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
   on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = error_or(Errc::unknown_outcome, late)});
 }
 
-void Renewer::send_withdrawals() {
-  const Deadline now = loop_.cached_now();
-  for (const Orphan& orphan : orphans_.over(now))
-    give_up(orphan, Errc::timed_out, "the server did not answer until then", outbox_);
-  orphans_.send_due(now, [this](std::uint64_t id, const Orphan& orphan, std::uint32_t number) {
-    withdrawals_.spawn(withdraw_orphan(orphan, id, number));
-  });
+Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
+  const auto result = std::make_shared<Future<Renewal>>();
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<RenewOperation>(call_loop_.backend, request, limits.deadline, result);
+  call_loop_.dispatcher.submit(operation);
+  const Limits late{request.late_until, {}};
+  std::optional<Renewal> renewal = co_await result->get(loop_, late);
+  co_return std::move(renewal).value_or(Renewal{.outcome = RenewOutcome::unknown});
 }
 
-// After an exception, Orphans has it sent again at its timeout.
-Task<void> Renewer::withdraw_orphan(Orphan orphan, std::uint64_t id, std::uint32_t number) {
-  co_await loop_.sleep_until(Deadline::min());  // a result must not come while send_due() runs
-  const ReleaseRequest request{orphan.key, orphan.token, ReleaseKind::withdraw, orphan.min_hold, orphan.queue_entry};
-  const Limits limits{loop_.now() + orphan.op_timeout, {}};
-  const Released released = co_await backend_.release(request, limits);
-  if (!nothing_left(released.outcome)) {
-    orphans_.on_failed(id, loop_.now());
-  } else if (orphans_.on_gone(id, number, released.outcome == ReleaseOutcome::released, loop_.now())) {
-    notify(outbox_, &Observer::orphan_withdrawn, orphan.key, {});
-  }
-  wakeup_->set();
+// The server drops the key one margin after the deadline, unless a renewal was on its way. Until then the work has time
+// to stop. If the holder releases the lease first, this task ends with its entry.
+Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
+  const Deadline lost_at = loop_.cached_now();
+  co_await loop_.sleep_until(deadline_after(lost_at, entry.plan.margin()));
+  Orphan orphan{.key = std::string(entry.key()),
+                .token = std::string(entry.token()),
+                .op_timeout = entry.plan.op_timeout(),
+                .expires_by = deadline_after(lost_at, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
+                .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(orphan));
+  call_loop_.dispatcher.submit(operation);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -5,7 +5,6 @@
 #include <new>
 #include <optional>
 #include <span>
-#include <string>
 
 #include "renewer.hpp"
 
@@ -40,17 +39,12 @@ Deadline Renewer::step() noexcept {
     due_.pop();
     if (entry != nullptr) send(*entry, now);
   }
-  try {
-    send_withdrawals();
-  } catch (const std::bad_alloc&) {
-    out_of_step_ = true;
-  }
   stepping_ = false;
 
   if (work_done_ >= max_work_per_step) return Deadline::min();
   if (out_of_step_) return deadline_after(now, short_of_memory);
   const Deadline room = due_.empty() ? Deadline::max() : window_ends();
-  return std::min({timers_.next(), due_.next(), room, in_flight_alarm_, orphans_.next(), orphans_.next_over()});
+  return std::min({timers_.next(), due_.next(), room, in_flight_alarm_});
 }
 
 void Renewer::fire(Deadline now) {
@@ -131,15 +125,8 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause, Outbox& out) {
   notify(out, &Observer::lost, entry.key(),
          {.held = std::min(now, entry.plan.deadline()) - entry.acquired, .loss = cause});
   if (closed_ || cause == LossCause::gone || cause == LossCause::taken) return;
-  // Released one margin after the deadline. The server drops the key by then, unless a renewal was on its way.
-  const Deadline begun = loop_.cached_now();
   try {
-    adopt({.key = std::string(entry.key()),
-           .token = std::string(entry.token()),
-           .op_timeout = entry.plan.op_timeout(),
-           .over = deadline_after(begun, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
-           .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt},
-          deadline_after(begun, entry.plan.margin()), out);
+    entry.renewals.spawn(withdraw_lost(entry));
   } catch (const std::bad_alloc&) {
     // The key ends with its ttl.
   }

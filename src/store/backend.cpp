@@ -47,6 +47,24 @@ Task<Released> Backend::withdraw(std::string_view key, std::string_view token, D
   co_return Released{ReleaseOutcome::unknown, {}, named("withdraw", key, std::move(error))};
 }
 
+Task<Released> Backend::release_within(const ReleaseRequest& request, Millis op_timeout, bool may_defer) {
+  const auto silent = silent_servers_.empty() ? silent_servers_.end() : silent_servers_.find(server_of(request.key));
+  if (silent != silent_servers_.end()) {
+    if (loop_.now() >= silent->second.until || has_replied_since(request.key, silent->second.since)) {
+      silent_servers_.erase(silent);
+    } else if (may_defer) {
+      Error error{Errc::timed_out,
+                  fmt::format("{} has just not answered another release. This one is sent in the background", server_)};
+      co_return Released{.error = named("release", request.key, std::move(error))};
+    }
+  }
+  const Limits limits{loop_.cached_now() + op_timeout, {}};
+  Released released = co_await release(request, limits);
+  if (!nothing_left(released.outcome) && loop_.now() >= limits.deadline)
+    silent_servers_[server_of(request.key)] = {loop_.cached_now(), loop_.cached_now() + op_timeout};
+  co_return std::move(released);
+}
+
 Task<Result<RecordReply>> Backend::swap_record(const RecordRequest&, const Limits&) {
   co_return Error{Errc::unsupported, std::string(refusal_of_records())};
 }

@@ -1,5 +1,6 @@
 #pragma once
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -46,7 +47,13 @@ struct ReleaseRequest {
   std::optional<Millis> min_hold{};  // see LeaseStore::release_after
   std::string_view queue_entry{};
   Doubt* doubt{nullptr};  // the requests to go behind; updated by the reply
+  // A request that was sent waits for its reply until then, unless its connection is replaced. So a server that has
+  // stalled is not sent it again.
+  Deadline late_until{Deadline::min()};
 };
+
+// Stands for one of a backend's servers, as long as the backend exists.
+using ServerId = const void*;
 
 // One algorithm for leases, on one loop. LeaseStore documents the operations. Their arguments must outlive the tasks.
 class Backend {
@@ -67,8 +74,12 @@ class Backend {
   Task<Released> withdraw(std::string_view key, std::string_view token, Doubt& doubt, const Limits&);
   // Whether another request would be executed after those in doubt, so that their token may be used again.
   virtual bool can_follow(std::string_view /*key*/, const Doubt&) { return false; }
-  // Sends a withdrawal behind those requests, if possible. Does not wait.
-  virtual void post_withdrawal(const AcquireRequest&, const Doubt&) {}
+
+  // The server that decides about this key now. A quorum counts as one.
+  virtual ServerId server_of(std::string_view /*key*/) { return nullptr; }
+  // Releases a lease within one op_timeout. `may_defer`: if its server has just left another release unanswered,
+  // nothing is sent, and the caller leaves it to the background. So a program with many leases ends in time.
+  Task<Released> release_within(const ReleaseRequest&, Millis op_timeout, bool may_defer);
 
   // Whether the Renewer has work. A thread that renewals need is started now, since that may be impossible when one is
   // due. Throws only for `true`.
@@ -99,8 +110,15 @@ class Backend {
   Task<Released> leave(Waiter&, const Limits&);
 
  private:
+  // Whether the key's server has sent any reply since then.
+  virtual bool has_replied_since(std::string_view /*key*/, Deadline) { return false; }
+
+  struct Silence {
+    Deadline since, until;
+  };
   Loop& loop_;
   const std::string server_;
+  std::map<ServerId, Silence> silent_servers_;  // whose latest release has timed out
 };
 
 // The backend of a ServerStore, whose other calls need the loop too.

@@ -24,27 +24,29 @@ class Worker {
  public:
   using Job = std::function<void(const std::stop_token&)>;
 
-  // Throws std::system_error if no thread can be started.
+  // Both throw std::system_error if no thread can be started.
   void stand_by(bool wanted) {
     const std::scoped_lock lock(mutex_);
-    if (wanted && !running_) {
-      // The new thread joins the former one, which may still be destroying the program's thread_local objects.
-      thread_ = start_thread("redlease-store",
-                             [this, former = std::move(thread_)](const std::stop_token& stop) { run(stop); });
-      running_ = true;
-    }
+    if (wanted) start();
     wanted_ = wanted;
     changed_.notify_one();
   }
-
-  // Only while it stands by.
   void submit(Job job) {
     const std::scoped_lock lock(mutex_);
+    start();
     jobs_.push_back(std::move(job));
     changed_.notify_one();
   }
 
  private:
+  void start() {
+    if (running_) return;
+    // The new thread joins the former one, which may still be destroying the program's thread_local objects.
+    thread_ =
+        start_thread("redlease-store", [this, former = std::move(thread_)](const std::stop_token& stop) { run(stop); });
+    running_ = true;
+  }
+
   void run(const std::stop_token& stop) noexcept {
     std::unique_lock lock(mutex_);
     while (changed_.wait(lock, stop, [this] { return !jobs_.empty() || !wanted_; }) && !jobs_.empty()) {
@@ -66,8 +68,8 @@ class Worker {
 
 class CustomBackend final : public Backend {
  public:
-  // Without a worker, the store is called on the caller's thread.
-  CustomBackend(Loop& loop, LeaseStore& store, std::unique_ptr<Worker> worker)
+  // The store is called on the caller's thread, and on the worker's for a task that has no caller.
+  CustomBackend(Loop& loop, LeaseStore& store, std::shared_ptr<Worker> worker)
       : Backend(loop, store.server()), store_(store), worker_(std::move(worker)) {}
 
   Task<Acquisition> acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) override {
@@ -117,7 +119,8 @@ class CustomBackend final : public Backend {
   template <class Outcome, class Call>
   Task<Outcome> call(const Call& request, const Limits& limits, Deadline wait_until) {
     std::optional<Outcome> outcome;
-    if (worker_) {
+    const Caller* const caller = co_await CurrentCaller();
+    if (caller == nullptr) {
       const auto future = submit<Outcome>(request, limits.deadline);
       const Limits late{wait_until, {}};
       outcome = co_await future->get(loop(), late);
@@ -130,7 +133,7 @@ class CustomBackend final : public Backend {
   }
 
   LeaseStore& store_;
-  const std::unique_ptr<Worker> worker_;
+  const std::shared_ptr<Worker> worker_;
 };
 
 }  // namespace
@@ -147,8 +150,9 @@ Released call_store(LeaseStore& store, const ReleaseRequest& request, const Limi
 }
 
 void set_up_custom_store(Engine& engine, LeaseStore& store) {
-  engine.calls = std::make_unique<CustomBackend>(engine.call_loop, store, nullptr);
-  engine.renewals = std::make_unique<CustomBackend>(engine.renewal_loop, store, std::make_unique<Worker>());
+  const auto worker = std::make_shared<Worker>();
+  engine.calls = std::make_unique<CustomBackend>(engine.call_loop, store, worker);
+  engine.renewals = std::make_unique<CustomBackend>(engine.renewal_loop, store, worker);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -30,6 +30,8 @@ class Mailbox {
  public:
   virtual ~Mailbox() = default;
   virtual std::optional<Notification> take() = 0;
+  // The waiter has found its grant by polling. The connection that should have told it may be dead without a sign.
+  virtual void on_unannounced_grant() {}
 };
 
 // One acquire that may wait, from its first request until it holds the lease or gives up.
@@ -43,7 +45,7 @@ struct Waiter {
   AcquireRequest request;
   OwnerToken& token;  // without a queue, each request has a new one
   Doubt& doubt;
-  FunctionRef<void()> withdraw_later;  // leaves `token` and `doubt` to the Renewer. Call it without the lock
+  FunctionRef<void()> withdraw_later;  // leaves `token` and `doubt` to the background. Call it without the lock
   Signal wakeup;                       // the mailbox may have something
 
   RoundTrip round_trip;
@@ -52,6 +54,7 @@ struct Waiter {
   bool has_requested{false};
   bool in_doubt{false};  // a request may have been executed since the latest reply
   bool in_queue{false};
+  bool has_turn{false};       // a message has said so, and the next request fetches the grant
   bool queue_refused{false};  // this user may not use the queue, or its key has another type
   std::unique_ptr<Mailbox> mailbox;
 };

@@ -65,18 +65,27 @@ Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const Endpoint&
 
 }  // namespace
 
-Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const Endpoint& endpoint, const Limits& limits) {
+Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const Endpoint& endpoint, const Limits& limits,
+                                                  std::string_view* step) {
+  const auto begin_step = [step](std::string_view text) {
+    if (step != nullptr) *step = text;
+  };
   Resolved host;
   if (endpoint.kind == Endpoint::Kind::unix_socket) {
     host.addresses.push_back(unix_address(endpoint.path));
   } else {
+    begin_step("the name server has not answered");
     auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, limits);
     if (!resolved.has_value()) co_return resolved.error();
     host = std::move(resolved).value();
   }
+  begin_step("no address of the host has accepted a connection");
   auto stream = co_await connect_to_any(loop, endpoint, host.addresses, limits);
   if (!stream.has_value()) co_return stream.error();
   if (endpoint.kind == Endpoint::Kind::tls) {
+    begin_step(
+        "the TLS handshake has not ended. If the server does not speak TLS on this port, the URL must begin with "
+        "redis://");
     auto error = co_await start_tls(loop, stream.value(), endpoint, limits);
     if (error) co_return *std::move(error);
   }

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "../base/out_of_memory.hpp"
+#include "request_id.hpp"
 #include "server_errors.hpp"
 #include "tls.hpp"
 
@@ -47,7 +48,7 @@ Request::~Request() {
   if (connection_ != nullptr) connection_->entry_of(*this).request = nullptr;
 }
 
-void Request::on_overdue() const noexcept { connection_->overdue_at_ = std::min(connection_->overdue_at_, deadline_); }
+void Request::on_overdue() const noexcept { connection_->on_overdue(time_.deadline); }
 
 void Request::leave_backlog() noexcept {
   if (backlog_size_ == nullptr) return;
@@ -63,8 +64,13 @@ void Request::fail(Delivery delivery, const Error& error) noexcept {
   done_.set();
 }
 
+// Commands are numbered from a random start, so that a proxy which mixes up two connections is noticed too.
 Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string server)
-    : Pollable(loop), server_(std::move(server)), stream_(std::move(stream)), state_{.id = next_connection_id()} {
+    : Pollable(loop),
+      server_(std::move(server)),
+      stream_(std::move(stream)),
+      state_{.id = next_connection_id(), .next_command = loop.random() % 1'000'000},
+      next_reply_(state_.next_command) {
   watch(stream_->descriptor(), POLLIN);
 }
 
@@ -84,6 +90,27 @@ bool Connection::is_awaited() const noexcept {
 
 bool Connection::is_full() const noexcept {
   return in_flight_.size() >= max_in_flight || output_.size() - output_sent_ >= max_output;
+}
+
+LeaseClock::duration Connection::silence() const noexcept {
+  return is_idle() ? LeaseClock::duration::zero() : time_left(loop().cached_now(), progress_at_);
+}
+
+bool Connection::admits(const RequestTime& request, bool may_probe) const noexcept {
+  if (may_probe && is_idle()) return true;
+  return !is_full() && latency_.admits(request, loop().cached_now(), in_flight_.size(), silence());
+}
+
+Error Connection::overload() const {
+  const auto latency = std::chrono::ceil<Millis>(latency_.latency(in_flight_.size(), silence()));
+  return {Errc::overloaded,
+          fmt::format("{} is overloaded: with {} requests in flight, a reply takes {} ms or more, so none could have "
+                      "come in time; nothing was sent. Make fewer calls, or look for slow commands (SLOWLOG GET)",
+                      server_, in_flight_.size(), latency.count())};
+}
+
+void Connection::on_overdue(Deadline deadline) noexcept {
+  if (!is_idle()) overdue_at_ = std::min(overdue_at_, deadline);
 }
 
 bool Connection::is_stalled() const noexcept {
@@ -109,24 +136,33 @@ void Connection::send(Request& request) noexcept {
   request.leave_backlog();
   if (!is_open()) return request.fail(Delivery::not_executed, error_);
   const bool was_idle = is_idle();
-  const std::size_t before = output_.size();
+  const std::size_t bytes_before = output_.size(), scripts_before = state_.script_ids.size();
   Encoder encoder{output_, state_};
   try {
     request.encode_(encoder);
     if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
-    in_flight_.push_back(
-        {&request, bytes_sent_ + output_.size() - output_sent_, request.deadline_, encoder.replies, encoder.scripts});
+    in_flight_.push_back({.request = &request,
+                          .end = bytes_sent_ + output_.size() - output_sent_,
+                          .sent_at = loop().cached_now(),
+                          .deadline = request.time_.deadline,
+                          .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
+                          .replies = encoder.replies,
+                          .scripts = encoder.scripts,
+                          .texts = encoder.texts});
   } catch (const std::bad_alloc&) {
-    output_.resize(before);  // bytes without an entry would shift all later replies
+    output_.resize(bytes_before);  // bytes without an entry would shift all later replies
+    state_.script_ids.truncate(scripts_before);
     return request.fail(Delivery::not_executed, OutOfMemory());
   }
+  state_.next_command += encoder.replies;
+  texts_in_flight_ |= encoder.texts;
   request.connection_ = this;
   request.sequence_ = completed_ + in_flight_.size() - 1;
   request.response_.connection = state_.id;
   request.response_.sent_at = loop().cached_now();
   request.response_.refused_after = encoder.refused_after;
   if (was_idle) progress_at_ = loop().cached_now();
-  overdue_at_ = std::min(overdue_at_, request.deadline_);
+  overdue_at_ = std::min(overdue_at_, request.time_.deadline);
   schedule_flush(was_idle);
 }
 
@@ -225,24 +261,48 @@ void Connection::parse(std::string_view bytes) {
   }
 }
 
+// False: the reply is not the one that is due.
+bool Connection::verify(Reply& reply) noexcept {
+  const std::uint64_t command = next_reply_++;
+  if (state_.script_ids.empty() || state_.script_ids.front() != command) return true;
+  state_.script_ids.pop_front();
+  if (!reply.is_error()) state_.cached_scripts |= in_flight_.front().scripts;
+  return strip_request_id(reply, command);
+}
+
+void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
+  if (login_ && is_logged_out(text)) {
+    login_.refuse();
+    bytes_sent_ = 0;  // the server refuses all later requests too, so none is in doubt
+    return close({Errc::connection_closed,
+                  fmt::format("the login of a connection to {} has expired ({})", server_, quotable(text))});
+  }
+  if (classify(text).proof != Proof::needs_eval) return;
+  // A whole window of requests may get NOSCRIPT, and one text serves them all.
+  const std::uint32_t missing = entry.scripts & ~texts_in_flight_;
+  state_.missing_scripts |= missing;
+  state_.cached_scripts &= ~missing;
+}
+
 void Connection::on_reply(Reply& reply) {
   if (subscriber_ && is_message(reply)) return handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
   if (is_idle()) return;
+  if (!verify(reply)) {
+    return close({Errc::bad_reply,
+                  fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "
+                              "closed. Does a proxy mix up replies, or does other code write to the socket?",
+                              server_)});
+  }
   InFlight& entry = in_flight_.all().front();
   Request* const request = entry.request;
-  if (reply.is_error()) {
-    if (login_ && is_logged_out(reply.text)) {
-      login_.refuse();
-      bytes_sent_ = 0;  // the server refuses all later requests too, so none is in doubt
-      return close({Errc::connection_closed,
-                    fmt::format("the login of a connection to {} has expired ({})", server_, quotable(reply.text))});
-    }
-    if (classify(reply.text).proof == Proof::needs_eval) state_.missing_scripts |= entry.scripts;
-  }
-  progress_at_ = read_at_;
+  if (reply.is_error()) on_error_reply(entry, reply.text);
+  if (!is_open()) return;
+  progress_at_ = replied_at_ = read_at_;
   if (request != nullptr && request->on_reply) request->on_reply(reply);
   if (--entry.replies > 0) return;
 
+  latency_.on_reply(read_at_ - entry.sent_at, entry.depth);
+  texts_in_flight_ &= ~entry.texts;
   in_flight_.pop_front();
   ++completed_;
   overdue_at_ = is_idle() ? Deadline::max() : in_flight_.front().deadline;

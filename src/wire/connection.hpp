@@ -10,6 +10,7 @@
 
 #include "../base/fifo.hpp"
 #include "../io/loop.hpp"
+#include "admission.hpp"
 #include "encoder.hpp"
 #include "login_ticket.hpp"
 #include "response.hpp"
@@ -28,9 +29,11 @@ class Request : public ListHook<Request> {
  public:
   using Encode = FunctionRef<void(Encoder&)>;
 
-  // `encode` is called when a connection takes the request. A reply is expected by `deadline`.
+  // `encode` is called when a connection takes the request.
+  Request(Loop& loop, Encode encode, RequestTime time, Response& response)
+      : encode_(encode), time_(time), response_(response), done_(loop) {}
   Request(Loop& loop, Encode encode, Deadline deadline, Response& response)
-      : encode_(encode), deadline_(deadline), response_(response), done_(loop) {}
+      : Request(loop, encode, {loop.cached_now(), deadline}, response) {}
   ~Request();
 
   // co_await returns true when the response is there. Otherwise wait again, or call give_up() of the Link or
@@ -51,7 +54,7 @@ class Request : public ListHook<Request> {
   void leave_backlog() noexcept;
 
   const Encode encode_;
-  const Deadline deadline_;
+  const RequestTime time_;
   Response& response_;
   Signal done_;
   std::size_t* backlog_size_{nullptr};
@@ -100,10 +103,17 @@ class Connection final : public Pollable {
   bool is_awaited() const noexcept;
   // The window is used up. It bounds how many requests one broken connection leaves in doubt.
   bool is_full() const noexcept;
+  // Whether a request that is sent now is likely to be answered in time. `may_probe`: see next_admitted().
+  bool admits(const RequestTime&, bool may_probe) const noexcept;
+  // Why it did not admit a request.
+  Error overload() const;
+  // A request in flight has passed this deadline, or one that waited for them.
+  void on_overdue(Deadline deadline) noexcept;
   // A request is overdue and no reply has come for a while: the connection may be dead without a sign.
   bool is_stalled() const noexcept;
   // It must get no new requests. Those in flight may still get replies.
   bool is_retired() const noexcept { return retired_ || !is_open() || primary_.stop_requested(); }
+  Deadline replied_at() const noexcept { return replied_at_; }
   // Why it is closed.
   const Error& error() const noexcept { return error_; }
   void close(Error) noexcept;
@@ -124,8 +134,9 @@ class Connection final : public Pollable {
   struct InFlight {
     Request* request;   // null: abandoned
     std::uint64_t end;  // the stream's offset after its last byte
-    Deadline deadline;
-    std::uint32_t replies, scripts;
+    Deadline sent_at, deadline;
+    std::uint32_t depth;                    // see LatencyModel
+    std::uint32_t replies, scripts, texts;  // see Encoder
   };
   struct Shutdown {
     const Stream* stream;
@@ -138,6 +149,9 @@ class Connection final : public Pollable {
   void read() noexcept;
   void parse(std::string_view bytes);
   void on_reply(Reply&);
+  bool verify(Reply&) noexcept;
+  void on_error_reply(const InFlight&, std::string_view text);
+  LeaseClock::duration silence() const noexcept;
   void on_broken(const Transfer&) noexcept;
   InFlight& entry_of(const Request& request) noexcept { return in_flight_.all()[request.sequence_ - completed_]; }
 
@@ -150,14 +164,17 @@ class Connection final : public Pollable {
   LoginTicket login_;
   ReplyReader reader_;
   RoundTrip round_trip_;
+  LatencyModel latency_;
   Error error_;
 
   std::string output_;
   std::size_t output_sent_{0};  // of the bytes in output_
   std::uint64_t bytes_sent_{0};
   Fifo<InFlight> in_flight_;
-  std::uint64_t completed_{0};  // requests that have left in_flight_
-  Deadline read_at_{};
+  std::uint64_t completed_{0};        // requests that have left in_flight_
+  std::uint64_t next_reply_;          // the number of the command that it answers
+  std::uint32_t texts_in_flight_{0};  // see Encoder::texts
+  Deadline read_at_{}, replied_at_{};
   Deadline progress_at_{};                // the latest reply, or the first request after being idle
   Deadline overdue_at_{Deadline::max()};  // the deadline of a request in flight
   bool subscriber_{false}, retired_{false};

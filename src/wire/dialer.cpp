@@ -49,6 +49,7 @@ Task<Opened> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
   if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, limits);
   CredentialCache& cache = *endpoint.credential_cache;
   for (bool retry = false;; retry = true) {
+    begin_step("ClientOptions::credentials has given no login");
     const auto login = co_await cache.get(loop_, endpoint, limits, retry);
     if (!login.has_value()) co_return login.error();
     const Credentials& credentials = login.value().credentials;
@@ -72,9 +73,10 @@ Task<Opened> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
 Task<Opened> Dialer::dial_with_login(const Endpoint& endpoint, const Limits& limits) {
   bool minimal = loop_.now() < minimal_until_;
   for (int attempt = 1;; ++attempt) {
-    Opened opened = co_await connect(loop_, endpoint, limits);
+    Opened opened = co_await connect(loop_, endpoint, limits, &step_);
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
+    begin_step("the server has not answered. Does it hang, is it overloaded, or is the limit too short?");
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
     // retry a closed connection with one command at a time. That tells such a proxy from a failing server.
     Handshake handshake(endpoint, minimal, attempt == 2 ? Handshake::Pace::one_by_one : Handshake::Pace::together);

@@ -3,6 +3,7 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <string_view>
 
 #include "connection.hpp"
 #include "redlease/endpoint.hpp"
@@ -22,6 +23,9 @@ class Dialer {
   // The server's name for messages, without user and password.
   const std::string& server() const noexcept { return endpoint_.display; }
 
+  // What the latest attempt waits for, in words, for a request that times out before the attempt ends.
+  std::string_view step() const noexcept { return step_; }
+
   virtual Task<Opened> open(const Limits& limits) { return dial(endpoint_, limits); }
   // Whether a new connection may reach another server after this one has become a replica.
   virtual bool follows_failover() const noexcept { return false; }
@@ -30,12 +34,15 @@ class Dialer {
   // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
   // SETNAME or TIME is not. If a proxy closes the connection on SETNAME or TIME, connects again without them.
   Task<Opened> dial(const Endpoint&, const Limits&);
+  // `text`: a literal.
+  void begin_step(std::string_view text) noexcept { step_ = text; }
 
  private:
   Task<Opened> dial_with_login(const Endpoint&, const Limits&);
 
   Loop& loop_;
   const Endpoint endpoint_;
+  std::string_view step_;
   Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
 };
 

@@ -13,11 +13,20 @@ void Encoder::script(const Script& which, std::size_t keys, std::span<const std:
   if (asking) command({"ASKING"});
   const Decimal count(static_cast<std::int64_t>(keys));
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
-  if (by_text || (connection.missing_scripts & which.bit()) != 0) head = {"EVAL", which.source(), count};
-  append_command(output, head, words);
+  const std::uint32_t missing = must_run ? ~connection.cached_scripts : connection.missing_scripts;
+  if (by_text || (missing & which.bit()) != 0) {
+    head = {"EVAL", which.source(), count};
+    texts |= which.bit();
+  }
+  const std::uint64_t id = connection.next_command + replies;
+  const Decimal id_text(static_cast<std::int64_t>(id));
+  const std::string_view last = id_text;
+  append_command_parts(output, {head, words, {&last, 1}});
+  connection.script_ids.push_back(id);
   ++replies;
   scripts |= which.bit();
-  connection.missing_scripts &= ~which.bit();
+  connection.missing_scripts &= ~texts;
+  connection.cached_scripts |= texts;
 }
 
 Decimal Encoder::not_after(Deadline deadline) noexcept {

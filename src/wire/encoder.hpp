@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "../base/fifo.hpp"
 #include "redlease/error.hpp"
 #include "resp.hpp"
 #include "script.hpp"
@@ -19,7 +20,11 @@ struct ConnectionState {
   std::uint64_t id{0};  // unique in the process. Requests are executed in order only if they have the same
   Deadline opened_at{};
   ServerClock clock{};
-  std::uint32_t missing_scripts{0};  // Script::bit() of those that the server is not expected to have
+  // Script::bit() of those that the server has asked for, and of those that it has run or been sent.
+  std::uint32_t missing_scripts{0}, cached_scripts{0};
+  // Commands are numbered as they are sent, and a script's number is its request ID: see request_id.hpp.
+  std::uint64_t next_command{0};
+  Fifo<std::uint64_t> script_ids{};  // of those that have no reply yet
 };
 
 // Writes the commands of one request straight into a connection's output buffer.
@@ -37,11 +42,12 @@ struct REDLEASE_EXPORT Encoder {
   ConnectionState& connection;
 
   bool by_text{false};     // use EVAL in any case
+  bool must_run{false};    // nobody may read a NOSCRIPT, so use EVAL unless the server is known to have the script
   bool asking{false};      // put ASKING before each script, for a slot that is moving to this node
   bool single_key{false};  // a moving slot's nodes refuse scripts with several keys
 
   std::uint32_t replies{0};
-  std::uint32_t scripts{0};                 // their bits
+  std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
   Deadline refused_after{Deadline::min()};  // see Doubt
   std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection
 };

@@ -61,7 +61,7 @@ void Handshake::append(std::string& frame, Step step) const {
 
 bool Handshake::on_reply(const Reply& reply) {
   const Step step = steps_[answered_++];
-  has_replied_ = has_replied_ || !reply.is_error() || reply.first_word() != "ERR";
+  has_replied_ = has_replied_ || !reply.is_error() || reply.first_word() != "ERR" || is_server_full(reply.text);
   if (!reply.is_error()) return step == Step::time;
   const std::string text(quotable(reply.text));
   if (!refusal_) refusal_ = refusal_of(step, text);
@@ -77,6 +77,7 @@ std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) c
   };
   // With these codes the server is not ready or does not know the command, whatever its arguments.
   const bool any = code == Errc::not_ready || code == Errc::unsupported;
+  if (is_server_full(text)) return error(code, "accepts no more connections", advice(code, text));
   if (step == Step::auth) {
     if (any) return error(code, "refused AUTH", advice(code, text));
     return error(Errc::denied,

@@ -50,7 +50,8 @@ class Handshake {
   std::size_t count_{0}, sent_{0}, answered_{0};
   std::optional<Error> refusal_{};  // the error that the first error reply means
   std::string reply_text_{};        // the text of that reply
-  // The server has sent a reply other than a bare ERR. A full server sends a bare ERR to every client before it closes.
+  // The server has sent a reply other than an unknown bare ERR, which a proxy may send to every client before it
+  // closes.
   bool has_replied_{false};
   bool closed_on_optional_{false};
 };

@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -10,11 +11,13 @@ namespace redlease::inline v0::detail {
 
 Task<Opened> PrimaryDialer::open(const Limits& limits) {
   std::optional<Error> refusal;  // of an earlier attempt
-  for (Backoff backoff(Millis(10), Millis(100));;) {
+  for (;;) {
+    begin_step("no sentinel has named the primary");
     const Result<Primary> found = co_await sentinels_->primary(loop(), limits);
     if (!found.has_value()) co_return found.error();
     const Primary& primary = found.value();
 
+    const Deadline begun = loop().now();
     const UntilReplaced attempt(limits, primary.given_up);
     Opened opened = co_await dial(primary.endpoint, attempt.limits());
     std::optional<Error> error;
@@ -29,8 +32,8 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
     }
 
     sentinels_->on_failure(primary, *error, loop().now());
-    const Deadline next = loop().now() + backoff.next();
-    if (!is_transient(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
+    const Deadline next = std::max(backoff_.schedule(loop()), begun + ReconnectBackoff::min_delay);
+    if (is_final(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;
       // The last attempt may have had almost no time, and then its timeout explains nothing.
@@ -39,7 +42,8 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
       co_return *std::move(error);
     }
     refusal = error->code == Errc::not_ready ? std::move(error) : std::nullopt;
-    co_await loop().sleep_until(next, limits);
+    begin_step("the server that the sentinels name is not ready, or cannot be reached");
+    co_await loop().sleep_until(next, attempt.limits());  // the news of a failover ends the backoff
   }
 }
 

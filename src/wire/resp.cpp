@@ -32,16 +32,16 @@ char* put_header(char* to, char sign, std::size_t n) noexcept {
 
 }  // namespace
 
-void append_command(std::string& frame, std::span<const std::string_view> words,
-                    std::span<const std::string_view> more) {
+void append_command_parts(std::string& frame, std::initializer_list<std::span<const std::string_view>> parts) {
   const std::size_t before = frame.size();
-  std::size_t room = header_room;
-  for (const auto part : {words, more}) {
+  std::size_t room = header_room, count = 0;
+  for (const auto part : parts) {
+    count += part.size();
     for (const std::string_view word : part) room += header_room + word.size() + 2;
   }
   frame.resize(before + room);
-  char* to = put_header(frame.data() + before, '*', words.size() + more.size());
-  for (const auto part : {words, more}) {
+  char* to = put_header(frame.data() + before, '*', count);
+  for (const auto part : parts) {
     for (const std::string_view word : part) {
       to = put_header(to, '$', word.size());
       to = put_line_end(std::copy(word.begin(), word.end(), to));

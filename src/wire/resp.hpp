@@ -47,10 +47,13 @@ inline std::string_view info_field(std::string_view info, std::string_view name)
   return {};
 }
 
-// Appends one command, `words` and then `more`, to `frame`. hiredis' formatter allocates a new frame for every
+// Appends one command to `frame`. Its words are those of all parts. hiredis' formatter allocates a new frame for every
 // command; this function reuses the caller's buffer, so that a renewal allocates nothing.
-REDLEASE_EXPORT void append_command(std::string& frame, std::span<const std::string_view> words,
-                                    std::span<const std::string_view> more = {});
+REDLEASE_EXPORT void append_command_parts(std::string& frame,
+                                          std::initializer_list<std::span<const std::string_view>> parts);
+inline void append_command(std::string& frame, std::span<const std::string_view> words) {
+  append_command_parts(frame, {words});
+}
 inline void append_command(std::string& frame, std::initializer_list<std::string_view> words) {
   append_command(frame, std::span(words.begin(), words.size()));
 }

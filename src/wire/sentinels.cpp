@@ -165,7 +165,7 @@ Error Sentinels::why_unknown() const {
     if (!reasons.empty()) reasons += "; ";
     reasons += each.error.detail;
     // One sentinel that may come back is reason enough to go on waiting.
-    if (is_transient(each.error.code)) code = each.error.code;
+    if (!is_final(each.error.code)) code = each.error.code;
   }
   return {code, fmt::format("no sentinel names the primary {}: {}", in_quotes(group_.primary), reasons)};
 }

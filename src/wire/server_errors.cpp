@@ -77,6 +77,19 @@ bool unknown_inside(std::string_view text) noexcept {
   return text.find("nknown command") != text.npos || text.find("nknown Redis command") != text.npos;
 }
 
+// The command that such an error names, without its quotes. Empty if it names none, as some proxies do.
+std::string_view unknown_command(std::string_view text) noexcept {
+  text.remove_prefix(unknown_outside.size());
+  if (!text.starts_with(" '") && !text.starts_with(" `")) return {};
+  return text.substr(2, text.find(text[1], 2) - 2);
+}
+
+// A cluster checks the key of each command in a script again. It refuses one that the script has just deleted from a
+// migrating slot. Source: scriptVerifyClusterState() in Redis 7.0.
+bool refused_by_cluster(std::string_view text) noexcept {
+  return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
+}
+
 }  // namespace
 
 std::string_view quotable(std::string_view error_text) noexcept {
@@ -86,11 +99,23 @@ std::string_view quotable(std::string_view error_text) noexcept {
 ErrorReply classify(std::string_view error_text) noexcept {
   if (const Row* row = find(error_text)) return row->meaning;
   if (error_text.starts_with(unknown_outside)) return {Errc::unsupported, Proof::not_executed};
+  if (is_server_full(error_text)) return {Errc::not_ready, Proof::not_executed};
   return {Errc::server_error, Proof::may_have_run};
+}
+
+bool may_answer_script(std::string_view error_text) noexcept {
+  if (!error_text.starts_with(unknown_outside)) return true;
+  const std::string_view command = unknown_command(error_text);
+  return command.empty() || command.starts_with("EVAL") || command.starts_with("eval");
+}
+
+bool is_server_full(std::string_view error_text) noexcept {
+  return error_text.starts_with("ERR max number of clients");
 }
 
 Errc classify_refusal(std::string_view error_text) noexcept {
   if (const Row* row = find(bare(error_text))) return row->meaning.code;
+  if (refused_by_cluster(error_text)) return Errc::not_ready;
   return unknown_inside(error_text) ? Errc::unsupported : Errc::denied;
 }
 
@@ -108,6 +133,7 @@ bool is_logged_out(std::string_view error_text) noexcept {
 std::string_view advice(Errc code, std::string_view error_text) noexcept {
   const Row* row = find(bare(error_text));
   if (row != nullptr && !row->advice.empty()) return row->advice;
+  if (is_server_full(error_text)) return "Raise the server's maxclients, or close connections that nobody uses";
   if (code == Errc::unsupported && unknown_inside(error_text)) {
     return "The server has this command renamed or disabled (rename-command), or it is a proxy or a sentinel that does "
            "not know it. Leases need it under its own name";

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "../base/error_table.hpp"
 #include "redlease/error.hpp"
 
 namespace redlease::inline v0::detail {
@@ -23,8 +24,8 @@ struct ErrorReply {
 // passwords and tokens.
 std::string_view quotable(std::string_view error_text) noexcept;
 
-// Decides by the reply's first word alone, since the rest differs between servers and versions. The one exception is
-// "ERR unknown command", which proves that nothing was executed.
+// Decides by the reply's first word alone, since the rest differs between servers and versions. The exceptions are
+// "ERR unknown command" and "ERR max number of clients", which prove that nothing was executed.
 REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 
 // As classify, for a command that a script called and whose error the script caught. Older servers put a position and a
@@ -32,17 +33,11 @@ REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 // command.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
-// Whether an attempt may succeed a moment later, perhaps at another server.
-inline bool is_transient(const std::error_code& code) noexcept {
-  return code == Errc::connect_failed || code == Errc::connection_closed || code == Errc::timed_out ||
-         code == Errc::not_ready || code == Errc::cancelled;
-}
+// False if the error names another command than EVAL or EVALSHA, as the reply to a stray line of text does.
+bool may_answer_script(std::string_view error_text) noexcept;
 
-// Whether no server was reached, or it went silent.
-inline bool is_unreachable(const std::error_code& code) noexcept {
-  return code == Errc::connect_failed || code == Errc::connection_closed || code == Errc::timed_out ||
-         code == Errc::resolve_failed;
-}
+// Whether the server turns the connection away because it has reached maxclients.
+bool is_server_full(std::string_view error_text) noexcept;
 
 // Whether the server refused a command because it is a replica. `error_text`: of any command, also inside a script.
 bool is_from_replica(std::string_view error_text) noexcept;

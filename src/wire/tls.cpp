@@ -80,7 +80,6 @@ Error explained(const Transfer& end, const TlsStream& stream, const Endpoint& en
   const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
     return failure(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
   };
-  constexpr std::string_view without_tls = ". If it does not, the URL must begin with redis://";
   if (stopped) return error(Errc::cancelled, "stopped in the handshake");
   if (end.status == Transfer::Status::would_block) {
     if (stream.has_received()) return error(Errc::timed_out, "the handshake did not end within the limit");
@@ -105,13 +104,15 @@ Error explained(const Transfer& end, const TlsStream& stream, const Endpoint& en
                          ? ERR_GET_REASON(static_cast<unsigned long>(static_cast<unsigned>(end.error.value())))
                          : 0;
   if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST || reason == SSL_R_UNEXPECTED_MESSAGE) {
-    return error(Errc::tls_failed, "the server does not seem to speak TLS on this port", without_tls);
+    return error(Errc::tls_failed, "the server does not seem to speak TLS on this port",
+                 ". If it does not, the URL must begin with redis://");
   }
   if (end.status == Transfer::Status::closed || end.error == std::errc::connection_reset ||
       end.error == std::errc::broken_pipe) {
     if (stream.has_received()) return error(Errc::connection_closed, "the server closed it in the handshake");
     return error(Errc::connection_closed,
-                 "the server closed it without a word, and does not seem to speak TLS on this port", without_tls);
+                 "the server closed it before the handshake, as one does that has reached maxclients",
+                 ". If it has not, does it speak TLS on this port? If it does not, the URL must begin with redis://");
   }
   const bool by_tls = is_tls_error(end.error);  // otherwise the network failed, and a retry may help
   return error(by_tls ? Errc::tls_failed : Errc::connection_closed,

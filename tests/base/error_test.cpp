@@ -23,7 +23,7 @@ TEST(Errc, ErrcHasItsOwnErrorCategory) {
 
 TEST(Errc, EveryCodeHasADistinctMessage) {
   std::set<std::string> seen;
-  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::too_many_connections); ++code) {
+  for (int code = static_cast<int>(Errc::busy); code <= static_cast<int>(Errc::overloaded); ++code) {
     const std::string message = category().message(code);
     EXPECT_EQ(message.find("unknown redlease error"), std::string::npos) << code;
     EXPECT_TRUE(seen.insert(message).second) << "said twice: " << message;
@@ -46,7 +46,7 @@ TEST(Errc, ErrcComparesWithStandardErrors) {
       {Errc::denied, std::errc::permission_denied},
       {Errc::unsupported, std::errc::not_supported},
       {Errc::not_ready, std::errc::resource_unavailable_try_again},
-      {Errc::too_many_connections, std::errc::resource_unavailable_try_again},
+      {Errc::overloaded, std::errc::resource_unavailable_try_again},
   };
   for (const auto& [code, standard] : alike) EXPECT_EQ(make_error_code(code), standard);
   EXPECT_EQ(make_error_code(Errc::lost).default_error_condition().category(), category());

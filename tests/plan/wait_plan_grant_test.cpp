@@ -97,7 +97,7 @@ TEST(WaitPlan, GrantMessageIsDistrustedBeforeWaiterIsQueued) {
 
 TEST(WaitPlan, GrantMessageIsDistrustedAfterFailedRequest) {
   WaitPlan plan = in_line(long_wait());
-  plan.on_failure(start + 500ms);
+  plan.on_failure(start + 500ms, {});
   EXPECT_EQ(granted(plan, 501ms, 501ms), std::nullopt);
   EXPECT_EQ(wants(plan, start + 501ms), "to ask for a place");
   plan.on_queued(start + 502ms, position_at(502ms));
@@ -153,7 +153,7 @@ TEST(WaitPlan, ExtremeTimesSaturate) {
     EXPECT_EQ(wants(early, Deadline::max()), "to give up");
     config.give_up = Deadline::min();
     WaitPlan never(config);
-    never.on_failure(Deadline::min());
+    never.on_failure(Deadline::min(), {});
     EXPECT_EQ(wants(never, Deadline::min()), "to give up");
   }
 }

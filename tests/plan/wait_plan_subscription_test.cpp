@@ -27,7 +27,7 @@ TEST(WaitPlan, WaiterSubscribesOnlyIfLeaseIsBusyAndStoreHasQueue) {
     WaitPlan::Config config = long_wait();
     config.queue = queue;
     WaitPlan plan(config);
-    plan.on_failure(start);
+    plan.on_failure(start, {});
     EXPECT_EQ(wants(plan, start), "to listen") << "nobody knows yet whether it is held";
     EXPECT_FALSE(plan.in_queue());
     plan.on_busy(start, 1h);
@@ -51,7 +51,7 @@ TEST(WaitPlan, FirstRequestEnqueuesIfAlreadySubscribed) {
   config.subscribed = true;
   WaitPlan plan(config);
   EXPECT_EQ(wants(plan, start), "to ask for a place");
-  plan.on_failure(start);
+  plan.on_failure(start, {});
   EXPECT_TRUE(plan.in_queue()) << "it may have got one";
 }
 
@@ -59,7 +59,7 @@ TEST(WaitPlan, WaiterKeepsRequestingItsPositionAfterSubscriptionLoss) {
   WaitPlan::Config config = long_wait();
   config.subscribed = true;
   WaitPlan plan(config);
-  plan.on_failure(start);
+  plan.on_failure(start, {});
   plan.on_unsubscribed(start);
   EXPECT_EQ(wants(plan, start), "a subscription");
   plan.on_unsubscribed(start);
@@ -239,7 +239,7 @@ TEST(WaitPlan, WaiterThatCannotBeWokenPollsMoreOftenNearTheFront) {
 TEST(WaitPlan, WaiterSubscribesAtTheFirstReplyAfterAnOutage) {
   WaitPlan plan = in_line(long_wait());
   for (const auto after : {0s, 0s, 2s}) plan.on_unsubscribed(start + after);
-  plan.on_failure(start + 2s);
+  plan.on_failure(start + 2s, {});
   plan.on_queued(start + 3s, position_at(3s));
   EXPECT_EQ(wants(plan, start + 3s), "a subscription");
   plan.on_unsubscribed(start + 3s);

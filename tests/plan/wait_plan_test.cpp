@@ -38,7 +38,7 @@ std::vector<Pause> pauses(WaitPlan plan, std::size_t count, auto on_reply) {
   }
   return out;
 }
-constexpr auto failure = [](WaitPlan& plan, Deadline now) { plan.on_failure(now); };
+constexpr auto failure = [](WaitPlan& plan, Deadline now) { plan.on_failure(now, {}); };
 constexpr auto busy_for_long = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, 1h); };
 constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, std::nullopt); };
 
@@ -107,7 +107,7 @@ TEST(WaitPlan, WaiterWithoutQueuePollsJustAfterHolderExpires) {
   std::set<Pause> seen;
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     WaitPlan plan(no_queue(seed));
-    for (int i = 0; i < 20; ++i) plan.on_failure(start);
+    for (int i = 0; i < 20; ++i) plan.on_failure(start, {});
     plan.on_busy(start, 30ms);
     seen.insert(pause_of(plan, start));
   }
@@ -217,12 +217,12 @@ TEST(WaitPlan, WaitersPollForeignHolderFasterAndTheFirstFastest) {
 
 TEST(WaitPlan, BackoffGrowsAfterFailuresUntilServerReplies) {
   WaitPlan plan = in_line(long_wait());
-  for (int i = 0; i < 20; ++i) plan.on_failure(start);
+  for (int i = 0; i < 20; ++i) plan.on_failure(start, {});
   EXPECT_GE(pause_of(plan, start), 150ms);
   EXPECT_LE(pause_of(plan, start), 250ms);
   EXPECT_TRUE(plan.in_queue());
   plan.on_queued(start, position_at({}));
-  plan.on_failure(start);
+  plan.on_failure(start, {});
   EXPECT_LE(pause_of(plan, start), 13ms);
 }
 
@@ -267,7 +267,7 @@ TEST(WaitPlan, AWaiterGivesUpIfItsLastRequestFailsAndMayStillBeInTheQueue) {
   WaitPlan::Config config = long_wait();
   config.give_up = start + 1'500ms;
   WaitPlan plan = in_line(config);
-  plan.on_failure(start + 1'482ms);
+  plan.on_failure(start + 1'482ms, {});
   EXPECT_EQ(wants(plan, start + 1'482ms), "to give up");
   EXPECT_TRUE(plan.in_queue());
 }
@@ -300,7 +300,7 @@ TEST(WaitPlan, TheLastRequestOfAPollingWaiterIsSent20To22MsBeforeTheEnd) {
 TEST(WaitPlan, NoRequestIsSentIfReplyWouldBeTooLate) {
   for (const Pause left : {Pause(22ms), Pause(21ms), Pause(5ms), Pause(0), Pause(-1h)}) {
     WaitPlan plan(no_queue(9, start + 1h));
-    plan.on_failure(start + 1h - left);
+    plan.on_failure(start + 1h - left, {});
     EXPECT_EQ(wants(plan, start + 1h - left), "to give up") << left.count();
   }
 }

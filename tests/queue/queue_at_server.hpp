@@ -125,7 +125,7 @@ class QueueTest : public ::testing::Test {
   RawReply script(const Script& of, std::vector<std::string> arguments) {
     std::vector<std::string> argv{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
     argv.insert(argv.end(), arguments.begin(), arguments.end());
-    return truth.command(argv);
+    return truth.run_script(argv);
   }
   RawReply ask(const RawAcquire& ask) {
     return script(Scripts::acquire, {ask.token, "30000", ask.not_after, "0", "host:1 " + ask.token, retention, ask.how,

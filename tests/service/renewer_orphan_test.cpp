@@ -1,6 +1,4 @@
 // What nobody wants any more is withdrawn in the background.
-#include "plan/orphans.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "renewer_support.hpp"
 
 namespace redlease {
@@ -177,47 +175,6 @@ TEST_F(OrphansAtShutdown, ShutdownWaitsOneOpTimeoutForDeadServer) {
     });
     EXPECT_LE(took, op_timeout + 50ms) << (hangs ? "hanging" : "refused");
   }
-}
-
-// Never sure whether it granted, never able to take back.
-class DoubtfulStore final : public SpyStore {
- public:
-  DoubtfulStore() : SpyStore(std::make_shared<MemoryStore>()) {}
-  Acquisition acquire(const AcquireRequest&, const Limits&) override {
-    return Doubtful{Doubt(), Error{Errc::unknown_outcome, "nobody knows"}};
-  }
-  Released release(std::string_view, std::string_view, const Limits&) override {
-    return {ReleaseOutcome::unavailable, {}, {Errc::not_ready, "not now"}};
-  }
-};
-
-TEST(OrphanedLeases, OrphansBeyondLimitAreDroppedOldestFirst) {
-  const auto events = std::make_shared<RenewerEvents>();
-  Client client(std::make_shared<DoubtfulStore>(), {.observer = events});
-  const auto leave = [&](std::size_t count) {
-    for (std::size_t i = 0; i < count; ++i) (void)client.try_acquire("lease", with_ttl(60s));
-  };
-  leave(Orphans::max_entries);
-  EXPECT_EQ(events->given_up, 0);
-  leave(100);
-  EXPECT_TRUE(eventually([&] { return events->given_up == 100; })) << events->given_up;
-  EXPECT_EQ(events->withdrawn, 0);
-}
-
-TEST(OrphanedLeases, OrphansAreDroppedInArrivalOrder) {
-  Orphans orphans;
-  const Deadline now = LeaseClock::now();
-  for (std::size_t i = 0; i < Orphans::max_entries + 3; ++i) {
-    const std::string name = std::to_string(i);
-    const auto dropped = orphans.add({name, name, 1s, Deadline::min(), now + 60s}, now);
-    if (i < Orphans::max_entries) {
-      EXPECT_FALSE(dropped);
-    } else {
-      ASSERT_TRUE(dropped);
-      EXPECT_EQ(dropped->key, std::to_string(i - Orphans::max_entries));
-    }
-  }
-  EXPECT_EQ(orphans.over(now + 1h).size(), Orphans::max_entries);
 }
 
 }  // namespace

@@ -52,17 +52,17 @@ std::string frame_of(Encode encode, const Arguments&... arguments) {
 TEST(Commands, CommandsEncodeKeysAndArguments) {
   const std::string sha(Scripts::renew.sha());
   EXPECT_EQ(frame_of(encode_renew, 9s, RenewRequest{"k", "t", 30s}, false),
-            "*6 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 ");
+            "*7 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 $1 0 ");
   EXPECT_NE(
       frame_of(encode_adopt, 9s, RenewRequest{"k", "t", 30s}).find("$1 2 $1 k $15 k:{k}lease:meta $1 t $5 30000 "),
       std::string::npos);
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release})
-                  .ends_with("$15 k:{k}lease:seen $1 t $4 9000 "));
+                  .ends_with("$15 k:{k}lease:seen $1 t $4 9000 $1 0 "));
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::withdraw, {}, "entry"})
-                  .ends_with("$1 t $4 9000 $5 entry "));
+                  .ends_with("$1 t $4 9000 $5 entry $1 0 "));
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release, 5s})
-                  .ends_with("$1 t $4 9000 $0  $4 5000 "));
-  EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v "));
+                  .ends_with("$1 t $4 9000 $0  $4 5000 $1 0 "));
+  EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v $1 0 "));
 }
 
 TEST(MetaRefreshes, MetaIsRefreshedHourlyDespiteLateRenewals) {
@@ -206,7 +206,7 @@ TEST(Commands, MissingScriptIsSentAsTextOnce) {
     for (int i = 0; i < 2; ++i) encode_renew(out, 9s, {"k", "t", 30s}, false);
   };
   const std::string frame = frame_of(renew_twice);
-  EXPECT_TRUE(frame.starts_with("*6 $4 EVAL "));
+  EXPECT_TRUE(frame.starts_with("*7 $4 EVAL "));
   EXPECT_NE(frame.find(Scripts::renew.source()), frame.npos);
   EXPECT_NE(frame.find("EVALSHA"), frame.npos);
 }

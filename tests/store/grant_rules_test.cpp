@@ -46,7 +46,7 @@ class GrantRules : public QueueTest {
                              " return redis.pcall(command, ...) end}\n";
     std::vector<std::string> words{"EVAL", shim + std::string(path.script.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), path.arguments.begin(), path.arguments.end());
-    return to_string(truth.command(words));
+    return to_string(truth.run_script(words));
   }
 };
 

@@ -24,7 +24,7 @@ class ScriptRules : public QueueTest {
     limited.auth("limited", "any");
     std::vector<std::string> words{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
-    return to_string(limited.command(words));
+    return to_string(limited.run_script(words));
   }
 
   // Fences are the server's time in units of 2^-20 seconds.
@@ -205,7 +205,7 @@ TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
 TEST_F(ScriptRules, TouchingChangesNothing) {
   hold("holder", 60s);
   const auto touch = [&](const std::string& token) {
-    return truth.command({"EVAL", std::string(lua::touch_script), "1", key, token}).integer;
+    return truth.run_script({"EVAL", std::string(lua::touch_script), "1", key, token}).integer;
   };
   EXPECT_EQ(touch("other"), -2);
   EXPECT_GT(touch("holder"), 30'000);

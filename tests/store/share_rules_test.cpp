@@ -25,7 +25,7 @@ class ShareRules : public QueueTest {
         seconds, denied);
     Tokens words{"EVAL", shim + std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
-    return truth.command(words);
+    return truth.run_script(words);
   }
   RawReply acquire(const std::string& who, const std::string& ttl = "600000", const std::string& label = "") {
     return run(Scripts::acquire, {who, ttl, "0", "0", "host:1 " + label, retention});

@@ -12,6 +12,21 @@ namespace redlease::inline v0 {
 
 RawClient::RawClient(const ServerAddress& address) : fd_(connect_to(address)) {}
 
+RawReply RawClient::run_script(std::vector<std::string> argv) {
+  argv.emplace_back("7");
+  RawReply reply = command(argv);
+  if (reply.kind == RawReply::Kind::array && reply.elements.back().text == "7") {
+    reply.elements.pop_back();
+  } else if (reply.text.starts_with("7:")) {
+    reply = {RawReply::Kind::integer, std::stoll(reply.text.substr(2)), {}, {}};
+  } else if (reply.text.starts_with("7 ")) {
+    reply.text.erase(0, 2);
+  } else if (reply.kind != RawReply::Kind::error) {
+    throw std::runtime_error("the reply lacks its request ID: " + to_string(reply));
+  }
+  return reply;
+}
+
 RawReply RawClient::command(const std::vector<std::string>& argv) {
   send(argv);
   return receive();

@@ -18,6 +18,8 @@ class RawClient {
 
   /// An error reply is a reply: it is returned, not thrown.
   RawReply command(const std::vector<std::string>& argv);
+  /// The same for EVAL with one of the library's scripts. Adds a request ID, and removes it from the reply.
+  RawReply run_script(std::vector<std::string> argv);
   void send(const std::vector<std::string>& argv);
   RawReply receive(Millis limit = Millis(5000));
 

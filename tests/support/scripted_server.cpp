@@ -8,6 +8,26 @@
 
 namespace redlease::inline v0 {
 
+namespace {
+
+// Adds the ID to a result, as lua/lib/frame.lua does. Errors and anything that is not exactly one reply stay as they
+// are.
+std::string with_request_id(std::string_view bytes, const std::string& id) try {
+  const auto bulk = [](const std::string& text) { return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n"; };
+  RawReader reader;
+  reader.feed(bytes);
+  const std::optional<RawReply> reply = reader.next();
+  if (!reply || reader.next()) return std::string(bytes);
+  if (reply->kind == RawReply::Kind::integer) return bulk(id + ":" + std::to_string(reply->integer));
+  if (reply->kind == RawReply::Kind::text) return bulk(id + " " + reply->text);
+  if (reply->kind != RawReply::Kind::array) return std::string(bytes);
+  return "*" + std::to_string(reply->elements.size() + 1) + std::string(bytes.substr(bytes.find('\r'))) + bulk(id);
+} catch (const std::runtime_error&) {
+  return std::string(bytes);
+}
+
+}  // namespace
+
 ScriptedServer::ScriptedServer(Script script) : script_(std::move(script)) {
   address_.port = free_port();
   listener_ = listen_at(address_);
@@ -60,7 +80,7 @@ void ScriptedServer::reply(Peer& peer, const Command& command) {
     peer.gone = true;
     bytes.remove_suffix(hang_up.size());
   }
-  send_all(peer.fd, bytes);
+  send_all(peer.fd, command[0].starts_with("EVAL") ? with_request_id(bytes, command.back()) : std::string(bytes));
 }
 
 std::vector<ScriptedServer::Command> ScriptedServer::commands() const {

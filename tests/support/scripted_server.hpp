@@ -18,7 +18,8 @@ inline constexpr std::string_view hang_up{"\0hang up", 8};
 class ScriptedServer {
  public:
   using Command = std::vector<std::string>;
-  /// The raw bytes to send; empty: no reply. Called on the server's thread, so it must not ask the server.
+  /// The raw bytes to send; empty: no reply. A script's result gets its request ID. Called on the server's thread, so
+  /// it must not ask the server.
   using Script = std::function<std::string(const Command&)>;
 
   explicit ScriptedServer(Script);

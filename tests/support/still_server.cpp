@@ -12,6 +12,7 @@
 #include "store/redis/script_reply.hpp"
 #include "support/all_scripts.hpp"
 #include "support/preload.hpp"
+#include "wire/request_id.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -104,6 +105,8 @@ Response& StillServer::response() {
   response_.delivery = Delivery::replied;
   response_.error = {};
   std::swap(response_.reply, reply());
+  if (!strip_request_id(response_.reply, state_.script_ids.front())) throw std::runtime_error("a reply has another ID");
+  state_.script_ids.pop_front();
   interpret_error(response_);
   return response_;
 }

@@ -33,7 +33,7 @@ TEST(ExitCode, ExitCodeNamesMatchDocs) {
     if (std::regex_match(line, name, row)) reported.insert(name[1]);
   }
   for (int code = 1; cli::code_name({code, category()}) != "unknown_error"; ++code) {
-    named.insert(cli::code_name({code, category()}));
+    named.emplace(cli::code_name({code, category()}));
   }
   EXPECT_EQ(named, reported);
 }

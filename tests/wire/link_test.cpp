@@ -110,9 +110,9 @@ TEST_F(LinkTest, DroppedConnectionLeavesItsRequestsInDoubt) {
 TEST_F(LinkTest, BacklogIsServedInOrderWithReleasesFirst) {
   FakePeer& peer = fill_window();
   submit("a");
-  submit("R", {.priority = Link::Priority::high});
+  submit("R", {.priority = Link::Priority::release});
   submit("b");
-  submit("S", {.priority = Link::Priority::high});
+  submit("S", {.priority = Link::Priority::release});
   EXPECT_EQ(peer.received, "");
   respond(peer, "+\r\n");
   EXPECT_EQ(peer.received, "R");
@@ -159,9 +159,9 @@ TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
   Call& first = submit("a");
   for (std::size_t i = 1; i < Link::max_backlog; ++i) ASSERT_TRUE(submit("a").pending());
   const Call& refused = submit("b");
-  EXPECT_EQ(refused.failure(), not_executed(Errc::too_many_connections));
+  EXPECT_EQ(refused.failure(), not_executed(Errc::overloaded));
   EXPECT_TRUE(refused.error.detail.starts_with("16384 requests are waiting for redis://test:6379/0"));
-  EXPECT_TRUE(submit("R", {.priority = Link::Priority::high}).pending());
+  EXPECT_TRUE(submit("R", {.priority = Link::Priority::release}).pending());
   abandon(first);
   EXPECT_TRUE(submit("c").pending());
 }
@@ -194,7 +194,7 @@ TEST_F(LinkTest, HungConnectIsOvertakenByASecondAttempt) {
 }
 
 TEST_F(LinkTest, BackgroundRequestsBackOffFromARefusingServer) {
-  link_.emplace(dialer_, Link::Options{.backs_off = true});
+  link_.emplace(dialer_, Link::Options{});
   system_.upcoming.assign(1'000, {.connect_error = make_error_code(std::errc::connection_refused)});
   const Call& first = submit("a");
   for (int i = 0; i < 1'000; ++i) {

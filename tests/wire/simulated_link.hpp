@@ -15,7 +15,7 @@ class SimulatedLink : public SimulatedLoop {
  protected:
   struct Submission {
     LeaseClock::duration timeout{10s};
-    Link::Priority priority{Link::Priority::normal};
+    Link::Priority priority{Link::Priority::acquire};
     std::uint64_t behind{0};
     std::stop_token stop{};
   };

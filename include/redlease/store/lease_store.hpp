@@ -76,6 +76,7 @@ struct Released {
   std::optional<LossCause> cause{};                     ///< of not_held: gone or taken
   Error error{};                                        ///< of unknown and unavailable
   bool unheard{false};                                  ///< released, and the next in the queue could not be notified
+  std::uint64_t connection{0};                          ///< of unknown, in the built-in stores: see Doubt::connection
 };
 
 /// Where leases are kept. Derive from it to keep them elsewhere, or to wrap another store.

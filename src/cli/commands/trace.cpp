@@ -89,7 +89,7 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
       failing = false;
     } catch (const Failure& failure) {
       if (signals.signal() != 0) break;
-      if (first || !is_retryable(failure)) throw;
+      if (first || !failure.is_transient) throw;
       if (!failing) context.remark(std::string(failure.what()) + "; trying again");
       failing = true;
       for (const std::string& key : seen) builder.see(key, time(LeaseClock::now()), std::nullopt);

@@ -13,7 +13,6 @@
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/progress.hpp"
-#include "lease/wait.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -32,7 +31,7 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
     // Also if the lease is free now: a script must not go on after Ctrl-C.
     if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key.str()));
     if (info.has_value() && !info.value().held) break;
-    if (!info.has_value() && !detail::is_retryable(info.error())) throw failure(info.error());
+    if (!info.has_value() && detail::is_final(info.error().code)) throw failure(info.error());
     const Deadline now = LeaseClock::now();
     if (now >= end) {
       progress.reset();

@@ -79,7 +79,7 @@ int follow_leases(const Context& context, const WatchInput& given) {
       known.see(std::move(looks), *view);
     } catch (const Failure& failure) {
       if (signals.signal() != 0) return 128 + signals.signal();
-      if (!view || !is_retryable(failure)) throw;
+      if (!view || !failure.is_transient) throw;
       view->show_error(failure.what());
     }
     // If a look takes long, pause for as long, to limit the load on the server.

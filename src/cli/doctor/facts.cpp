@@ -68,6 +68,7 @@ std::optional<std::string> Exam::config(const std::string& name) {
                                                  "appendonly",
                                                  "cluster-node-timeout",
                                                  "cluster-require-full-coverage",
+                                                 "maxclients",
                                                  "maxmemory",
                                                  "maxmemory-policy",
                                                  "min-replicas-to-write",

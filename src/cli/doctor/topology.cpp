@@ -150,14 +150,26 @@ Verdict loading(Exam& exam) {
               "wait; and keep leases on a server with little other data, which is soon up again");
 }
 
+Verdict connections(Exam& exam) {
+  const auto limit = to_integer(exam.fact("maxclients", "maxclients"));
+  if (!limit) return exam.unknown();
+  const auto used = exam.number("connected_clients");
+  if (!used) return exam.unknown();
+  const std::string found = fmt::format("{} of {} connections in use", *used, *limit);
+  if (*used * 10 < *limit * 9) return ok(found);
+  return warn(found, "a full server turns new processes away, and running ones cannot replace a broken connection",
+              fmt::format("`CONFIG SET maxclients {}`, or close connections that nobody uses", *limit * 2));
+}
+
 }  // namespace
 
 std::span<const Check> topology_checks() {
-  static constexpr std::array<Check, 4> checks{
+  static constexpr std::array<Check, 5> checks{
       {{"topology.product", product, "where two servers take writes, one lease is granted twice"},
        {"topology.mode", mode, "a cluster node refuses most leases"},
        {"topology.role", role, "a replica refuses leases, or takes and loses them"},
-       {"topology.loading", loading}}};
+       {"topology.loading", loading},
+       {"topology.connections", connections}}};
   return checks;
 }
 

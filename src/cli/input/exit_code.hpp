@@ -3,8 +3,8 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <utility>
 
+#include "base/error_table.hpp"
 #include "redlease/error.hpp"
 
 namespace redlease::cli {
@@ -31,18 +31,17 @@ constexpr int number(Exit e) { return static_cast<int>(e); }
 
 /// Ends the command. main() prints the message on stderr, and with --json an object on stdout.
 struct Failure : std::runtime_error {
-  Failure(int exit_code, std::string code_name, const std::string& message)
-      : std::runtime_error(message), exit(exit_code), code(std::move(code_name)) {}
-  Failure(Exit e, std::string code_name, const std::string& message)
-      : Failure(number(e), std::move(code_name), message) {}
+  Failure(int exit_code, std::string_view name, const std::string& message)
+      : std::runtime_error(message), exit(exit_code), code(name) {}
+  Failure(Exit e, std::string_view name, const std::string& message) : Failure(number(e), name, message) {}
   int exit;
-  std::string code;  ///< for programs: "busy", "denied"
+  std::string code;          ///< for programs: "busy", "denied"
+  bool is_transient{false};  ///< a command that follows leases tries again
 };
 
 /// The exit code for an error of the library.
 Exit exit_for(const std::error_code&) noexcept;
-/// The error's name in JSON output: that of Errc.
-std::string code_name(const std::error_code&);
+using detail::code_name;
 /// The failure of a command ended by a signal. Its exit code is 128 plus the signal's number.
 Failure interrupted(int signal, std::string_view what);
 /// Converts an error of the library. The message never holds a password, since the library's errors hold none.

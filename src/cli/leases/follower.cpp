@@ -51,10 +51,6 @@ std::vector<Look> Follower::round(const std::stop_token& stop) {
   return looks;
 }
 
-bool is_retryable(const Failure& failure) noexcept {
-  return failure.exit == number(Exit::unavailable) || failure.exit == number(Exit::unknown);
-}
-
 std::string utc_now() {
   const auto now = std::chrono::floor<Millis>(std::chrono::system_clock::now());
   const auto millis = now.time_since_epoch().count() % 1'000;

@@ -31,9 +31,6 @@ class Follower {
   Deadline next_find_{Deadline::min()};
 };
 
-/// Whether the failure may be temporary: the server could not be reached or did not answer.
-bool is_retryable(const Failure&) noexcept;
-
 /// "2026-03-01T12:30:05.042Z"
 std::string utc_now();
 

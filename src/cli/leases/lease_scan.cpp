@@ -43,7 +43,7 @@ Failure refused(const Reply& reply, const Context& context, std::string_view com
   const std::error_code code = !reply.is_error() ? Errc::bad_reply
                                : word == "ERR"   ? Errc::unsupported
                                                  : classify(reply.text).code;
-  return {exit_for(code), code_name(code), said};
+  return failure({code, said});
 }
 
 // One pass of SCAN over the server's keys.

@@ -17,7 +17,6 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis min_refresh_interval{100};
 // How long one node may take at first, and at last if none replies and no caller allows more.
 constexpr Millis min_fetch_timeout{300}, max_fetch_timeout{2'400};
 
@@ -108,13 +107,13 @@ Task<std::optional<Error>> SlotRefresher::refresh(const Limits& limits) {
 
 Task<void> SlotRefresher::run() {
   try {
-    co_await loop_.sleep_until(next_at_);
+    const Deadline start = backoff_.schedule(loop_);
+    co_await loop_.sleep_until(start);
     std::optional<Error> error = co_await fetch_from_any();
     error_ = std::move(error).value_or(Error{});
   } catch (const std::bad_alloc&) {
     error_ = {OutOfMemory().code, out_of_memory};
   }
-  next_at_ = loop_.now() + min_refresh_interval;
   finished_.notify_all();
 }
 
@@ -140,7 +139,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
       if (all) {
         all->detail += fmt::format("; {}", error->detail);
         // One node that may come back is reason enough to go on waiting.
-        if (is_transient(error->code)) all->code = error->code;
+        if (!is_final(error->code)) all->code = error->code;
       } else {
         all = std::move(error);
       }

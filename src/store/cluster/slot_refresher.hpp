@@ -3,6 +3,7 @@
 
 #include "../../wire/background_timeout.hpp"
 #include "../../wire/dialer.hpp"
+#include "../../wire/reconnect_backoff.hpp"
 #include "cluster_topology.hpp"
 
 namespace redlease::inline v0::detail {
@@ -32,7 +33,7 @@ class SlotRefresher {
   ClusterTopology& topology_;
   BackgroundTimeout max_timeout_;
   Millis first_timeout_;  // for each node, in the first pass
-  Deadline next_at_{Deadline::min()};
+  ReconnectBackoff backoff_;
   Error error_;  // why the last refresh failed, if so, or this one so far
   Broadcast finished_;
   TaskGroup task_;

@@ -16,7 +16,8 @@ constexpr Millis max_connect_wait{100};
 
 }  // namespace
 
-QuorumServers::QuorumServers(Loop& on, QuorumNodes& of, const NodeConfig& config) : loop(on), nodes(of) {
+QuorumServers::QuorumServers(Loop& on, QuorumNodes& of, NodeConfig config) : loop(on), nodes(of) {
+  config.link.on_progress = [this] { wake_next(); };
   for (std::size_t i = 0; i < nodes.size(); ++i)
     routers_.push_back(std::make_unique<SingleRouter>(std::make_unique<QuorumDialer>(loop, nodes, i), config));
 }
@@ -36,13 +37,13 @@ Task<void> QuorumServers::connect(const Limits& limits) {
   for (std::size_t i = 0; i < size(); ++i) {
     Link& link = routers_[i]->node.commands;
     if ((connecting & only(i)) == 0 || link.last_error().code) continue;
-    const Limits brief{std::min(link.attempt_began() + max_connect_wait, now + (limits.deadline - now) / 4),
+    const Limits brief{std::min(link.attempt_starts_at() + max_connect_wait, now + (limits.deadline - now) / 4),
                        limits.stop};
     if (loop.expired(brief)) continue;
     // With the brief deadline, the link would take its attempt for hung and start another.
     Response ignored;
     Request probe(loop, nothing, limits.deadline, ignored);
-    link.submit(probe);
+    link.submit(probe, Link::Priority::release);
     co_await probe.wait(brief);
   }
 }
@@ -74,7 +75,9 @@ FanOut::FanOut(QuorumServers& servers, const Command& command, Limits limits)
       results_(servers.size()),
       changed_(servers.loop) {}
 
-void FanOut::send(std::size_t server, Encode encode) { tasks_.spawn(run(server, encode)); }
+void FanOut::send(std::size_t server, Encode encode, Link::Priority priority) {
+  tasks_.spawn(run(server, encode, priority));
+}
 
 void FanOut::send_all(Encode encode, ServerSet servers) {
   for (std::size_t i = 0; i < servers_.size(); ++i) {
@@ -82,16 +85,19 @@ void FanOut::send_all(Encode encode, ServerSet servers) {
   }
 }
 
-Task<void> FanOut::run(std::size_t server, Encode encode) {
+Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priority) {
   // Who the server is shows only when it is connected.
   const auto encode_if_it_votes = [&](Encoder& out) {
     out.refusal = servers_.nodes.no_vote(server);
     if (!out.refusal) encode(out, server);
-    if (out.replies > 0) connections_[server] = out.connection.id;
+    if (out.replies == 0) return;
+    connections_[server] = out.connection.id;
+    unanswered_ |= only(server);
     refused_after_ = std::max(refused_after_, out.refused_after);
   };
   Command command = command_;
   command.encode = encode_if_it_votes;
+  command.priority = priority;
   results_[server].index = server;
   Execution& result = results_[server];
   running_ |= only(server);
@@ -109,6 +115,7 @@ Task<void> FanOut::run(std::size_t server, Encode encode) {
   }
   running_ &= ~only(server);
 
+  if (result.delivery != Delivery::in_doubt) unanswered_ &= ~only(server);
   if (result.was_received()) servers_.nodes.on_alive(server, result.sent_at);
   const bool silent = result.delivery == Delivery::in_doubt &&
                       (result.error.code == Errc::timed_out || result.error.code == Errc::cancelled);

@@ -34,7 +34,7 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
       const auto fence = requests.is_pending(i) ? std::nullopt : votes.raise(i);
       if (!fence) continue;
       raised_to[i] = *fence;
-      requests.send(i, encode_raise);
+      requests.send(i, encode_raise, Link::Priority::release);
     }
   }
 

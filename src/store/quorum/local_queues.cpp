@@ -29,6 +29,7 @@ struct LocalQueues::Queue {
   IntrusiveList<Ticket> tickets;
   Deadline released_at{Deadline::min()};  // by this store
   std::size_t subscriptions{0};
+  std::array<Subscription*, max_nodes> channels{};  // by server, once there are listeners
   TaskGroup listeners;
 };
 
@@ -68,6 +69,12 @@ class LocalQueues::Ticket final : public Mailbox, public ListHook<> {
       for (std::size_t i = 0; i < owner_.servers_.size(); ++i) queue_->listeners.spawn(owner_.listen(*queue_, i));
     }
     return std::exchange(hint_, std::nullopt);
+  }
+
+  void on_unannounced_grant() override {
+    for (Subscription* const channel : queue_->channels) {
+      if (channel != nullptr) channel->probe(queue_->subscribe_timeout);
+    }
   }
 
  private:
@@ -122,6 +129,7 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   Loop& loop = servers_.loop;
   Signal changed(loop);
   Subscription subscription(fmt::format("free:{}", queue.key), changed);
+  queue.channels[server] = &subscription;
   for (Backoff backoff(Millis(50), Millis(1'000));;) {
     const Limits limits{loop.now() + queue.subscribe_timeout, {}};
     const Subscribed subscribed = co_await subscription.open(servers_[server].node.subscriber, limits);
@@ -135,7 +143,7 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
       }
       --queue.subscriptions;
     }
-    co_await loop.sleep_until(loop.now() + backoff.next());
+    co_await loop.sleep_until(loop.now() + loop.jittered(backoff.next()));
   }
 }
 

@@ -35,8 +35,9 @@ bool is_grant_reply(const Reply& reply, std::int64_t& fence) noexcept {
 // a distant server's time is being read, so that server would never get a lease.
 class AcquireAttempt {
  public:
-  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
-      : round(servers, {.key = request.key, .priority = Link::Priority::normal}, request.token, limits),
+  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, Deadline begun, const Limits& limits)
+      : round(servers, {.key = request.key, .priority = Link::Priority::acquire, .begun = begun}, request.token,
+              limits),
         servers_(servers),
         request_(request),
         deadline_(limits.deadline),
@@ -84,7 +85,7 @@ class AcquireAttempt {
   // data, the next fence could be lower. Usually past, and at most 10 ms away.
   Deadline fence_reached_at() const noexcept { return fence_reached_at_.value_or(Deadline::min()); }
 
-  UnansweredAcquire unanswered(Deadline connected) const noexcept {
+  Unanswered unanswered(Deadline connected) const noexcept {
     ServerSet servers = round.maybe_granted();
     for (std::size_t i = 0; i < servers_.size(); ++i) {
       if (round.votes.ballot().vote(i) == Ballot::Vote::yes) servers &= ~only(i);
@@ -149,18 +150,20 @@ class AcquireAttempt {
 Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
   using Outcome = AcquireRound::Outcome;
   if (auto error = refusal(limits, request.ttl)) co_return named("acquire", request.key, *std::move(error));
-  co_await servers_.connect(limits);
+  const RequestTime time{loop().cached_now(), limits.deadline};
+  std::optional<Error> overload = co_await servers_.admit(time, limits);
+  if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
   Backoff backoff(std::chrono::microseconds(500), Millis(32));
   std::uint64_t holder = 0;
   for (int times_found = 0;;) {
     const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
-    AcquireAttempt attempt(servers_, request, limits);
+    AcquireAttempt attempt(servers_, request, time.begun, limits);
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
     const Outcome outcome = votes.outcome();
-    const UnansweredAcquire unanswered = attempt.unanswered(connected);
+    const Unanswered unanswered = attempt.unanswered(connected);
     const Deadline now = loop().now();
 
     if (outcome == Outcome::acquired) {
@@ -182,7 +185,12 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
     const bool over = loop().expired(limits) || times_found == holds_after;
     if (outcome == Outcome::unknown && (over || !contended)) {
       doubt.refused_after = attempt.round.requests.refused_after();
-      grants_.put(request.token, {.until = now + request.ttl + Millis(60'000), .unanswered = unanswered}, now);
+      grants_.put(request.token,
+                  {.until = now + request.ttl + Millis(60'000),
+                   .ordered_since = connected,
+                   .servers = attempt.round.maybe_granted(),
+                   .unanswered = unanswered},
+                  now);
       co_return Doubtful{doubt,
                          {Errc::unknown_outcome,
                           attempt.error().detail + ". A majority may have granted the lease: retry or withdraw"}};
@@ -201,7 +209,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
 
     // Waiters are not told: they would get the same minority, give it back, and wake each other without end.
     post_release({std::string(request.key), std::string(request.token), connected, false, {}, unanswered},
-                 attempt.round.maybe_granted());
+                 attempt.round.maybe_granted(), now + request.ttl);
     if (outcome == Outcome::unavailable) co_return attempt.error();
     co_return attempt.busy();
   }

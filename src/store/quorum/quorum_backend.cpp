@@ -69,8 +69,9 @@ QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const N
       grants_(quorum_->grants),
       retention_(config.retention),
       servers_(loop, nodes_, config),
-      queues_(servers_),
-      deferred_(nodes_.size()) {}
+      queues_(servers_) {
+  for (std::size_t i = 0; i < nodes_.size(); ++i) deferred_.emplace_back(*this, i);
+}
 
 std::optional<Error> QuorumBackend::refusal(const Limits& limits, Millis ttl) const {
   const bool stopped = limits.stop.stop_requested();
@@ -100,7 +101,7 @@ std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
 Task<void> QuorumBackend::vote(VoteCount& votes, FanOut::Encode encode, VoteCount::Judge judge, VoteCount::Until until,
                                const Limits& limits) {
   co_await servers_.connect(limits);
-  FanOut requests(servers_, {.priority = Link::Priority::normal}, limits);
+  FanOut requests(servers_, {.priority = Link::Priority::acquire}, limits);
   requests.send_all(encode);
   co_await votes.count(requests, judge, until);
 }

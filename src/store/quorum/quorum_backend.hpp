@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "../redis/replies.hpp"
+#include "../withdrawal_queue.hpp"
 #include "fenced_round.hpp"
 #include "local_queues.hpp"
 #include "quorum_commands.hpp"
@@ -29,7 +30,6 @@ class QuorumBackend final : public ServerBackend {
   Task<Acquisition> acquire(const AcquireRequest&, Doubt&, const Limits&) override;
   Task<Renewal> renew(const RenewRequest&, const Limits&) override;
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
-  void post_withdrawal(const AcquireRequest&, const Doubt&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
   struct Inspection {
     std::vector<Result<LeaseInfo>> each;  // by node
@@ -50,14 +50,17 @@ class QuorumBackend final : public ServerBackend {
 
  private:
   struct Release;
-  // Releases that one server has not confirmed.
-  struct Deferred {
-    struct Entry {
-      QuorumRelease release;
-      Deadline due;
-    };
-    std::deque<Entry> entries;
-    TaskGroup task;
+  class RenewalInFlight;
+  // The releases that a majority has confirmed, but one server has not.
+  class Deferred final : private WithdrawalQueue::Handler {
+   public:
+    Deferred(QuorumBackend& backend, std::size_t server)
+        : queue(backend.loop(), *this), router_(backend.servers_[server]) {}
+    WithdrawalQueue queue;
+
+   private:
+    Task<Released> withdraw(Orphan&, const Limits&) override;
+    Router& router_;
   };
 
   // Why a call sends nothing. `ttl`: of the lease that it would create or renew.
@@ -67,9 +70,10 @@ class QuorumBackend final : public ServerBackend {
 
   Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Limits&);
   Task<Renewal> adopt(const RenewRequest&, const Limits&);
-  void post_release(QuorumRelease, ServerSet);
-  Task<void> finish_release(std::unique_ptr<Release>);
-  Task<void> send_deferred(std::size_t server);
+  // `expires_by`: when the lease ends at the latest.
+  void post_release(QuorumRelease, ServerSet, Deadline expires_by);
+  Task<void> finish_release(std::unique_ptr<Release>, Deadline expires_by);
+  bool has_replied_since(std::string_view key, Deadline) override;
 
   const std::shared_ptr<Quorum> quorum_;
   QuorumNodes& nodes_;
@@ -77,7 +81,7 @@ class QuorumBackend final : public ServerBackend {
   const Millis retention_;
   QuorumServers servers_;
   LocalQueues queues_;
-  std::vector<Deferred> deferred_;  // by server
+  std::deque<Deferred> deferred_;  // by server
   TaskGroup releases_;
 };
 

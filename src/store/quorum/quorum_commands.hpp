@@ -28,7 +28,7 @@ struct QuorumRelease {
   Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant
   bool notifies{true};                      // waiters are notified that the lease may be free
   std::optional<Millis> min_hold{};
-  UnansweredAcquire unanswered{};
+  Unanswered unanswered{};
 };
 void encode_quorum_release(Encoder&, Millis retention, const QuorumRelease&);
 void encode_quorum_break(Encoder&, Millis retention, std::string_view key);

@@ -30,6 +30,16 @@ void QuorumGrants::on_sent(std::string_view token, std::uint32_t servers) noexce
   if (found != grants_.end()) found->second.servers |= servers;
 }
 
+void QuorumGrants::on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after,
+                                 Deadline now) noexcept {
+  const MutexLock lock(mutex_);
+  const auto found = grants_.find(token);
+  if (found == grants_.end()) return;
+  Unanswered& all = found->second.unanswered;
+  if (now < all.refused_after) servers |= all.servers;
+  all = {servers, Deadline::min(), std::max(all.refused_after, refused_after)};
+}
+
 void QuorumGrants::renewed(std::string_view token, Deadline sent) noexcept {
   const MutexLock lock(mutex_);
   const auto found = grants_.find(token);

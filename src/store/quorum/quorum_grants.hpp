@@ -12,10 +12,11 @@
 
 namespace redlease::inline v0::detail {
 
-// The requests of an acquire that got no reply. A release on another connection may overtake them.
-struct UnansweredAcquire {
+// The acquires and renewals of a token that got no reply. A release on another connection may overtake them, and they
+// would then put the lease back.
+struct Unanswered {
   std::uint32_t servers{0};                 // a bit mask
-  Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant; renewals do not change this one
+  Deadline ordered_since{Deadline::min()};  // see QuorumGrants::Grant
   Deadline refused_after{Deadline::min()};
 };
 
@@ -33,7 +34,7 @@ class QuorumGrants {
     std::uint32_t servers{~0U};            // those that may have the lease, as a bit mask
     Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the store's clock
     Deadline granted_at{Deadline::max()};  // at the latest, by LeaseClock
-    UnansweredAcquire unanswered{};
+    Unanswered unanswered{};
   };
 
   // Adds a token or replaces what is known of it. Throws std::bad_alloc.
@@ -42,6 +43,8 @@ class QuorumGrants {
   Grant renewing(std::string_view token, Millis ttl, Deadline now);
   // These servers, a bit mask, may have got it by a renewal.
   void on_sent(std::string_view token, std::uint32_t servers) noexcept;
+  // These servers have not answered a renewal, and refuse to repair the lease by it after that time.
+  void on_unanswered(std::string_view token, std::uint32_t servers, Deadline refused_after, Deadline now) noexcept;
   // A majority has renewed it, by a request that was sent at this time.
   void renewed(std::string_view token, Deadline sent) noexcept;
   // Whether a majority may have renewed it by a later request. Also true if the lease is unknown.

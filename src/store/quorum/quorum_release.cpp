@@ -1,6 +1,6 @@
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,11 +12,9 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis background_timeout{1'000};
-// By then no older request of the token can arrive any more, with a usual op_timeout and clocks that differ a little.
-constexpr Millis deferred_for{1'100};
-constexpr Millis max_deferred_for{10'000};  // after a longer op_timeout, since it delays the releases behind it
-constexpr std::chrono::minutes max_deferred_age{10};  // leases are rarely longer
-constexpr std::size_t max_deferred = 4'096;           // for each server
+// For requests of a token that this backend has not sent, or that have no time limit at the server.
+constexpr Millis assumed_max_delay{10'000};
+constexpr std::chrono::minutes assumed_max_ttl{10};
 
 // What the votes on a release prove, without an error. `taken`: some of those that voted `no` have another's lease.
 // `forgotten`: so many of those that voted `yes` did not have the lease, since they have restarted.
@@ -34,11 +32,11 @@ Released released_by(const Ballot& ballot, bool taken, std::size_t forgotten) no
 
 // A release at several servers. It goes on in the background when a majority has replied.
 struct QuorumBackend::Release {
-  Release(QuorumServers& servers, QuorumRelease what, ServerSet holders, const Limits& limits)
+  Release(QuorumServers& servers, QuorumRelease what, ServerSet holders, const Limits& limits, Deadline late_until)
       : release(std::move(what)),
         retention(servers[0].config().retention),
-        unconfirmed(release.min_hold ? 0 : holders),  // a deferred release would not heed it
-        requests(servers, {}, limits) {}
+        unconfirmed(holders),
+        requests(servers, {.late_until = late_until}, limits) {}
 
   void operator()(Encoder& out, std::size_t) const { encode_quorum_release(out, retention, release); }
 
@@ -51,10 +49,10 @@ struct QuorumBackend::Release {
     return released;
   }
   bool may_have_overtaken(const FanOut::Result& result) const noexcept {
-    const UnansweredAcquire& acquire = release.unanswered;
-    if ((acquire.servers & only(result.index)) == 0 || result.sent_at >= acquire.refused_after) return false;
+    const Unanswered& earlier = release.unanswered;
+    if ((earlier.servers & only(result.index)) == 0 || result.sent_at >= earlier.refused_after) return false;
     Connection* const connection = result.node->commands.find(result.connection);
-    return connection == nullptr || connection->state().opened_at > acquire.ordered_since;
+    return connection == nullptr || connection->state().opened_at > earlier.ordered_since;
   }
 
   const QuorumRelease release;
@@ -71,15 +69,13 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
 
   QuorumGrants::Grant grant = grants_.take(request.token);
   const bool known = grant.until != Deadline();
-  // The Renewer withdraws over other connections than those of the acquire.
-  const Deadline ordered_since = !known && request.doubt == nullptr ? Deadline::max()
-                                 : withdrawal                       ? Deadline::min()
-                                                                    : grant.ordered_since;
-  if (withdrawal) grant.unanswered.ordered_since = Deadline::min();
+  // Requests of an unknown token were sent by another Client, or by this one so long ago that a withdrawal is due.
+  const Deadline ordered_since = known || withdrawal ? grant.ordered_since : Deadline::max();
+  const Deadline expires_by = known ? grant.until : loop().cached_now() + assumed_max_ttl;
   auto release = std::make_unique<Release>(servers_,
                                            QuorumRelease{std::string(request.key), std::string(request.token),
                                                          ordered_since, true, request.min_hold, grant.unanswered},
-                                           grant.servers, limits);
+                                           grant.servers, limits, request.late_until);
   if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);
 
@@ -101,37 +97,41 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
     return vote_of(released.outcome);
   };
   VoteCount votes(servers_);
-  co_await votes.count(release->requests, judge);
-  releases_.spawn(finish_release(std::move(release)));
-
+  // A withdrawal waits for late replies while all servers stall, but not for one that hangs alone.
+  co_await votes.count(release->requests, judge, VoteCount::Until::majority_or_timeout);
   Released released = released_by(votes.ballot(), taken, forgotten);
+  // After a failure, the caller sends the release to all servers again.
+  if (nothing_left(released.outcome)) releases_.spawn(finish_release(std::move(release), expires_by));
+
   if (nothing_left(released.outcome)) {
     if (has_waiters) queues_.on_released_to_waiters(request.key);
     if (request.doubt != nullptr) request.doubt->refused_after = Deadline::min();  // the servers refuse the token now
     co_return std::move(released);
   }
-  grant.ordered_since = Deadline::min();
   if (known) grants_.put(request.token, std::move(grant), loop().now());  // it will be released again
   released.error = named(verb, request.key, undecided(votes.ballot(), votes.error("released it")));
   co_return std::move(released);
 }
 
-void QuorumBackend::post_withdrawal(const AcquireRequest& request, const Doubt&) {
-  post_release({std::string(request.key), std::string(request.token)}, all_servers);
+bool QuorumBackend::has_replied_since(std::string_view, Deadline time) {
+  std::size_t replied = 0;
+  for (std::size_t i = 0; i < servers_.size(); ++i)
+    replied += servers_[i].node.commands.has_replied_since(time) ? 1 : 0;
+  return replied >= majority_of(servers_.size());
 }
 
-void QuorumBackend::post_release(QuorumRelease what, ServerSet holders) {
+void QuorumBackend::post_release(QuorumRelease what, ServerSet holders, Deadline expires_by) {
   if (holders == 0) return;
-  auto release =
-      std::make_unique<Release>(servers_, std::move(what), holders, Limits{loop().now() + background_timeout, {}});
+  const Limits limits{loop().now() + background_timeout, {}};
+  auto release = std::make_unique<Release>(servers_, std::move(what), holders, limits, expires_by);
   release->requests.send_all(*release, holders);
-  releases_.spawn(finish_release(std::move(release)));
+  releases_.spawn(finish_release(std::move(release), expires_by));
 }
 
-Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release) {
-  const Deadline begun = loop().cached_now();
-  const auto due =
-      std::clamp<Deadline>(release->release.unanswered.refused_after, begun + deferred_for, begun + max_deferred_for);
+Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadline expires_by) {
+  const QuorumRelease& what = release->release;
+  const Deadline refused_after =
+      std::min<Deadline>(what.unanswered.refused_after, loop().cached_now() + assumed_max_delay);
   for (;;) {
     FanOut::Result* const result = co_await release->requests.next();
     if (result == nullptr) break;
@@ -139,29 +139,22 @@ Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release) {
   }
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     if ((release->unconfirmed & only(i)) == 0) continue;
-    Deferred& deferred = deferred_[i];
-    if (deferred.entries.size() >= max_deferred) deferred.entries.pop_front();
-    deferred.entries.push_back({{release->release.key, release->release.token}, due});
-    if (deferred.task.empty()) deferred.task.spawn(send_deferred(i));
+    const bool may_overtake = (what.unanswered.servers & only(i)) != 0;
+    Orphan orphan{.key = what.key,
+                  .token = what.token,
+                  .op_timeout = background_timeout,
+                  .expires_by = deadline_after(expires_by, assumed_max_delay),
+                  .min_hold = what.min_hold};
+    deferred_[i].queue.add(std::move(orphan), may_overtake ? refused_after : Deadline::min());
   }
 }
 
-Task<void> QuorumBackend::send_deferred(std::size_t server) {
-  std::deque<Deferred::Entry>& entries = deferred_[server].entries;
-  while (!entries.empty()) {
-    const Deferred::Entry entry = std::move(entries.front());
-    entries.pop_front();
-    co_await loop().sleep_until(entry.due);
-
-    const auto encode = [&](Encoder& out) { encode_quorum_release(out, retention_, entry.release); };
-    const Command command{.encode = encode};
-    for (Backoff backoff(Millis(50), Millis(500)); loop().now() < entry.due + max_deferred_age;) {
-      const Limits limits{loop().now() + background_timeout, {}};
-      const Execution execution = co_await execute(servers_[server], command, limits);
-      if (execution.was_received() && execution.error.code != Errc::not_ready) break;
-      co_await loop().sleep_until(loop().now() + backoff.next());
-    }
-  }
+Task<Released> QuorumBackend::Deferred::withdraw(Orphan& orphan, const Limits& limits) {
+  const QuorumRelease release{.key = orphan.key, .token = orphan.token, .min_hold = orphan.min_hold};
+  const auto encode = [&](Encoder& out) { encode_quorum_release(out, router_.config().retention, release); };
+  const Command command{.encode = encode, .late_until = orphan.expires_by};
+  Execution execution = co_await execute(router_, command, limits);
+  co_return decode_release(execution, ReleaseKind::withdraw);
 }
 
 }  // namespace redlease::inline v0::detail

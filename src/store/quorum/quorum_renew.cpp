@@ -56,6 +56,26 @@ struct RenewalJudge {
 
 }  // namespace
 
+// When a renewal ends, also by the release of its lease, this records which of its requests may still be on their way.
+class QuorumBackend::RenewalInFlight {
+ public:
+  RenewalInFlight(QuorumBackend& backend, std::string_view token, const FanOut& requests) noexcept
+      : backend_(backend), token_(token), requests_(requests) {}
+  RenewalInFlight(const RenewalInFlight&) = delete;
+  RenewalInFlight& operator=(const RenewalInFlight&) = delete;
+  ~RenewalInFlight() { record(); }
+
+  void record() const noexcept { on_unanswered(requests_.unanswered(), requests_.refused_after()); }
+  void on_unanswered(ServerSet servers, Deadline refused_after) const noexcept {
+    if (servers != 0) backend_.grants_.on_unanswered(token_, servers, refused_after, backend_.loop().cached_now());
+  }
+
+ private:
+  QuorumBackend& backend_;
+  const std::string_view token_;
+  const FanOut& requests_;
+};
+
 Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& limits) {
   if (auto error = refusal(limits, request.ttl))
     co_return Renewal{.error = named("renew", request.key, *std::move(error))};
@@ -68,7 +88,8 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
   const auto encode = [&](Encoder& out, std::size_t) {
     encode_quorum_renew(out, retention_, request, grant, {grant.fence, limits.deadline}, loop().cached_now());
   };
-  FanOut requests(servers_, {.late_until = request.late_until}, limits);
+  FanOut requests(servers_, {.priority = Link::Priority::renewal, .late_until = request.late_until}, limits);
+  const RenewalInFlight in_flight(*this, request.token, requests);
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());
   RenewalJudge replies{servers_};
@@ -83,8 +104,11 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
         loop().now() >= limits.deadline && grants_.may_be_renewed_after(request.token, counted_from);
     if (votes.ballot().refused() && !superseded) {
       requests.cancel();
-      post_release({std::string(request.key), std::string(request.token)}, all_servers);
-      (void)grants_.take(request.token);
+      in_flight.record();
+      const QuorumGrants::Grant lost = grants_.take(request.token);
+      post_release(
+          {.key = std::string(request.key), .token = std::string(request.token), .unanswered = lost.unanswered},
+          all_servers, std::max<Deadline>(lost.until, loop().cached_now() + request.ttl));
     }
     co_return not_renewed_by(votes.ballot(), replies.taken, named("renew", request.key, votes.error("renewed it")));
   }
@@ -102,6 +126,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
       Connection* const connection = with.fence != FencingToken{0} ? servers_[i].node.commands.connection() : nullptr;
       const auto encode_repair = [&](Encoder& out) {
         encode_quorum_renew(out, retention_, request, grant, with, loop().cached_now());
+        in_flight.on_unanswered(only(i), out.refused_after);  // nobody reads the reply
       };
       if (connection != nullptr) (void)connection->post(encode_repair, limits.deadline);
     }
@@ -123,7 +148,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
 // Renews a lease of another Client and learns its fence: lua/adopt.lua at each server.
 Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Limits& limits) {
   const Deadline counted_from = servers_[0].lease_time();
-  FencedRound round(servers_, {.key = request.key}, request.token, limits);
+  FencedRound round(servers_, {.key = request.key, .priority = Link::Priority::renewal}, request.token, limits);
   bool taken = false;
   const auto encode = [&](Encoder& out, std::size_t) { encode_adopt(out, retention_, request); };
   const auto count = [&](FanOut::Result& result) {

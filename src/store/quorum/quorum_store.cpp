@@ -19,9 +19,6 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
-// A short call still leaves connections for the next.
-constexpr Millis min_quorum_connect_timeout{1'000};
-
 std::vector<Endpoint> checked(std::vector<Endpoint> servers) {
   const auto refuse = [](std::string_view what) {
     throw std::invalid_argument(fmt::format("redlease: a quorum {}", what));
@@ -70,11 +67,10 @@ StoreSetup quorum_setup(std::vector<Endpoint> servers, Millis quarantine, std::s
 
 QuorumStore::QuorumStore(std::vector<Endpoint> servers, Millis quarantine, std::size_t max_connections,
                          std::shared_ptr<Observer> observer, const Clock& clock, Millis fence_retention)
-    : ServerStore(quorum_setup(
-          checked(std::move(servers)), quarantine, std::move(observer),
-          {.clock = &clock,
-           .retention = checked_retention(fence_retention),
-           .link = {.max_connections = max_connections, .min_connect_timeout = min_quorum_connect_timeout}})) {}
+    : ServerStore(quorum_setup(checked(std::move(servers)), quarantine, std::move(observer),
+                               {.clock = &clock,
+                                .retention = checked_retention(fence_retention),
+                                .link = {.max_connections = max_connections}})) {}
 
 std::vector<Result<LeaseInfo>> QuorumStore::inspect_each(std::string_view key, const Limits& limits) {
   auto& backend = static_cast<QuorumBackend&>(*engine()->calls);

@@ -7,6 +7,8 @@
 #include <string>
 #include <system_error>
 
+#include "../../base/error_table.hpp"
+
 namespace redlease::inline v0::detail {
 
 Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
@@ -21,6 +23,8 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
   }
   const bool slow_ones_matter = ballot.nodes() - failed >= ballot.majority();
   std::optional<std::error_code> common;
+  std::error_code final_code;
+  std::size_t final_errors = 0;
   std::string reasons;
   for (std::size_t i = 0; i < ballot.nodes(); ++i) {
     const Ballot::Vote vote = ballot.vote(i);
@@ -31,29 +35,33 @@ Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) con
     if (reasons.find(reason) == std::string::npos) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', reason);
     const std::error_code code = silent ? make_error_code(Errc::timed_out) : errors_[i].code;
     common = common.value_or(code) == code ? code : std::error_code();
+    if (is_final(code) && final_errors++ == 0) final_code = code;
   }
   const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);  // nobody waited for them
-  bool final = false;
-  for (const Errc code :
-       {Errc::denied, Errc::not_a_lease, Errc::unsupported, Errc::server_error, Errc::not_ready, Errc::cancelled}) {
-    final = final || (common && *common == code);
+  std::error_code code = Errc::no_quorum;
+  if (ballot.nodes() - final_errors < ballot.majority()) {
+    code = final_code;
+  } else if (common == Errc::not_ready || common == Errc::cancelled || common == Errc::overloaded) {
+    code = *common;
   }
-  return {
-      final ? *common : make_error_code(Errc::no_quorum),
-      fmt::format("{}{} of {} servers {}, and {} are needed{}", open > 0 ? "at most " : "",
-                  ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means, ballot.majority(), reasons)};
+  return {code, fmt::format("{}{} of {} servers {}, and {} are needed{}", open > 0 ? "at most " : "",
+                            ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means, ballot.majority(),
+                            reasons)};
 }
 
 Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {
   const Deadline begun = loop_.cached_now();
+  const bool stops_at_majority = until == Until::majority || until == Until::majority_or_timeout;
   Deadline give_up = Deadline::max();
-  while (until != Until::majority || !ballot_.decided() || requests.has_result()) {
+  while (!stops_at_majority || !ballot_.decided() || requests.has_result()) {
     FanOut::Result* const result = co_await requests.next(give_up);
     if (result == nullptr) break;
     Error why;
     ballot_.record(result->index, judge(*result, why));
     if (why.code) errors_.set(result->index, std::move(why));
 
+    if (until == Until::majority_or_timeout)
+      give_up = std::min(give_up, deadline_after(loop_.now(), time_left(requests.deadline(), begun)));
     const std::size_t replies = ballot_.count(Ballot::Vote::yes) + ballot_.count(Ballot::Vote::no);
     if (until == Until::all_but_stragglers && replies >= ballot_.majority())
       give_up = std::min(give_up, straggler_deadline(begun, loop_.now()));

@@ -17,8 +17,8 @@ class NodeErrors {
   explicit NodeErrors(const QuorumNodes& nodes) noexcept : nodes_(nodes) {}
   void set(std::size_t node, Error error) { errors_[node] = std::move(error); }
 
-  // One error for the whole quorum, with the reason of each server. `vote` is what each did. Its code is that of the
-  // servers if they all have the same and trying again does not help; otherwise no_quorum.
+  // One error for the whole quorum, with the reason of each server. Its code is final if the servers with final
+  // errors leave no majority. Otherwise it is no_quorum, unless all were not ready, overloaded or cancelled.
   Error all(const Ballot&, std::string_view what_yes_means) const;
 
  private:
@@ -32,9 +32,10 @@ class VoteCount {
   // Turns a result into a vote. Unless that is `yes` or `no`, it sets the error.
   using Judge = FunctionRef<Ballot::Vote(FanOut::Result&, Error& why)>;
   enum class Until : std::uint8_t {
-    majority,            // of votes that agree
-    all_but_stragglers,  // have replied, and those that have not are much slower than a majority
-    all,                 // have replied
+    majority,             // of votes that agree
+    majority_or_timeout,  // the same, but after the first result, the others have only their timeout
+    all_but_stragglers,   // have replied, and those that have not are much slower than a majority
+    all,                  // have replied
   };
 
   explicit VoteCount(QuorumServers& servers) noexcept

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "../../wire/server_errors.hpp"
+#include "script_reply.hpp"
 #include "scripts.hpp"
 
 namespace redlease::inline v0::detail {
@@ -107,7 +108,7 @@ Task<void> AckGroup::commit(Link& link) {
   bool demoted = false, any_missing = false;
   const auto on_reply = [&](const Reply& reply) {
     ++replies;
-    demoted = demoted || (reply.is_error() && is_from_replica(reply.text));
+    demoted = demoted || is_from_replica(error_text_of(reply));
     Member* const member = untouched.front();
     if (member == nullptr || member->reply != replies) return;
     touched.push_back(*member);
@@ -115,7 +116,7 @@ Task<void> AckGroup::commit(Link& link) {
     any_missing = any_missing || (member->error && member->error->code == Errc::too_few_acks);
   };
   const Limits limits{deadline, {}};
-  const Response response = co_await link.call(encode, limits, on_reply);
+  const Response response = co_await link.call(encode, Link::Priority::release, limits, on_reply);
 
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();
@@ -128,9 +129,9 @@ Task<void> AckGroup::commit(Link& link) {
 
 void AckGroup::on_touched(Member& member, const Reply& reply) const {
   const std::string& server = dialer_.server();
-  if (reply.is_error()) {
-    const std::string_view text = quotable(reply.text);
-    Error error{classify(text).code, fmt::format("{} answered {}", server, text)};
+  if (const std::string_view text = error_text_of(reply); !text.empty()) {
+    Error error{reply.is_error() ? classify(text).code : classify_refusal(text),
+                fmt::format("{} answered {}", server, text)};
     // The slot has moved since the grant, maybe that of the lease whose touch had the script's text.
     const std::string_view word = reply.first_word();
     if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT")

@@ -37,7 +37,7 @@ void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
 }
 
 void encode_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
-  if (request.kind == ReleaseKind::withdraw) out.by_text = true;  // the process may end before it reads a NOSCRIPT
+  if (request.kind == ReleaseKind::withdraw) out.must_run = true;  // the process may end before the reply
   // This ignores the queue. The first waiter finds the lease free with its next request.
   if (out.single_key) return out.script(Scripts::free, 1, {request.key, request.token});
   // A server replies to the client whose script it ran before it writes to subscribers, unless that client has a reply

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -18,6 +19,10 @@ constexpr Millis max_clock_error{1'000};
 constexpr int max_connections_tried = 3;
 // How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
 constexpr int max_quick_redirections = 3;
+// A connection on which the server refuses calls is replaced at this age. One that refuses renewals is replaced at
+// once.
+constexpr Millis min_age_to_replace{1'000};
+constexpr Millis replacement_check_interval{50};
 
 Error redirected(const Response& response, Redirection::Kind kind, std::string_view key) {
   Error error{Errc::not_ready,
@@ -56,7 +61,8 @@ class Attempts {
 
   void encode(Encoder& out, Execution& execution) {
     out.asking = execution.asking = ask_ != nullptr;
-    out.by_text = by_text_;
+    // The connection sends a missing script once for all requests. But behind a proxy, each server needs it.
+    out.by_text = noscript_replies_ > 1;
     out.single_key = single_key_;
     execution.counted_from = router_.lease_time();
     // A script reads the time, since some proxies refuse TIME. Not behind a request in doubt: that may never return.
@@ -76,7 +82,8 @@ class Attempts {
     if (Connection* const connection = link_to(*execution.node).find(execution.connection)) {
       connection->state().clock.on_time_reply(execution.sent_at, execution.received_at, execution.reply);
     }
-    time_read_ = true, by_text_ = false;
+    time_read_ = true;
+    noscript_replies_ = 0;
     execution.error = {};
     return Next::retry;
   }
@@ -92,7 +99,7 @@ class Attempts {
 
  private:
   Next on_error_reply(Execution& execution, std::string_view text) {
-    if (execution.reply.is_error() && classify(text).proof == Proof::needs_eval && !std::exchange(by_text_, true)) {
+    if (execution.reply.is_error() && classify(text).proof == Proof::needs_eval && ++noscript_replies_ <= 2) {
       execution.delivery = Delivery::not_executed;
       return Next::retry;
     }
@@ -104,12 +111,24 @@ class Attempts {
         return on_redirection(redirection->kind, *target);
       }
     }
-    if (!is_from_replica(text)) return Next::done;
-    if (Connection* const connection = link_to(node).find(execution.connection)) connection->on_demoted();
+    Connection* const connection = link_to(node).find(execution.connection);
+    if (!is_from_replica(text)) {
+      if (connection != nullptr && should_replace(*connection, execution.error))
+        link_to(node).replace(execution.connection);
+      return Next::done;
+    }
+    if (connection != nullptr) connection->on_demoted();
     if (!node.dialer->follows_failover()) return Next::done;
     execution.error = {Errc::connection_closed,
                        fmt::format("{} is a replica now; nothing was executed", execution.server)};
     return on_failure(execution);
+  }
+
+  // A former primary behind a load balancer keeps its connections, and may never learn that it was replaced.
+  bool should_replace(Connection& connection, const Error& refusal) const noexcept {
+    if (command_.priority == Link::Priority::renewal) return refusal.code != Errc::not_a_lease;
+    return refusal.code == Errc::not_ready &&
+           router_.loop().cached_now() - connection.state().opened_at >= min_age_to_replace;
   }
 
   Next on_redirection(Redirection::Kind kind, Node& target) noexcept {
@@ -128,7 +147,6 @@ class Attempts {
     if (std::exchange(reading_time_, false)) execution.delivery = Delivery::not_executed;
     const std::error_code code = execution.error.code;
     const bool in_doubt = execution.delivery == Delivery::in_doubt;
-    if (in_doubt && command_.must_arrive && !by_text_) send_text(execution);
     const bool may_fail_over = is_unreachable(code) && router_.on_failure(*execution.node);
     if (in_doubt && !command_.idempotent) return Next::done;
 
@@ -139,20 +157,32 @@ class Attempts {
     return may_fail_over && !in_doubt && command_.node == nullptr ? Next::back_off : Next::done;
   }
 
-  void send_text(Execution& execution) {
-    Connection* const connection = link_to(*execution.node).find(execution.connection);
-    if (connection == nullptr) return;
-    by_text_ = true;
-    const auto with_text = [&](Encoder& out) { encode(out, execution); };
-    (void)connection->post(with_text, router_.loop().cached_now());
-  }
-
   Router& router_;
   const Command& command_;
   Node* ask_{nullptr};  // has the key already, but not yet its slot
-  int redirections_{0}, connections_tried_{0};
-  bool by_text_{false}, single_key_{false}, reading_time_{false}, time_read_{false}, in_doubt_{false};
+  int redirections_{0}, connections_tried_{0}, noscript_replies_{0};
+  bool single_key_{false}, reading_time_{false}, time_read_{false}, in_doubt_{false};
 };
+
+// Waits for the reply to a withdrawal for as long as sending it again could not help, which is until the link has
+// another connection that works. False: there is no reply.
+Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
+                                const Limits& limits, Deadline until) {
+  Loop& loop = router.loop();
+  const auto timeout = time_left(limits.deadline, loop.cached_now());
+  for (;;) {
+    const Deadline end = request.in_flight() ? until : limits.deadline;
+    if (loop.now() >= end) co_return false;
+    const bool done = co_await request.wait(std::min<Deadline>(end, loop.cached_now() + replacement_check_interval));
+    if (done) co_return true;
+    if (!request.in_flight()) continue;
+    if (loop.cached_now() >= limits.deadline) request.on_overdue();
+    if (link.is_replaced(execution.connection)) co_return false;
+    if (link.is_usable()) continue;
+    link.reconnect(loop.cached_now() + timeout);
+    router.on_failure(*execution.node);
+  }
+}
 
 }  // namespace
 
@@ -161,6 +191,7 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
   Execution execution;
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
+  const RequestTime time{std::min(command.begun, loop.cached_now()), limits.deadline};
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
   for (Backoff backoff(Millis(5), Millis(100)); !refusal;) {
@@ -178,20 +209,26 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
     if (execution.node != nullptr) execution = {};
     execution.node = node;
     execution.server = link.server();
-    Request request(loop, encode, limits.deadline, execution);
+    Request request(loop, encode, time, execution);
     link.submit(request, command.priority, command.behind);
-    bool done = co_await request.wait(limits);
-    if (!done && request.in_flight() && command.late_until > limits.deadline) {
-      request.on_overdue();
-      router.on_failure(*node);
-      done = co_await request.wait(command.late_until);
+    const bool may_be_late = command.late_until > limits.deadline;
+    bool done = false;
+    if (may_be_late && command.priority != Link::Priority::renewal) {
+      done = co_await await_until_replaced(request, execution, link, router, limits, command.late_until);
+    } else {
+      done = co_await request.wait(limits);
+      if (!done && may_be_late && request.in_flight()) {
+        request.on_overdue();
+        router.on_failure(*node);
+        done = co_await request.wait(command.late_until);
+      }
     }
     if (!done) link.give_up(request, limits.stop.stop_requested());
 
     const Attempts::Next next = attempts.on_response(execution);
     if (next == Attempts::Next::done) break;
     if (next == Attempts::Next::back_off) {
-      const Deadline retry_at = loop.now() + backoff.next();
+      const Deadline retry_at = loop.now() + loop.jittered(backoff.next());
       if (retry_at >= limits.deadline) break;
       co_await loop.sleep_until(retry_at, limits);
     }

@@ -11,13 +11,13 @@ namespace redlease::inline v0::detail {
 struct Command {
   std::string_view key{};
   Request::Encode encode{};
-  Link::Priority priority{Link::Priority::high};
+  Link::Priority priority{Link::Priority::release};
   bool idempotent{false};                // it is resent if its connection breaks, although it may have been executed
   bool expires{false};                   // it uses Encoder::not_after()
-  bool must_arrive{false};               // after a timeout its text is sent too, since nobody would read a NOSCRIPT
   bool is_lease{true};                   // the key must pass Router::validate()
   std::uint64_t behind{0};               // see Link::submit
-  Deadline late_until{Deadline::min()};  // see RenewRequest
+  Deadline begun{Deadline::max()};       // see RequestTime. By default it begins now
+  Deadline late_until{Deadline::min()};  // see RenewRequest for a renewal, and otherwise ReleaseRequest
   // While its slot is moving, a command waits. From this time on it is encoded with Encoder::single_key instead, and
   // follows ASK.
   Deadline single_key_from{Deadline::max()};

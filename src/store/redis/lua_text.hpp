@@ -5,10 +5,11 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view acquire_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -234,16 +235,19 @@ local function pop_waiters(lease,caller,asks,heartbeats)
 local holders=lease.holders
 for _=1,512 do
 if first_conflict(holders,1,math.huge) then break end
-local popped=call('ZPOPMIN',queue_key)
-if not popped[1] then return true end
-local waiter=parse_entry(popped[1],popped[2])
+local is_free=#holders==0
+local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
+if not first[1] then return true end
+local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
 local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
-if first_conflict(holders,waiter.permits,waiter.limit) then
-requeue(waiter,lease.retention,heartbeats)
+local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+heartbeats[waiter.token]=nil
 return false,waiter
 end
+if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
+if is_waiting then
 if is_caller then return true end
 if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
 holders[#holders+1]=waiter
@@ -368,15 +372,21 @@ end
 local ahead,arrival=join_queue(request,retention,now,now_text)
 return {0,remaining,holder,now_text,ahead,arrival,subscription_state(request),usage}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "a97b2e8c43951c82e2a50d1d8e8447b6cafd00ab";
+inline constexpr std::string_view acquire_sha = "56a19a2f019dca9f26eae7655b3faf74417d9f7b";
 
-inline constexpr std::string_view adopt_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view adopt_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -464,15 +474,21 @@ local grant=repeat_grant(value,{token=token,ttl=ttl,floor='0',who=''},retention,
 if grant then return {1,string.match(grant,'^%d+')} end
 return {value==token and 0 or -1}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "99bcd544ae38be627688f736294ec1dbda4d25d2";
+inline constexpr std::string_view adopt_sha = "74b106fe6737110f527136e5ff611de80e223d8e";
 
-inline constexpr std::string_view break_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view break_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -649,16 +665,19 @@ local function pop_waiters(lease,caller,asks,heartbeats)
 local holders=lease.holders
 for _=1,512 do
 if first_conflict(holders,1,math.huge) then break end
-local popped=call('ZPOPMIN',queue_key)
-if not popped[1] then return true end
-local waiter=parse_entry(popped[1],popped[2])
+local is_free=#holders==0
+local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
+if not first[1] then return true end
+local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
 local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
-if first_conflict(holders,waiter.permits,waiter.limit) then
-requeue(waiter,lease.retention,heartbeats)
+local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+heartbeats[waiter.token]=nil
 return false,waiter
 end
+if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
+if is_waiting then
 if is_caller then return true end
 if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
 holders[#holders+1]=waiter
@@ -736,15 +755,21 @@ local last=fence and parse_meta(must('GET',meta_key),value)
 if last and not (last.since and last.fence==fence) then return 0 end
 return hand_over(value,retention)
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "ec50cd36f3b87640d4f74b2f1d38cd451e8cb414";
+inline constexpr std::string_view break_sha = "9fe0681b96a19d480bde80d05c56afda150b9289";
 
-inline constexpr std::string_view fenced_set_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view fenced_set_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -761,15 +786,21 @@ end
 must('HSET',key,'fence',fence,'value',ARGV[2])
 return {WRITTEN,fence}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view fenced_set_sha = "9e49fbc0f168f57079e5066a3c69f5ef3933eab5";
+inline constexpr std::string_view fenced_set_sha = "cda3e352830f581291428e2c39d0b15350b844be";
 
-inline constexpr std::string_view free_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view free_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -854,15 +885,21 @@ table.remove(lease.holders,index)
 shrink_key(lease)
 return 1
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view free_sha = "1b02e8500f64f238caaf822dd4f6019ce22f2c11";
+inline constexpr std::string_view free_sha = "837d18c328e2db587a2c56118ce3d186123ff899";
 
-inline constexpr std::string_view inspect_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view inspect_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -914,15 +951,21 @@ local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
 return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,shares}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "1d60ffea701ad356b73030c7eab750dc62aff7c7";
+inline constexpr std::string_view inspect_sha = "9c096d1596fc06aebe246f31a8bb6eeb611c0463";
 
-inline constexpr std::string_view quorum_acquire_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view quorum_acquire_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -989,15 +1032,21 @@ write_meta(fence,lead,token,now_text,who,ttl,retention)
 if not value and not must('SET',key,token,'NX','PX',ttl) then return {BUSY,0,'',''} end
 return {GRANTED,fence,now_text,fence_time}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "ebae36e1cce44f81b3596647662201a988edc253";
+inline constexpr std::string_view quorum_acquire_sha = "949dd22968675d9ba885a305dbc98315bbee4a21";
 
-inline constexpr std::string_view quorum_break_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view quorum_break_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1051,15 +1100,21 @@ announce_free()
 expire_meta(token,ends_in,retention)
 return 1
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_break_sha = "9b9172e4949aefff7ebcdceaf2b89694f100bbbc";
+inline constexpr std::string_view quorum_break_sha = "929dc5d3ae1355a5985a3d90bf83e963ebbf7ca5";
 
-inline constexpr std::string_view quorum_raise_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view quorum_raise_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1074,15 +1129,21 @@ local life=string.format('%.0f',math.max(must('PTTL',meta_key),43200000)+(wanted
 must('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'PX',life)
 return {1,wanted}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "de1ee0e495129cf63c25542cde536e5313da57cc";
+inline constexpr std::string_view quorum_raise_sha = "2f910726848189bdd67b859994ec4b2fcdc234cb";
 
-inline constexpr std::string_view quorum_release_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view quorum_release_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1158,15 +1219,21 @@ return true
 end
 return announce_free() and 2 or 1
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_release_sha = "0996de5f802fc5f7e88e1b7173e6d965f6c1c02d";
+inline constexpr std::string_view quorum_release_sha = "241024ec27611586d22fabd1c3da69df60ea3084";
 
-inline constexpr std::string_view quorum_renew_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view quorum_renew_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1220,15 +1287,21 @@ local lead=math.max(0,fence - math.floor(now/1000000)*1048576)
 write_meta(fence,lead,token,string.format('%.0f',now - age*1000),who,ttl,retention)
 return must('SET',key,token,'NX','PX',ttl) and 2 or -1
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "8445cfb99cfea18e37eea7b69bebb0ac45508941";
+inline constexpr std::string_view quorum_renew_sha = "a7a7203877f5e367bc7aab54ecafb9ca9e7ec5e2";
 
-inline constexpr std::string_view record_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view record_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1254,15 +1327,21 @@ record=desired
 end
 return {record,holder==string.match(record,'^[^ ]+') and 1 or 0,math.floor(now/1000)}
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view record_sha = "783c604ea265069899c57e3dc0cae0f25d214618";
+inline constexpr std::string_view record_sha = "5fef5ef9f78d7319a9172c310a6863becba0d273";
 
-inline constexpr std::string_view release_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view release_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1425,16 +1504,19 @@ local function pop_waiters(lease,caller,asks,heartbeats)
 local holders=lease.holders
 for _=1,512 do
 if first_conflict(holders,1,math.huge) then break end
-local popped=call('ZPOPMIN',queue_key)
-if not popped[1] then return true end
-local waiter=parse_entry(popped[1],popped[2])
+local is_free=#holders==0
+local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
+if not first[1] then return true end
+local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
 local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-if is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats) then
-if first_conflict(holders,waiter.permits,waiter.limit) then
-requeue(waiter,lease.retention,heartbeats)
+local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+heartbeats[waiter.token]=nil
 return false,waiter
 end
+if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
+if is_waiting then
 if is_caller then return true end
 if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
 holders[#holders+1]=waiter
@@ -1590,15 +1672,21 @@ end
 if type(value)=='table' then must('GET',key) end
 return reply
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "bba96080a6fed062693bdbe60f15abd70707921d";
+inline constexpr std::string_view release_sha = "b242fd8b6fcafdead88354b6555d0d3581a2f4bc";
 
-inline constexpr std::string_view renew_script = R"lua(local call=redis.pcall
+inline constexpr std::string_view renew_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1]}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1651,17 +1739,46 @@ end
 if is_share_list(value) and extend_share(value,token,ttl,retention,(server_time())) then return 1 end
 return value and -1 or 0
 end)
-if finished or type(script_reply)=='table' then return script_reply end
-error(script_reply,0)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view renew_sha = "61d9d902e5780d79f7955a87ebd44ac5daca9319";
+inline constexpr std::string_view renew_sha = "fcd4df65c1ba76d26ed753150907351382a78e7c";
 
-inline constexpr std::string_view time_script = R"lua(return redis.pcall('TIME')
+inline constexpr std::string_view time_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+return must('TIME')
+end)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view time_sha = "0c1e3e123ee8e410a7b7fb8a7459e5a26cd8eb85";
+inline constexpr std::string_view time_sha = "ac654a219dabf4c8625299e131bbef6cd92204fe";
 
-inline constexpr std::string_view touch_script = R"lua(local key,token=KEYS[1],ARGV[1]
-local value,share=redis.call('GET',key),nil
+inline constexpr std::string_view touch_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local key,token=KEYS[1],ARGV[1]
+local value,share=must('GET',key),nil
 if value~=token then
 local LIST_HEADER='redlease:shares:1\n'
 local function is_share_list(value)
@@ -1675,15 +1792,23 @@ local remaining=expiry and expiry - math.floor(now/1000)
 if not remaining or remaining<0 then return nil end
 return {remaining=remaining,grant=grant,from=from,to=to}
 end
-local time=redis.call('TIME')
+local time=must('TIME')
 share=is_share_list(value) and find_share(value,token,time[1]*1000000+time[2])
 if not share then return -2 end
 end
-local left=redis.call('PTTL',key)
-if left>0 then redis.call('PEXPIRE',key,left) end
-if left<0 then redis.call('SET',key,value) end
+local left=must('PTTL',key)
+if left>0 then must('PEXPIRE',key,left) end
+if left<0 then must('SET',key,value) end
 return share and share.remaining or left
+end)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view touch_sha = "17652ad4039be9da15163da53beb02149deacb83";
+inline constexpr std::string_view touch_sha = "7dfea43e43532b3eff17ab219cdcf2dd0ffbb33e";
 
 }  // namespace redlease::inline v0::detail::lua

@@ -21,7 +21,7 @@ struct NodeConfig {
 
   NodeConfig for_renewals() const {
     NodeConfig config = *this;
-    config.link.backs_off = true;
+    config.link.repeats_requests = true;
     return config;
   }
 };

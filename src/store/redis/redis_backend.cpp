@@ -49,10 +49,10 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 // One request for the lease, by a waiter or not. A grant counts once enough replicas have it.
 Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& request, const WaiterWords* waiter,
-                                                      Doubt& doubt, std::uint64_t behind, const Limits& limits) {
+                                                      Doubt& doubt, std::uint64_t behind, Link::Priority priority,
+                                                      const Limits& limits) {
   const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
-  const Command command{
-      .key = request.key, .encode = encode, .priority = Link::Priority::normal, .expires = true, .behind = behind};
+  const Command command{.key = request.key, .encode = encode, .priority = priority, .expires = true, .behind = behind};
   // Whatever becomes of this request, a withdrawal that finds the lease cannot tell which one has got it.
   if (doubt.refused_after != Deadline::min() || !doubt.queue_entry.empty()) doubt.several = true;
   for (int count = 1;; ++count) {
@@ -79,7 +79,7 @@ Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& do
   const bool is_retry = doubt.connection != 0;
   const WaiterWords leaving{"l", doubt.queue_entry};  // the retry of a waiter also leaves the queue
   const WaiterWords* const waiter = doubt.queue_entry.empty() ? nullptr : &leaving;
-  Attempt attempt = co_await try_acquire(request, waiter, doubt, doubt.connection, limits);
+  Attempt attempt = co_await try_acquire(request, waiter, doubt, doubt.connection, Link::Priority::acquire, limits);
   Acquisition& outcome = attempt.reply.outcome;
   Error* const error = error_in(outcome);
   if (error == nullptr) co_return std::move(outcome);
@@ -88,7 +88,7 @@ Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& do
     const Released withdrawn = co_await withdraw(request.key, request.token, doubt, limits);
     if (nothing_left(withdrawn.outcome)) {
       error->detail += "; the lease was given back";
-      if (is_transient(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
+      if (!is_final(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
       co_return std::move(outcome);
     }
     error->detail += fmt::format("; and giving the lease back failed: {}", withdrawn.error.detail);
@@ -108,6 +108,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
   };
   const Command command{.key = request.key,
                         .encode = encode,
+                        .priority = Link::Priority::renewal,
                         .idempotent = true,
                         .late_until = request.late_until,
                         .single_key_from = Deadline::min()};
@@ -119,7 +120,10 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
     const AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
-    if (error) renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
+    if (error) {
+      renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
+      execution.node->commands.replace(execution.connection);  // its replicas may have another primary now
+    }
   }
   if (renewal.error.code)
     renewal.error = named(request.adopt ? "adopt" : "renew", request.key, std::move(renewal.error));
@@ -129,7 +133,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
 Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits& limits) {
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
   const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, request); };
-  Command command{.key = request.key, .encode = encode, .idempotent = true, .must_arrive = !withdrawal};
+  Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
   // One withdrawal behind the requests is enough, and their connection may be dead.
   if (request.doubt != nullptr && !request.doubt->withdrawn) command.behind = request.doubt->connection;
   if (!request.min_hold && request.queue_entry.empty()) {
@@ -144,6 +148,7 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
     settle_doubt(*request.doubt, execution);
     request.doubt->withdrawn = true;
   }
+  if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
   if (released.error.code)
     released.error = named(withdrawal ? "withdraw" : "release", request.key, std::move(released.error));
   if (released.unheard) {
@@ -157,25 +162,22 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
   co_return std::move(released);
 }
 
-Connection* RedisBackend::connection_of(std::string_view key, const Doubt& doubt) {
+bool RedisBackend::can_follow(std::string_view key, const Doubt& doubt) {
   Node* const node = router_->node_for(key);
   Connection* const connection = node != nullptr ? node->commands.find(doubt.connection) : nullptr;
-  if (connection == nullptr) return nullptr;
+  if (connection == nullptr) return false;
   connection->catch_up();
-  return connection->is_open() ? connection : nullptr;
+  return connection->is_open();
 }
 
-void RedisBackend::post_withdrawal(const AcquireRequest& request, const Doubt& doubt) {
-  Connection* const connection = connection_of(request.key, doubt);
-  if (connection == nullptr) return;
-  const ReleaseRequest withdrawal{request.key, request.token, ReleaseKind::withdraw, {}, doubt.queue_entry};
-  const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, withdrawal); };
-  (void)connection->post(encode, loop().now() + request.op_timeout);
+bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
+  Node* const node = router_->node_for(key);
+  return node != nullptr && node->commands.has_replied_since(time);
 }
 
 Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits& limits) {
   const auto encode = [&](Encoder& out) { encode_inspect(out, key); };
-  const Command command{.key = key, .encode = encode, .priority = Link::Priority::normal, .idempotent = true};
+  const Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
   Execution execution = co_await execute(*router_, command, limits);
   co_return named_result("inspect", key, decode_inspect(execution));
 }
@@ -193,7 +195,7 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
   const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence); };
   const Command command{.key = key,
                         .encode = encode,
-                        .priority = Link::Priority::normal,
+                        .priority = Link::Priority::acquire,
                         .is_lease = false,
                         .single_key_from = Deadline::min(),
                         .is_bulk = value.size() >= min_bulk_size};

@@ -20,8 +20,8 @@ class RedisBackend final : public ServerBackend {
   Task<Acquisition> acquire(const AcquireRequest&, Doubt&, const Limits&) override;
   Task<Renewal> renew(const RenewRequest&, const Limits&) override;
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
-  bool can_follow(std::string_view key, const Doubt& doubt) override { return connection_of(key, doubt) != nullptr; }
-  void post_withdrawal(const AcquireRequest&, const Doubt&) override;
+  bool can_follow(std::string_view key, const Doubt&) override;
+  ServerId server_of(std::string_view key) override { return router_->node_for(key); }
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
@@ -45,8 +45,9 @@ class RedisBackend final : public ServerBackend {
     bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
   };
 
-  Task<Attempt> try_acquire(const AcquireRequest&, const WaiterWords*, Doubt&, std::uint64_t behind, const Limits&);
-  Connection* connection_of(std::string_view key, const Doubt&);
+  Task<Attempt> try_acquire(const AcquireRequest&, const WaiterWords*, Doubt&, std::uint64_t behind, Link::Priority,
+                            const Limits&);
+  bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&, bool probed);
   // Notifies the observer, once, that waiters cannot be notified, and why.
   void report_polling(const Node&, const Error&) noexcept;

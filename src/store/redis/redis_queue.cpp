@@ -48,6 +48,7 @@ class ChannelMailbox final : public Mailbox {
       return Notification{Notification::Kind::subscription_lost};
     }
     const GrantMessage grant = GrantMessage::read(*message, waiter_.request.key);
+    waiter_.has_turn = true;
     if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
     waiter_.in_queue = false;  // the script that granted it also removed the entry
     return Notification{.kind = needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant,
@@ -55,6 +56,8 @@ class ChannelMailbox final : public Mailbox {
                         .server_time = grant.server_time,
                         .slot = grant.slot};
   }
+
+  void on_unannounced_grant() override { subscription.probe(waiter_.request.op_timeout); }
 
   Subscription subscription;
   bool subscribed{false};  // as far as the waiter knows
@@ -111,7 +114,10 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis life
   // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
   const std::uint64_t behind = doubt.connection != waiter.followed ? doubt.connection : 0;
   waiter.followed = doubt.connection;
-  Attempt attempt = co_await try_acquire(waiter.request, as_waiter, doubt, behind, limits);
+  // A lease that was handed over is idle until this request has fetched it.
+  const Link::Priority priority =
+      std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  Attempt attempt = co_await try_acquire(waiter.request, as_waiter, doubt, behind, priority, limits);
   Acquisition& outcome = attempt.reply.outcome;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();

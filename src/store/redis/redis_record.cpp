@@ -27,7 +27,7 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
   };
   const Command command{.key = request.key,
                         .encode = encode,
-                        .priority = writes ? Link::Priority::high : Link::Priority::normal,
+                        .priority = writes ? Link::Priority::release : Link::Priority::acquire,
                         .idempotent = true};
   Execution execution = co_await execute(*router_, command, limits);
   if (!understood(execution, is_record_reply)) co_return writes ? failure_of(execution) : execution.error;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view channel_prefix = "redlease:inbox:";
 constexpr Millis channel_linger{500};
+constexpr Millis min_probe_interval{1'000};
 
 }  // namespace
 
@@ -38,7 +39,7 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits
     subscriber.connection_ = out.connection.id;
     active_ = true;  // it must be undone from now on, even if no reply comes
   };
-  const Response response = co_await subscriber.link_.call(encode, limits);
+  const Response response = co_await subscriber.link_.call(encode, Link::Priority::acquire, limits);
 
   error_ = response.error;
   const bool closed = response.delivery == Delivery::in_doubt && error_.code == Errc::connection_closed;
@@ -63,9 +64,15 @@ void Subscription::close(bool reusable) noexcept {
   active_ = false;
 }
 
+void Subscription::probe(Millis timeout) {
+  if (!active_ || !subscriber_->probe_.empty() || wakeup_.loop().cached_now() < subscriber_->next_probe_) return;
+  subscriber_->probe_.spawn(subscriber_->probe(timeout));
+}
+
 Subscriber::Subscriber(Dialer& dialer)
     : link_(dialer,
             {.max_connections = 1,
+             .repeats_requests = true,
              .on_message = [this](std::string_view channel, std::string_view text) { on_message(channel, text); },
              .on_disconnect = [this] { on_disconnect(); }}) {}
 
@@ -119,6 +126,19 @@ Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
   } catch (const std::bad_alloc&) {
     disconnect();
   }
+}
+
+// Behind a proxy, a connection can die without a sign while the server still counts its subscriptions. Any reply will
+// do, also a refusal of PING.
+Task<void> Subscriber::probe(Millis timeout) {
+  const std::uint64_t id = connection_;
+  Connection* const connection = link_.find(id);
+  if (connection == nullptr) co_return;
+  next_probe_ = link_.loop().now() + min_probe_interval;
+  const auto encode = [](Encoder& out) { out.command({"PING"}); };
+  const Limits limits{link_.loop().cached_now() + timeout, {}};
+  co_await connection->call(encode, limits);
+  if (id == connection_ && !link_.is_usable()) disconnect();
 }
 
 Task<void> Subscriber::expire_idle() {

@@ -40,17 +40,22 @@ local function pop_waiters(lease, caller, asks, heartbeats)
   local holders = lease.holders
   for _ = 1, 512 do
     if first_conflict(holders, 1, math.huge) then break end
-    local popped = call('ZPOPMIN', queue_key)
-    if not popped[1] then return true end
-    local waiter = parse_entry(popped[1], popped[2])
+    -- A waiter that may not fit stays in the queue until that is known. Removing the last entry deletes the queue's key,
+    -- and while its slot migrates, a script cannot create that key again.
+    local is_free = #holders == 0
+    local first = is_free and call('ZPOPMIN', queue_key) or call('ZRANGE', queue_key, 0, 0, 'WITHSCORES')
+    if not first[1] then return true end
+    local waiter = parse_entry(first[1], first[2])
     local is_caller = waiter and waiter.token == caller
     -- After a slot has moved, a waiter may have two entries.
     local is_other = waiter and not is_caller and not index_of(holders, 'token', waiter.token)
-    if is_caller and asks or is_other and is_alive(waiter, lease.now, heartbeats) then
-      if first_conflict(holders, waiter.permits, waiter.limit) then
-        requeue(waiter, lease.retention, heartbeats)
-        return false, waiter
-      end
+    local is_waiting = is_caller and asks or is_other and is_alive(waiter, lease.now, heartbeats)
+    if is_waiting and first_conflict(holders, waiter.permits, waiter.limit) then
+      heartbeats[waiter.token] = nil
+      return false, waiter
+    end
+    if not is_free and call('ZREM', queue_key, first[1]) ~= 1 then return true end
+    if is_waiting then
       if is_caller then return true end
       -- A waiter that has to ask for its grant does so within a heartbeat.
       if not waiter.subscribed then waiter.remaining = waiter.lifetime / 2 end

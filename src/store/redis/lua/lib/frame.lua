@@ -1,8 +1,12 @@
--- The frame around each script that uses `must`.
+-- The frame around each script.
+--
+-- The last argument of a request is its ID, and the reply repeats it: "ID:integer", "ID text", or an array that ends with
+-- it. So the client notices a reply that answers another request. The scripts' own comments leave the ID out.
 --
 -- A line "import NAME" in a comment defines the functions of lib/NAME.lua, unless an earlier line did. Lua creates a
 -- function anew in each run, so imports come as late as possible. Of the script's variables, these functions use only
 -- the names of its keys: key, meta_key, queue_key and seen_key.
+local request_id = table.remove(ARGV)
 
 -- Runs a command that may fail. A refusal is returned as {err = text}.
 local call = redis.pcall
@@ -10,12 +14,17 @@ local call = redis.pcall
 -- Runs a command. A refusal ends the script with the reply {-2, command, error, key}. Earlier writes stay.
 local function must(command, ...)
   local reply = call(command, ...)
-  if reply and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or KEYS[1]}) end
+  if reply and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or KEYS[1] or ''}) end
   return reply
 end
 
 local finished, script_reply = pcall(function()
 -- script
 end)
-if finished or type(script_reply) == 'table' then return script_reply end
-error(script_reply, 0)
+local reply_type = type(script_reply)
+if reply_type == 'table' then
+  script_reply[#script_reply + 1] = request_id
+  return script_reply
+end
+if not finished then error(script_reply, 0) end
+return request_id .. (reply_type == 'number' and ':' or ' ') .. script_reply

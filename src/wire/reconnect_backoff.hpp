@@ -1,0 +1,30 @@
+#pragma once
+#include <algorithm>
+
+#include "../io/loop.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Paces the attempts to connect to one server, whoever asks for them and however they end: a connection that is
+// accepted and then closed costs the server more than one that is refused. As in gRPC's connection backoff, the delay
+// runs from the start of one attempt to the start of the next. It stays short, because leases expire meanwhile.
+class ReconnectBackoff {
+ public:
+  static constexpr Millis min_delay{100}, max_delay{320};  // before jitter
+  static constexpr Millis reset_after{1'000};              // without an attempt
+
+  // Returns when the next attempt may start, which is now or later, and counts it.
+  Deadline schedule(Loop& loop) noexcept {
+    const Deadline start = std::max(loop.now(), next_);
+    delay_ = start >= deadline_after(last_, reset_after) ? min_delay : std::min<Millis>(delay_ * 3 / 2, max_delay);
+    last_ = start;
+    next_ = start + loop.jittered(delay_);
+    return start;
+  }
+
+ private:
+  Deadline last_{Deadline::min()}, next_{Deadline::min()};
+  Millis delay_{min_delay};
+};
+
+}  // namespace redlease::inline v0::detail
