@@ -1,10 +1,9 @@
 // The asynchronous front, used by one thread.
-#include <condition_variable>
 #include <filesystem>
 #include <fstream>
-#include <mutex>
 #include <redlease/async.hpp>
 
+#include "event_loop.hpp"
 #include "harness.hpp"
 
 namespace bench {
@@ -12,34 +11,6 @@ namespace {
 
 using redlease::AsyncClient;
 using redlease::AsyncResult;
-
-class EventLoop {
- public:
-  AsyncClient::Post post() {
-    return [this](std::function<void()> function) {
-      std::unique_lock lock(mutex_);
-      queue_.push_back(std::move(function));
-      lock.unlock();
-      posted_.notify_one();
-    };
-  }
-
-  void run_for(Millis time) {
-    const auto end = std::chrono::steady_clock::now() + time;
-    for (std::vector<std::function<void()>> batch; std::chrono::steady_clock::now() < end; batch.clear()) {
-      std::unique_lock lock(mutex_);
-      posted_.wait_until(lock, end, [this] { return !queue_.empty(); });
-      batch.swap(queue_);
-      lock.unlock();
-      for (const auto& function : batch) function();
-    }
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable posted_;
-  std::vector<std::function<void()>> queue_;
-};
 
 void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, Tally& tally) {
   leases.acquire(key, {}, [&](AsyncResult result) {
