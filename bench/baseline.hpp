@@ -38,6 +38,11 @@ class Connection {
   void append(std::string_view request) {
     check(redisAppendFormattedCommand(context(), request.data(), request.size()));
   }
+  // Writes the request now, and does not wait for its reply.
+  void send(std::string_view request) {
+    append(request);
+    for (int done = 0; done == 0;) check(redisBufferWrite(context(), &done));
+  }
   Reply receive() { return next_reply(redisGetReply); }
   Reply receive_buffered() { return next_reply(redisGetReplyFromReader); }  // null if there is none
 

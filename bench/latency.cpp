@@ -82,10 +82,7 @@ class QuorumReplay {
 
  private:
   void broadcast(const std::string& request) {
-    for (Connection& connection : connections_) {
-      connection.append(request);
-      for (int done = 0; done == 0;) connection.check(redisBufferWrite(connection.context(), &done));
-    }
+    for (Connection& connection : connections_) connection.send(request);
     for (int& count : pending_) ++count;
   }
 
