@@ -1,10 +1,11 @@
-"""Writes measured figures into the pages: numbers, tables and bar charts."""
+"""Writes measured figures into the pages: numbers, tables and charts."""
 import html
 import math
 import re
 from pathlib import Path
 
 DOCS = Path(__file__).resolve().parent.parent / "docs"
+BLUE, GREY = "#0b62c4", "#a4adb8"
 
 
 def number(value):
@@ -33,27 +34,47 @@ def replace_section(page, name, text):
     path.write_text(content, "utf-8")
 
 
+class Picture:
+    """An SVG of panels in two columns. Its own white background keeps it legible on a dark page."""
+
+    def __init__(self, title, panel_count, panel_height):
+        self.panel_height = panel_height
+        height = 44 + panel_height * math.ceil(panel_count / 2)
+        self.elements = [f'<svg xmlns="http://www.w3.org/2000/svg" role="img" viewBox="0 0 920 {height}" width="920" '
+                         f'height="{height}" font-family="sans-serif" font-size="13" fill="#1b1f24">',
+                         f"<title>{title}</title>", '<rect width="100%" height="100%" fill="#fff"/>']
+        self.text(16, 28, title, 'font-size="17" font-weight="bold"')
+
+    def panel(self, index, heading):
+        """Writes a panel's heading, and returns its position."""
+        x, y = 16 + 456 * (index % 2), 64 + self.panel_height * (index // 2)
+        self.text(x, y, heading, 'font-weight="bold"')
+        return x, y
+
+    def text(self, x, y, content, style=""):
+        self.elements.append(f'<text x="{x:.0f}" y="{y:.0f}" {style}>{html.escape(content)}</text>')
+
+    def rect(self, x, y, width, height, color):
+        self.elements.append(f'<rect x="{x:.0f}" y="{y:.0f}" width="{width:.1f}" height="{height:.0f}" fill="{color}"/>')
+
+    def line(self, points, style):
+        coordinates = " ".join(f"{x:.1f},{y:.1f}" for x, y in points)
+        self.elements.append(f'<polyline points="{coordinates}" fill="none" {style}/>')
+
+    def save(self, file):
+        (DOCS / file).write_text("\n".join([*self.elements, "</svg>\n"]), "utf-8")
+
+
 def draw(file, title, panels):
-    """Panels are (heading, format, [(label, value)]), in two columns. Each has a linear scale from zero."""
-    panel_height = 42 + 22 * max(len(bars) for _, _, bars in panels)
-    height = 44 + panel_height * math.ceil(len(panels) / 2)
-    svg = [f'<svg xmlns="http://www.w3.org/2000/svg" role="img" viewBox="0 0 920 {height}" width="920" '
-           f'height="{height}" font-family="sans-serif" font-size="13" fill="#1b1f24">',
-           f"<title>{title}</title>", '<rect width="100%" height="100%" fill="#fff"/>']
-
-    def text(x, y, content, style=""):
-        svg.append(f'<text x="{x:.0f}" y="{y}" {style}>{html.escape(content)}</text>')
-
-    text(16, 28, title, 'font-size="17" font-weight="bold"')
+    """Bar charts. Panels are (heading, format, [(label, value)]). Each has a linear scale from zero."""
+    picture = Picture(title, len(panels), 42 + 22 * max(len(bars) for _, _, bars in panels))
     for index, (heading, show, bars) in enumerate(panels):
-        x, y = 16 + 456 * (index % 2), 64 + panel_height * (index // 2)
-        text(x, y, heading, 'font-weight="bold"')
+        x, y = picture.panel(index, heading)
         largest = max(value for _, value in bars)
         for label, value in bars:
             y += 22
             width = max(1, 195 * value / largest)
-            color = "#0b62c4" if label.startswith("redlease") else "#a4adb8"
-            text(x, y, label)
-            svg.append(f'<rect x="{x + 160}" y="{y - 12}" width="{width:.1f}" height="15" fill="{color}"/>')
-            text(x + 166 + width, y, show(value))
-    (DOCS / file).write_text("\n".join([*svg, "</svg>\n"]), "utf-8")
+            picture.text(x, y, label)
+            picture.rect(x + 160, y - 12, width, 15, BLUE if label.startswith("redlease") else GREY)
+            picture.text(x + 166 + width, y, show(value))
+    picture.save(file)

@@ -1,21 +1,12 @@
 """report.py RESULTS.json MACHINE: writes the results of redlease_bench into docs/performance.md and its picture."""
-import json
 import sys
 from statistics import median
 
 from page import draw, duration, number, replace_section, table
+from results import Results
 
-with open(sys.argv[1], encoding="utf-8") as file:
-    results = json.load(file)
-runs = [run for run in results["benchmarks"] if run["run_type"] == "iteration"]
-
-
-def values(benchmark, counter="items_per_second"):
-    """The counter in each repetition."""
-    found = [run.get(counter) for run in runs if run["name"].startswith(benchmark + "/")]
-    if not found or None in found:
-        raise SystemExit(f"{benchmark} has no result, so the page stays as it is")
-    return found
+results = Results(sys.argv[1])
+values = results.values
 
 
 def rate(value):
@@ -84,7 +75,7 @@ semaphore = table(["semaphore: 64 clients, limit 8, 5 ms holds", "permits in use
     for label, name in (("redlease", "semaphore_redlease"), ("redis-semaphore", "semaphore_peer/node"),
                         ("symfony/semaphore", "semaphore_peer/php"))
 ])
-failed = {run["name"].split("/iterations")[0] for run in runs if run.get("failed")}
+failed = {run["name"].split("/iterations")[0] for run in results.runs if run.get("failed")}
 failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
 
 replace_section("performance.md", "overview", f"""\
