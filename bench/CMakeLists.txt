@@ -16,7 +16,8 @@ if(NOT benchmark_FOUND)
   message(STATUS "redlease: Google Benchmark not found, so redlease_bench is not built")
   return()
 endif()
-add_executable(redlease_bench async.cpp footprint.cpp latency.cpp recording.cpp semaphore.cpp throughput.cpp waiting.cpp)
+add_executable(redlease_bench
+  async.cpp deployment.cpp footprint.cpp latency.cpp open_loop.cpp overload.cpp recording.cpp semaphore.cpp throughput.cpp waiting.cpp)
 set_target_properties(redlease_bench PROPERTIES UNITY_BUILD ON)
 target_compile_definitions(redlease_bench PRIVATE BENCH_SOURCE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(redlease_bench PRIVATE

@@ -33,7 +33,7 @@ void delayed_async(State& state) {
   Tally tally;
   const std::jthread thread([&](std::stop_token stop) {
     for (const LeaseKey& key : keys) repeat_cycle(leases, key, tally);
-    while (!stop.stop_requested()) loop.run_for(100ms);
+    loop.run_until(stop);
   });
   measure_rate(state, tally);
 }

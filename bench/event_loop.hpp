@@ -4,6 +4,7 @@
 #include <functional>
 #include <mutex>
 #include <redlease/async.hpp>
+#include <stop_token>
 #include <vector>
 
 namespace bench {
@@ -29,6 +30,10 @@ class EventLoop {
       lock.unlock();
       for (const auto& function : batch) function();
     }
+  }
+
+  void run_until(const std::stop_token& stop) {
+    while (!stop.stop_requested()) run_for(redlease::Millis(100));
   }
 
  private:

@@ -63,6 +63,8 @@ inline double allocated_bytes() {
   return static_cast<double>(heap.uordblks + heap.hblkhd);
 }
 
+inline double in_seconds(std::chrono::duration<double> time) { return time.count(); }
+
 using Durations = std::vector<std::chrono::duration<double>>;
 
 // In seconds.
