@@ -69,7 +69,7 @@ Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string s
     : Pollable(loop),
       server_(std::move(server)),
       stream_(std::move(stream)),
-      state_{.id = next_connection_id(), .next_command = loop.random() % 1'000'000},
+      state_{.id = next_connection_id(), .next_command = 100'000 + loop.random() % 800'000},
       next_reply_(state_.next_command) {
   watch(stream_->descriptor(), POLLIN);
 }

@@ -110,7 +110,7 @@ TEST_P(Promise3OwnerToken, RetryAfterDisconnectWithdrawsAndUsesFreshToken) {
   bool withdrawn = false;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() || line.argv.size() < 8 || line.argv[7] != token) continue;
-    if (line.argv.size() == 9) {  // only the token and the retention: a release
+    if (line.argv.size() == 10) {  // only the token, the retention and the ID: a release
       withdrawn = true;
     } else {
       EXPECT_FALSE(withdrawn) << "an acquire with a token that had been withdrawn";

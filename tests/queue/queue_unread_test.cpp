@@ -34,24 +34,12 @@ TEST_F(QueueUnreadReplies, LeavingWaiterReleasesRacingGrant) {
   expect_free();
 }
 
-TEST_F(QueueUnreadReplies, LeaseIsReleasedWithoutBackgroundWork) {
-  ASSERT_EQ(far.release(key, "holder", ample()).outcome, ReleaseOutcome::not_held);
-  hold();
+TEST_F(QueueUnreadReplies, LeaseIsReleasedThoughItsNoscriptIsNeverRead) {
+  Client client(proxy.url());
+  Lease lease = taken(client, key, limited(300ms));
   forget_and_withhold();
-  EXPECT_EQ(far.release(key, "holder", {deadline_in(300ms), {}}).outcome, ReleaseOutcome::unknown);
-  expect_free();
-}
-
-TEST_F(QueueUnreadReplies, BackgroundWithdrawalWorksWithoutReadingReply) {
-  Backend& backend = *Engine::of(far)->renewals;
-  const ReleaseRequest request{key, "holder", ReleaseKind::withdraw};
-  const auto withdraw = [&](const Limits& limits) {
-    return backend.loop().run([&] { return backend.release(request, limits); }).outcome;
-  };
-  ASSERT_EQ(withdraw(ample()), ReleaseOutcome::not_held);  // it learns that the server knows the script
-  hold();
-  forget_and_withhold();
-  EXPECT_EQ(withdraw({deadline_in(300ms), {}}), ReleaseOutcome::unknown);
+  proxy.refuse();
+  EXPECT_EQ(lease.release(), ReleaseOutcome::unknown);
   expect_free();
 }
 

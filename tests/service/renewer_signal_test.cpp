@@ -28,6 +28,7 @@ class SignalOfLoss : public OnItsOwnServer {
     const StopTime stop(guard.stop_token());
     if (outage == Outage::black_hole) {
       proxy.on_new(black_hole());  // the renewer has no connection yet
+      proxy.withhold_replies();
     } else {
       ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
     }

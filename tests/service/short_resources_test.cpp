@@ -76,6 +76,7 @@ TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   LossRecorder loss;
   const LeaseGuard guard = guarded(client, key, {.ttl = 1s, .on_lost = loss.recorder()});
+  const Stopped stopped(server);  // else the guard is renewed over the connection that it has
   EXPECT_TRUE(eventually([&] { return loss.times == 1; }));
   EXPECT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
 }

@@ -217,6 +217,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
+      ASSERT_EQ(lease.renew(), RenewOutcome::renewed);  // the backoffs between connections add up to several ttls
       truth.command({"PEXPIRE", key, "30000"});
       const Deadline before = lease.deadline();
       if (!comes_back) proxy.refuse();

@@ -62,7 +62,7 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
 }
 
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
-  set_replies({"-NOSCRIPT none\r\n", closed, one});
+  set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", one});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }

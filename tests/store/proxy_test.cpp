@@ -56,7 +56,7 @@ TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   lease_of(client.try_acquire(key, limited(10s))).release();
   int acquires = 0;
   for (const auto& line : monitor.lines()) {
-    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 13) continue;
+    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 14) continue;
     ++acquires;
     EXPECT_GT(std::stoll(line.argv.at(9)), 1'600'000'000'000'000) << line.line;
   }
@@ -143,7 +143,7 @@ TEST_F(Proxy, FullServerIsReportedWithoutClientName) {
       [](const ScriptedServer::Command&) { return "-ERR max number of clients reached\r\n" + std::string(hang_up); });
   Client client(full.url(), {.name = ""});
   const Error error = error_of(client.try_acquire(key, limited(10s)));
-  EXPECT_EQ(error.code, Errc::connection_closed) << error.detail;
+  EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
 }
 

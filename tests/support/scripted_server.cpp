@@ -10,18 +10,42 @@ namespace redlease::inline v0 {
 
 namespace {
 
-// Adds the ID to a result, as lua/lib/frame.lua does. Errors and anything that is not exactly one reply stay as they
-// are.
-std::string with_request_id(std::string_view bytes, const std::string& id) try {
-  const auto bulk = [](const std::string& text) { return "$" + std::to_string(text.size()) + "\r\n" + text + "\r\n"; };
+std::string to_bytes(const RawReply& reply) {
+  switch (reply.kind) {
+    case RawReply::Kind::nil: return "$-1\r\n";
+    case RawReply::Kind::status: return "+" + reply.text + "\r\n";
+    case RawReply::Kind::error: return "-" + reply.text + "\r\n";
+    case RawReply::Kind::integer: return ":" + std::to_string(reply.integer) + "\r\n";
+    case RawReply::Kind::text: return "$" + std::to_string(reply.text.size()) + "\r\n" + reply.text + "\r\n";
+    case RawReply::Kind::array: break;
+  }
+  std::string bytes = "*" + std::to_string(reply.elements.size()) + "\r\n";
+  for (const RawReply& element : reply.elements) bytes += to_bytes(element);
+  return bytes;
+}
+
+// As lua/lib/frame.lua does.
+void add_request_id(RawReply& reply, const std::string& id) {
+  if (reply.kind == RawReply::Kind::array) reply.elements.push_back({RawReply::Kind::text, 0, id, {}});
+  if (reply.kind == RawReply::Kind::text) reply.text.insert(0, id + " ");
+  if (reply.kind == RawReply::Kind::integer) reply = {RawReply::Kind::text, 0, id + ":" + std::to_string(reply.integer), {}};
+}
+
+// `ids`: of the commands that have no reply yet; empty for one that is no script. Bytes that are not whole replies stay
+// as they are.
+std::string with_request_ids(std::string_view bytes, std::deque<std::string>& ids) try {
   RawReader reader;
   reader.feed(bytes);
-  const std::optional<RawReply> reply = reader.next();
-  if (!reply || reader.next()) return std::string(bytes);
-  if (reply->kind == RawReply::Kind::integer) return bulk(id + ":" + std::to_string(reply->integer));
-  if (reply->kind == RawReply::Kind::text) return bulk(id + " " + reply->text);
-  if (reply->kind != RawReply::Kind::array) return std::string(bytes);
-  return "*" + std::to_string(reply->elements.size() + 1) + std::string(bytes.substr(bytes.find('\r'))) + bulk(id);
+  std::string plain, with_ids;
+  while (std::optional<RawReply> reply = reader.next()) {
+    plain += to_bytes(*reply);
+    if (!ids.empty()) {
+      if (!ids.front().empty()) add_request_id(*reply, ids.front());
+      ids.pop_front();
+    }
+    with_ids += to_bytes(*reply);
+  }
+  return plain == bytes ? with_ids : std::string(bytes);
 } catch (const std::runtime_error&) {
   return std::string(bytes);
 }
@@ -80,7 +104,8 @@ void ScriptedServer::reply(Peer& peer, const Command& command) {
     peer.gone = true;
     bytes.remove_suffix(hang_up.size());
   }
-  send_all(peer.fd, command[0].starts_with("EVAL") ? with_request_id(bytes, command.back()) : std::string(bytes));
+  peer.request_ids.push_back(command[0].starts_with("EVAL") ? command.back() : "");
+  send_all(peer.fd, with_request_ids(bytes, peer.request_ids));
 }
 
 std::vector<ScriptedServer::Command> ScriptedServer::commands() const {

@@ -1,5 +1,6 @@
 #pragma once
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,7 @@ class ScriptedServer {
   struct Peer {
     TestFd fd;
     RawReader reader;
+    std::deque<std::string> request_ids{};
     bool gone{};
   };
   void handle();

@@ -109,7 +109,7 @@ TEST_F(ConnectionTest, CloseWhileNobodyPollsPutsNoRequestInDoubt) {
   peer.hung_up = true;
   system_.time += 1ms;
   submit("b");
-  advance();
+  pass_backoff();
   EXPECT_EQ(peer.received, "a");
   EXPECT_EQ(system_.peers.at(1).received, "b");
 }

@@ -84,7 +84,7 @@ TEST_F(DialerTest, ArgumentsThatAServerRepeatsAreNotPassedOn) {
 
 TEST_F(DialerTest, AFullServerIsNotADeniedPassword) {
   for (const char* url : {"redis://h", "redis://:s3cret@h/1"}) {
-    expect_error(open(url, "-ERR max number of clients reached\r\n", true), Errc::connection_closed, "max number");
+    expect_error(open(url, "-ERR max number of clients reached\r\n", true), Errc::not_ready, "max number");
   }
 }
 

@@ -89,7 +89,7 @@ TEST(Handshake, HandshakeSendsOnePingIfAllRepliesAreErrors) {
   const Endpoint to = server("redis://h");
   Handshake handshake(to);
   (void)next(handshake, 2);
-  handshake.on_reply(error("ERR max number of clients reached"));
+  handshake.on_reply(error("ERR no server is up"));
   handshake.on_reply(error("ERR unknown command 'TIME'"));
   EXPECT_EQ(next(handshake, 1), ping);
   handshake.on_reply(error("ERR no"));

@@ -16,8 +16,8 @@ class LinkTest : public SimulatedLink {
   }
 
   const Call& stall() {
-    const Call& overdue = submit("!", {.timeout = 100ms});
-    advance(101ms);
+    const Call& overdue = submit("!", {.timeout = 500ms});
+    advance(501ms);
     return overdue;
   }
 };
@@ -90,7 +90,7 @@ TEST_F(LinkTest, AwaitedConnectionOutlastsManyReplacements) {
 
 TEST_F(LinkTest, NoConnectionIsReplacedWhileAllAreAwaited) {
   link_.emplace(dialer_, Link::Options{.max_connections = 2});
-  const Call& first = submit("a", {.timeout = 1s});
+  const Call& first = submit("a", {.timeout = 3s});
   for (int i = 0; i < 4; ++i) {
     stall();
     submit("b");
@@ -141,7 +141,7 @@ TEST_F(LinkTest, RequestAbandonedInTheBacklogIsNeverSent) {
   advance(2ms);
   respond(peer, "+\r\n+\r\n+\r\n+\r\n");
   EXPECT_EQ(peer.received, "d");
-  EXPECT_EQ(late.failure(), not_executed(Errc::timed_out));
+  EXPECT_EQ(late.failure(), not_executed(Errc::overloaded));
   EXPECT_EQ(stopped.failure(), not_executed(Errc::cancelled));
 }
 
@@ -152,7 +152,7 @@ TEST_F(LinkTest, RequestThatExpiredInTheBacklogIsNotSentWhenRoomComes) {
   system_.time += 2ms;
   respond(peer, "+\r\n+\r\n");
   EXPECT_EQ(peer.received, "b");
-  EXPECT_EQ(late.failure(), not_executed(Errc::timed_out));
+  EXPECT_EQ(late.failure(), not_executed(Errc::overloaded));
 }
 
 TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
@@ -160,7 +160,7 @@ TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
   for (std::size_t i = 1; i < Link::max_backlog; ++i) ASSERT_TRUE(submit("a").pending());
   const Call& refused = submit("b");
   EXPECT_EQ(refused.failure(), not_executed(Errc::overloaded));
-  EXPECT_TRUE(refused.error.detail.starts_with("16384 requests are waiting for redis://test:6379/0"));
+  EXPECT_TRUE(refused.error.detail.starts_with("redis://test:6379/0 is overloaded or cannot be reached: 16384 requests"));
   EXPECT_TRUE(submit("R", {.priority = Link::Priority::release}).pending());
   abandon(first);
   EXPECT_TRUE(submit("c").pending());
@@ -170,15 +170,26 @@ TEST_F(LinkTest, BacklogMovesToANewConnectionWhenOneBreaks) {
   FakePeer& peer = fill_window();
   submit("a");
   peer.hung_up = true;
-  advance();
+  pass_backoff();
   EXPECT_EQ(system_.peers.at(1).received, "a");
+}
+
+TEST_F(LinkTest, AttemptOutlastsTheRequestThatBeganIt) {
+  system_.upcoming = {{.room = 0}};
+  const Call& hasty = submit("a", {.timeout = 1ms});
+  submit("b");
+  advance(500ms);
+  EXPECT_EQ(hasty.failure(), not_executed(Errc::timed_out));
+  system_.peers.at(0).room = 1;
+  advance();
+  EXPECT_EQ(system_.peers.at(0).received, "b");
 }
 
 TEST_F(LinkTest, ConnectTimeoutFailsOnlyTheRequestThatSetIt) {
   system_.upcoming = {{.room = 0}};
-  const Call& hasty = submit("a", {.timeout = 1ms});
+  const Call& hasty = submit("a", {.timeout = 1s});
   submit("b");
-  advance(2ms);
+  advance(1'002ms);
   EXPECT_EQ(hasty.failure(), not_executed(Errc::timed_out));
   EXPECT_EQ(system_.peers.at(1).received, "b");
 }
@@ -193,8 +204,7 @@ TEST_F(LinkTest, HungConnectIsOvertakenByASecondAttempt) {
   EXPECT_EQ(system_.peers.at(1).received, "ab");
 }
 
-TEST_F(LinkTest, BackgroundRequestsBackOffFromARefusingServer) {
-  link_.emplace(dialer_, Link::Options{});
+TEST_F(LinkTest, RequestsShareTheBackoffFromARefusingServer) {
   system_.upcoming.assign(1'000, {.connect_error = make_error_code(std::errc::connection_refused)});
   const Call& first = submit("a");
   for (int i = 0; i < 1'000; ++i) {
@@ -202,7 +212,73 @@ TEST_F(LinkTest, BackgroundRequestsBackOffFromARefusingServer) {
     submit("a");
   }
   EXPECT_EQ(first.failure(), not_executed(Errc::connect_failed));
-  EXPECT_LT(system_.peers.size(), 20U);
+  EXPECT_GE(system_.peers.size(), 4U);
+  EXPECT_LE(system_.peers.size(), 5U);
+}
+
+TEST_F(LinkTest, OutdatedConnectionServesUntilAnotherIsOpen) {
+  FakePeer& old = open_peer();
+  system_.upcoming = {{.room = 0}};
+  const std::uint64_t id = submit("a").connection;
+  locked([&] { link_->replace(id); });
+  pass_backoff();
+  submit("b");
+  system_.peers.at(1).room = 1;
+  advance();
+  submit("c");
+  EXPECT_EQ(old.received, "ab");
+  EXPECT_EQ(system_.peers.at(1).received, "c");
+}
+
+TEST_F(LinkTest, RenewalsGoBeforeReleases) {
+  FakePeer& peer = fill_window();
+  submit("R", {.priority = Link::Priority::release});
+  submit("N", {.priority = Link::Priority::renewal});
+  respond(peer, "+\r\n+\r\n");
+  EXPECT_EQ(peer.received, "NR");
+}
+
+// The server answers 100 requests in a second.
+class SlowServer : public LinkTest {
+ protected:
+  SlowServer() {
+    for (int i = 0; i < 100; ++i) submit(".");
+    reply(32);
+    advance(1s);
+    reply(68);
+    peer.received.clear();
+  }
+  void reply(int count) {
+    std::string replies;
+    for (int i = 0; i < count; ++i) replies += "+\r\n";
+    respond(peer, replies);
+  }
+
+  FakePeer& peer{open_peer()};
+};
+
+TEST_F(SlowServer, WindowFollowsTheTimeout) {
+  for (int i = 0; i < 200; ++i) submit("a", {.timeout = 2s});
+  advance();
+  EXPECT_NEAR(static_cast<double>(peer.received.size()), 50, 2) << "a quarter of the timeout";
+  const Call& held_back = submit("b", {.timeout = 100ms});
+  submit("c", {.timeout = 1min});
+  submit("R", {.timeout = 100ms, .priority = Link::Priority::release});
+  advance(100ms);
+  EXPECT_TRUE(peer.received.ends_with("acR"));
+  EXPECT_EQ(held_back.failure(), not_executed(Errc::overloaded));
+}
+
+TEST_F(SlowServer, NewestGoesFirstWhenTheOldestIsTooLate) {
+  for (int i = 0; i < 32; ++i) submit(".", {.timeout = 1s});
+  const Call& oldest = submit("a", {.timeout = 1s});
+  advance(800ms);
+  submit("b", {.timeout = 1s});
+  submit("c", {.timeout = 1s});
+  reply(28);
+  EXPECT_TRUE(peer.received.ends_with(".cb")) << peer.received;
+  advance(200ms);
+  EXPECT_EQ(oldest.failure(), not_executed(Errc::overloaded));
 }
 
 TEST_F(LinkTest, PushedMessageIsNotTakenForAReply) {

@@ -43,10 +43,14 @@ class SimulatedLink : public SimulatedLoop {
   }
 
   FakePeer& open_peer() {
+    advance(ReconnectBackoff::reset_after);
     locked([&] { link_->reconnect(system_.time + 1s); });
     advance();
     return system_.peers.back();
   }
+
+  // Until a connection that has just been opened can be replaced.
+  void pass_backoff() { advance(ReconnectBackoff::min_delay * 5 / 4 + 1ms); }
 
   void respond(FakePeer& peer, std::string bytes) {
     peer.replies.push_back(std::move(bytes));

@@ -169,9 +169,10 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
       (void)::recv(peer.get(), bytes, sizeof bytes, 0);
       (void)::send(peer.get(), reply.data(), reply.size(), MSG_NOSIGNAL);
     });
-    // One that merely closes may be restarting, so that a wait goes on; one that answers otherwise is no TLS server.
+    // One that merely closes may be full or restarting, so that a wait goes on; one that answers otherwise is no TLS server.
     const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
-    EXPECT_TRUE(has(says, "does not seem to speak TLS on this port") || has(says, "and does not seem to")) << says;
+    EXPECT_TRUE(has(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
+    EXPECT_TRUE(has(says, "redis://") && has(says, "does not seem to") != reply.empty()) << says;
   }
 }
 

@@ -135,7 +135,7 @@ Task<void> Subscriber::probe(Millis timeout) {
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
   next_probe_ = link_.loop().now() + min_probe_interval;
-  const auto encode = [](Encoder& out) { out.command({"PING"}); };
+  const auto encode = [](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}probe", channel_prefix)}); };
   const Limits limits{link_.loop().cached_now() + timeout, {}};
   co_await connection->call(encode, limits);
   if (id == connection_ && !link_.is_usable()) disconnect();
