@@ -1,11 +1,12 @@
 // RedisServer in virtual time: a simulated server in place of a child process.
-#include "redis_server.hpp"
+#include "redlease/testing/redis_server.hpp"
 
 #include <fmt/core.h>
 
-#include <map>
+#include <set>
 #include <stdexcept>
 
+#include "sim/server/node.hpp"
 #include "testing/sockets.hpp"
 #include "testing/temp_dir.hpp"
 
@@ -15,14 +16,15 @@ namespace {
 constexpr std::chrono::milliseconds start_time{5};
 constexpr std::chrono::seconds loading_time{1};
 
-std::map<std::uint16_t, sim::Node*>& nodes_by_port() {
-  static auto* const nodes = new std::map<std::uint16_t, sim::Node*>;
-  return *nodes;
+// A server keeps its port while it is down.
+std::set<std::uint16_t>& reserved_ports() {
+  static auto* const ports = new std::set<std::uint16_t>;
+  return *ports;
 }
 
 std::uint16_t unused_port() {
   std::uint16_t port = detail::free_port();
-  while (nodes_by_port().contains(port)) port = detail::free_port();
+  while (reserved_ports().contains(port)) port = detail::free_port();
   return port;
 }
 
@@ -60,11 +62,11 @@ RedisServer::RedisServer(const RedisServerOptions& options) : process_(std::make
   if (!options.program.empty() || !options.arguments.empty()) {
     throw std::invalid_argument("a simulated RedisServer has no program or arguments. Use sim::Deployment");
   }
-  nodes_by_port()[port()] = &process_->node;
+  reserved_ports().insert(port());
   std::this_thread::sleep_for(start_time);
 }
 
-RedisServer::~RedisServer() { nodes_by_port().erase(port()); }
+RedisServer::~RedisServer() { reserved_ports().erase(port()); }
 
 std::string RedisServer::url() const { return fmt::format("redis://{}", process_->node.address()); }
 std::string RedisServer::unix_url() const {
@@ -107,5 +109,3 @@ void RedisServer::restart_with_data(Await await) {
 }
 
 }  // namespace redlease::inline v0
-
-redlease::sim::Node& redlease::sim::node_of(const RedisServer& server) { return *nodes_by_port().at(server.port()); }
