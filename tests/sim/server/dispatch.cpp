@@ -55,6 +55,16 @@ bool matches(std::string_view glob, const std::string& text) {
 
 namespace {
 
+// A line that does not begin with '*' is an inline command, as typed into telnet. Quotes are not simulated.
+const char* parse_inline_command(const char* at, const char* end, std::vector<std::string_view>& words) {
+  const char* const newline = std::find(at, end, '\n');
+  if (newline == end) return nullptr;
+  std::string_view line(at, newline);
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  while (!line.empty()) words.push_back(detail::take_word(line));
+  return newline + 1;
+}
+
 // Reads the command at `at`. Returns its end, or null if it is incomplete.
 const char* parse_command(const char* at, const char* end, bool logged_in, std::vector<std::string_view>& words) {
   const auto read_length = [&](char type) -> long {
@@ -66,6 +76,7 @@ const char* parse_command(const char* at, const char* end, bool logged_in, std::
     return length;
   };
   words.clear();
+  if (at != end && *at != '*') return parse_inline_command(at, end, words);
   long count = read_length('*');
   if (count < 0) return nullptr;
   if (count > 10 && !logged_in) throw CommandError{"ERR Protocol error: unauthenticated multibulk length"};
@@ -114,14 +125,20 @@ std::string acl_refusal(const Session& session, std::string_view name, bool in_s
 std::string refusal(ServerState& server, Session& session, const Command* command, Words words, bool in_script) {
   const auto has = [&](Command::Flags flag) { return (command->flags & flag) != 0; };
   if (command == nullptr || (server.sentinel ? !has(Command::at_sentinel) : command->name == "sentinel")) {
-    return fmt::format("ERR unknown command '{}', with args beginning with: ", words[0]);
+    std::string error = fmt::format("ERR unknown command '{}', with args beginning with: ", words[0]);
+    if (words.size() > 1) error += fmt::format("'{}' ", words[1]);
+    return error;
   }
   if (command->arity > 0 ? std::ssize(words) != command->arity : std::ssize(words) < -command->arity) {
     return fmt::format("ERR wrong number of arguments for '{}' command", command->name);
   }
   if (session.id == 0) return {};  // Redis::command
   std::string error = acl_refusal(session, command->name, in_script);
-  if (error.empty() && server.cluster && !in_script) error = server.redirection(session, keys_of(*command, words));
+  if (error.empty() && server.cluster) {
+    error = server.redirection(session, keys_of(*command, words));
+    // In a migrating slot, this happens to a key that the script itself has just deleted.
+    if (in_script && !error.empty()) error = "ERR Script attempted to access a non local key in a cluster node";
+  }
   if (!error.empty()) return error;
   // A script that has written may go on, so that it stays atomic.
   if (server.out_of_memory && has(Command::grows) && !server.has_written) {
@@ -161,7 +178,6 @@ void feed_monitors(ServerState& server, std::string_view client, Words words) {
 std::string ServerState::execute(Session& session, Words words, bool in_script) {
   const Command* const command = find_command(words[0]);
   const std::string error = refusal(*this, session, command, words, in_script);
-  session.asking = false;
   if (!error.empty()) return resp::error(error);
   if (!in_script) session.last_command = command->name;
   if (!monitors.empty() && (command->flags & Command::admin) == 0) {
@@ -183,9 +199,11 @@ void ServerState::process(Session& session) {
   try {
     while (!session.closed && !session.wait) {
       const char* const next = parse_command(at, end, session.user != nullptr, words);
-      if (next == nullptr || is_paused(*this, words[0])) break;
+      if (next == nullptr || (!words.empty() && is_paused(*this, words[0]))) break;
       at = next;
+      if (words.empty()) continue;
       const std::string reply = execute(session, words);
+      if (!is_word(words[0], "asking")) session.asking = false;
       write(session, reply);
       commit();
       session.offset = offset;

@@ -1,5 +1,6 @@
 // What the simulated Redis replies in the states that random requests do not reach, compared with real servers.
 #include <gtest/gtest.h>
+#include <sys/socket.h>
 
 #include "base/number.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -64,6 +65,18 @@ TEST(SimulatedReplies, ScriptCacheAndSubscriptions) {
                     "CLIENT PAUSE 1", "ECHO a", "PING", "PUBSUB CHANNELS"});
   pair.expect_same(
       {"SUBSCRIBE a", "SUBSCRIBE b", "PING", "GET a", "UNSUBSCRIBE c", "UNSUBSCRIBE a", "UNSUBSCRIBE b", "PING"});
+}
+
+TEST(SimulatedReplies, StrayLineIsAnsweredAsAnInlineCommand) {
+  ServerPair pair;
+  const TestFd socket = connect_to(pair.server.unix_url());
+  for (const char* const line : {"next job\n", "\nPING\r\n"}) {
+    send_all(socket, line);
+    std::string reply(256, '\0');
+    const ssize_t size = ::recv(socket.get(), reply.data(), reply.size(), 0);
+    ASSERT_GT(size, 0);
+    EXPECT_EQ(pair.standalone.request(pair.id, line), reply.substr(0, static_cast<std::size_t>(size)));
+  }
 }
 
 TEST(SimulatedReplies, Logins) {
@@ -137,8 +150,10 @@ TEST(SimulatedReplies, ClusterRedirectsWhileSlotMoves) {
   ASSERT_EQ(source.real(set_slot + " MIGRATING " + to.id).text, "OK");
   expect_same_routing();
   for (const std::string key : {"{a}1", "{a}2"}) {
-    source.expect_same({("DEL " + key).c_str()});
-    target.expect_same({"ASKING", ("SET " + key + " x").c_str()});
+    // The source refuses the key as soon as the script has deleted it. The target accepts it after ASKING.
+    const std::string recreate = "EVAL redis.call('DEL',KEYS[1])return{redis.pcall('SET',KEYS[1],'x').err} 1 " + key;
+    source.expect_same({recreate.c_str(), ("GET " + key).c_str()});
+    target.expect_same({"ASKING", recreate.c_str(), "ASKING", ("GET " + key).c_str()});
     expect_same_routing();
   }
 }
