@@ -20,6 +20,7 @@ struct Network {
   std::set<std::string> socket_files;
   std::map<std::pair<const Host*, const Host*>, int> blocks;
   std::map<std::string, DnsRecord> names{{"localhost", {"127.0.0.1"}}};
+  ConnectObserver on_connect;
 };
 
 Network& network() {
@@ -63,6 +64,8 @@ std::vector<std::shared_ptr<Socket>> connections(const Host& host) {
   }
   return found;
 }
+
+void observe_connects(ConnectObserver observer) { network().on_connect = std::move(observer); }
 
 void block(const Host& from, const Host& to) { ++network().blocks[{&from, &to}]; }
 void unblock(const Host& from, const Host& to) {
@@ -118,6 +121,7 @@ std::shared_ptr<StreamSocket> StreamSocket::accept() {
 }
 
 void StreamSocket::connect(const Address& address) {
+  if (network().on_connect) network().on_connect(host_, address.text());
   state_ = State::connecting;
   remote_ = address;
   local_ = address.is_unix ? Address{.is_unix = true} : Address{host_.ip, ephemeral_port(id_)};
@@ -174,7 +178,7 @@ void StreamSocket::close() {
   // Later, since one of the callbacks may be running. They may own this socket.
   after({}, [self = shared_from_this()] {
     self->on_bytes = nullptr;
-    self->on_close = nullptr;
+    self->on_close = self->on_readable = nullptr;
   });
   network().sockets.erase(id_);
 }

@@ -24,6 +24,10 @@ class Socket {
   virtual void close() = 0;
   std::function<void(std::string_view)> on_bytes;
   std::function<void()> on_close;  ///< the connection has ended, and the socket is closed
+  /// If set, it is called when there is something to read, and the two above are called only by dispatch().
+  std::function<void()> on_readable;
+  /// Passes at most so many bytes to on_bytes, and the end of the connection to on_close. True: there is more to read.
+  virtual bool dispatch(std::size_t max_bytes) = 0;
 
   // Faults.
   enum class Cut : std::uint8_t {
@@ -44,6 +48,10 @@ std::shared_ptr<Socket> listen(Host&, const std::string& unix_path, OnAccept);
 
 /// The host's ends of its connections, the oldest first.
 std::vector<std::shared_ptr<Socket>> connections(const Host&);
+
+/// Is told of each attempt to connect, with the caller's host and the ip:port that it asks for.
+using ConnectObserver = std::function<void(const Host&, const std::string& address)>;
+void observe_connects(ConnectObserver);
 
 /// A partition, in one direction. Calls nest. Lost packets are sent again every 200 ms, for 15 minutes.
 void block(const Host& from, const Host& to);

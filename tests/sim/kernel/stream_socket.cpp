@@ -170,11 +170,19 @@ void StreamSocket::run_callbacks() {
     on_accept_(accepted);
     accepted->run_callbacks();
   }
-  if (state_ != State::closed && !received_.empty() && on_bytes) on_bytes(take_received(received_.size()));
-  if (state_ == State::failed || (is_connected() && read_closed_)) {
+  if (state_ == State::closed) return;
+  if (on_readable) return on_readable();
+  dispatch(received_.size());
+}
+
+bool StreamSocket::dispatch(std::size_t max_bytes) {
+  if (state_ != State::closed && !received_.empty() && on_bytes) on_bytes(take_received(max_bytes));
+  const bool more = !received_.empty() && on_bytes;
+  if (state_ == State::failed || (is_connected() && read_closed_ && !more)) {
     close();
     if (on_close) on_close();
   }
+  return more && state_ != State::closed;
 }
 
 }  // namespace redlease::sim::kernel

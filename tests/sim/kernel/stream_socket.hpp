@@ -30,6 +30,7 @@ class StreamSocket final : public Socket, public std::enable_shared_from_this<St
   std::shared_ptr<Socket> peer() const override { return peer_.lock(); }
   void send(std::string_view bytes) override;
   void close() override;
+  bool dispatch(std::size_t max_bytes) override;
   void cut(Cut, std::size_t after_bytes) override;
   void stall(Duration duration) override { stalled_until_ = now() + duration; }
 

@@ -6,7 +6,7 @@ target_include_directories(redlease_sim_redis PUBLIC ${PROJECT_SOURCE_DIR}/tests
 target_include_directories(redlease_sim_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
 target_link_libraries(redlease_sim_redis PUBLIC redlease::under_test fmt::fmt PRIVATE ${LUA_LIBRARIES} OpenSSL::Crypto)
 
-add_library(redlease_sim_server STATIC deployment.cpp node.cpp)
+add_library(redlease_sim_server STATIC deployment.cpp node.cpp server_loop.cpp)
 target_link_libraries(redlease_sim_server PUBLIC redlease_sim_redis redlease_sim_kernel)
 set_target_properties(redlease_sim_redis redlease_sim_server PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 

@@ -45,7 +45,15 @@ std::size_t Deployment::shard_of(std::string_view key) const {
   return topology_ == Topology::cluster ? cluster_.shard_of(detail::slot_of(key)) : 0;
 }
 
-// shards() for a sentinel.
+bool Deployment::has_hosted(std::size_t shard, std::string_view key) const {
+  return topology_ != Topology::cluster || shard == shard_of(key) ||
+         migrations_.contains({shard, detail::slot_of(key)});
+}
+
+bool Deployment::has_migrated(std::string_view key) const {
+  return !migrations_.empty() && migrations_.contains({shard_of(key), detail::slot_of(key)});
+}
+
 std::size_t Deployment::shard_with(const Node& node) const {
   std::size_t shard = 0;
   while (shard < shards() && std::count(shards_[shard].begin(), shards_[shard].end(), &node) == 0) ++shard;
@@ -109,6 +117,7 @@ void Deployment::set_cluster_down(Node& node, bool down) {
 void Deployment::begin_migration(std::string_view key, std::size_t target_shard) {
   if (is_migrating() || target_shard == shard_of(key)) return;
   cluster_.migration = {detail::slot_of(key), target_shard};
+  for (const std::size_t shard : {shard_of(key), target_shard}) migrations_.emplace(shard, detail::slot_of(key));
   inform(primary(target_shard));
   inform(primary(shard_of(key)));
 }

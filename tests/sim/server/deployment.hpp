@@ -1,5 +1,6 @@
 #pragma once
 #include <deque>
+#include <set>
 
 #include "node.hpp"
 
@@ -30,6 +31,10 @@ class Deployment {
   /// A shard is a primary and its replicas. Each server of a quorum is one.
   std::size_t shards() const { return shards_.size(); }
   std::size_t shard_of(std::string_view key) const;  ///< 0 outside of a cluster
+  std::size_t shard_with(const Node&) const;         ///< shards() for a sentinel
+  /// Whether the key can be at that shard, or could at any earlier time. Only a cluster divides its keys.
+  bool has_hosted(std::size_t shard, std::string_view key) const;
+  bool has_migrated(std::string_view key) const;  ///< its slot has ever begun to move
   Node& primary(std::size_t shard = 0) const { return *shards_[shard].front(); }
   std::span<Node* const> replicas(std::size_t shard = 0) const { return std::span(shards_[shard]).subspan(1); }
 
@@ -57,13 +62,13 @@ class Deployment {
     std::uint64_t epoch{0};
     std::string run_id{};
   };
-  std::size_t shard_with(const Node&) const;
   bool can_migrate() const;
   void install_view(Node&);
 
   const Topology topology_;
   std::vector<std::vector<Node*>> shards_;
   ClusterView cluster_;
+  std::set<std::pair<std::size_t, std::uint16_t>> migrations_;  // the source and the target of each, with its slot
   std::uint64_t epoch_{0};
   std::map<const Node*, Belief> beliefs_;
   std::deque<Node> nodes_, sentinels_;

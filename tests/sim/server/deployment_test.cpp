@@ -51,5 +51,14 @@ TEST(SimulatedDeployment, MigrationMovesOneSlotAndKeepsTtl) {
   EXPECT_EQ(cluster.shard_of("x"), 2U);  // slot 16287
 }
 
+TEST(SimulatedDeployment, BusyServerReadsOnly16KilobytesOfAConnectionInEachTurn) {
+  Deployment single({.subnet = "10.3.0."});
+  single.primary().capacity = {.per_command = 10ms, .neighbour = 100ms};
+  RawClient client = client_of(single.primary());
+  const Duration begin = now();
+  client.set("key", std::string(4 * ServerLoop::max_read, 'x'));
+  EXPECT_EQ((now() - begin) / 10ms, 51);  // five turns and one command
+}
+
 }  // namespace
 }  // namespace redlease::sim

@@ -46,6 +46,7 @@ void Node::kill(Host::Peers peers) {
   disk_ = redis_->snapshot();
   host_.kill(peers);
   redis_.reset();
+  loop_.reset();
   sockets_.clear();
   notify_up_or_down();
 }
@@ -55,9 +56,12 @@ void Node::restart(Data data, Duration loading) {
   const OnAccept accept = [this](const std::shared_ptr<Socket>& socket) { on_accept(socket); };
   listen(host_, port_, accept);
   if (!unix_path_.empty()) listen(host_, unix_path_, accept);
+  loop_.emplace(host_, capacity, usage);
   redis_.emplace(static_cast<Environment&>(*this), random_id(), config);
-  redis_->observe([this](auto... arguments) {
-    if (observer) observer(arguments...);
+  redis_->observe([this](std::string_view client, auto words, std::string_view reply) {
+    ++usage.commands;
+    if (words[0] == "EVAL") ++usage.script_texts;
+    if (observer) observer(client, words, reply);
   });
   if (data == Data::kept) redis_->apply(disk_);
   redis_->set_loading(loading_ = loading > Duration(0));
@@ -75,14 +79,24 @@ void Node::notify_up_or_down() {
 void Node::on_accept(const std::shared_ptr<Socket>& socket) {
   const ClientId id = ++last_client_;
   sockets_[id] = socket;
-  socket->on_bytes = [this, id](std::string_view bytes) { redis_->on_bytes(id, bytes); };
+  ++usage.connections;
+  socket->on_bytes = [this, id](std::string_view bytes) {
+    usage.bytes += bytes.size();
+    redis_->on_bytes(id, bytes);
+  };
+  socket->on_readable = [this, socket] { loop_->on_readable(socket); };
   socket->on_close = [this, id] { redis_->on_disconnect(id); };
   redis_->on_connect(id, socket->peer_address());
 }
 
 std::chrono::microseconds Node::wall_time() { return std::chrono::floor<std::chrono::microseconds>(host_.wall_time()); }
-void Node::send(ClientId id, std::string_view bytes) { sockets_.at(id)->send(bytes); }
-void Node::close(ClientId id) { sockets_.extract(id).mapped()->close(); }
+
+void Node::send(ClientId id, std::string_view bytes) {
+  loop_->send(sockets_.at(id), bytes);
+  if (duplicate_percent > 0 && dice().chance(duplicate_percent)) loop_->send(sockets_.at(id), bytes);
+}
+
+void Node::close(ClientId id) { loop_->close(sockets_.extract(id).mapped()); }
 void Node::set_timer(std::chrono::milliseconds delay, std::function<void()> action) {
   host_.after(delay, std::move(action));
 }
@@ -118,6 +132,7 @@ void Node::reset_link(Node* primary) {
 }
 
 void Node::propagate(Changes changes) {
+  if (on_changes) on_changes(changes);
   for (Node* const replica : replicas_) {
     if (!replica->link_ || !replica->link_->streaming) continue;
     if (replica->link_->backlog.empty()) replica->replicate_after(replica->replication_lag);

@@ -1,6 +1,6 @@
 #pragma once
 #include "redis.hpp"
-#include "sim/kernel/network.hpp"
+#include "server_loop.hpp"
 
 namespace redlease::sim {
 
@@ -31,9 +31,13 @@ class Node final : Redis::Environment {
   bool is_synced() const;  ///< it is a replica that has all that its primary has written
 
   std::vector<std::string> config;  ///< for the next start
+  Capacity capacity;
+  Usage usage;  ///< through all restarts
   Redis::Observer observer;
+  std::function<void(const Changes&)> on_changes;  ///< of its data, also by replication and migration
   std::function<void()> on_up_or_down;
   Duration replication_lag{200'000};  ///< of what is sent to this node from now on
+  unsigned duplicate_percent{0};      ///< of its writes to clients are sent twice, as by a faulty proxy
 
  private:
   struct Link;
@@ -56,6 +60,7 @@ class Node final : Redis::Environment {
   const std::uint16_t port_;
   const std::string unix_path_;
   std::optional<Redis> redis_;
+  std::optional<ServerLoop> loop_;
   Changes disk_;
   bool loading_{false};
   ClientId last_client_{0};
