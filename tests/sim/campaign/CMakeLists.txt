@@ -1,8 +1,19 @@
-add_executable(simulate checker.cpp fault.cpp history.cpp kinds.cpp main.cpp server_faults.cpp workload.cpp world.cpp)
+add_executable(simulate history.cpp main.cpp world.cpp
+  call.cpp checker.cpp ledger.cpp
+  convoy.cpp exclusive.cpp kinds.cpp process.cpp worker.cpp
+  fault.cpp server_faults.cpp topology_faults.cpp
+  connection_experiments.cpp crowd.cpp experiment.cpp load_experiments.cpp)
 target_link_libraries(simulate PRIVATE redlease_sim_server)
 
 foreach(topology single sentinel cluster quorum)
   add_test(NAME Simulation.${topology} COMMAND simulate --topology ${topology} --seed 2 --runs 4 --min-acquisitions 100)
+endforeach()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS regression_seeds.txt)
+file(STRINGS regression_seeds.txt regressions REGEX "^[a-z]")
+foreach(line IN LISTS regressions)
+  string(REGEX MATCH "^([a-z]+) +([0-9]+)" _ "${line}")
+  add_test(NAME Simulation.${CMAKE_MATCH_1}.Seed${CMAKE_MATCH_2}
+    COMMAND simulate --topology ${CMAKE_MATCH_1} --seed ${CMAKE_MATCH_2} --runs 1)
 endforeach()
 add_test(NAME Simulation.SameSeedGivesSameHistory COMMAND sh -ec [[
   first=$("$0" --seed 2 --runs 1 --trace)

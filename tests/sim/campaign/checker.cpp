@@ -5,30 +5,27 @@
 #include "history.hpp"
 
 namespace redlease::sim {
+namespace {
 
-void Call::expect_by(Duration due, std::string_view what) const {
-  const Duration pauses = machine.paused - paused_before;
-  // A grant that expires during a pause is given back, which may take 25 ms.
-  const Duration tolerance = pauses > 0s ? pauses + pauses / 100 + 30ms : 5ms;
-  const Duration late = machine.host.monotonic_time() - due;
-  if (late > tolerance)
-    report_violation("deadline", key, fmt::format("of {}: {} is {} late", actor, what, in_millis(late)));
-}
+// The name of the lease that a key belongs to. No name of the workload has a hash tag.
+std::string_view name_of(std::string_view key) { return key.substr(0, key.find(":{")); }
 
-void Call::record(std::string_view text) const { record_event(actor, fmt::format("{} {}", key, text)); }
+}  // namespace
 
 Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& options, FencingToken fence,
                         std::function<Deadline()> deadline, Place place)
-    : checker_(checker), call_(call), deadline_(std::move(deadline)), place_(place) {
+    : checker_(checker), call_(call), ttl_(options.ttl), fence_(fence), deadline_(std::move(deadline)), place_(place) {
   ++summary().acquisitions;
   call.record(fmt::format("acquired, fence {}", to_integer(fence)));
   if (fence <= options.fence_floor) report_violation("fence", call.key, "is not above its floor");
   if (holds()) checker.check_grant(call, place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
+  checker.check_expiry(*this);
   checker.keys_[call.key].holders.push_back(this);
 }
 
 Checker::Holder::~Holder() {
-  if (superseded_ && holds() && !checker_.exclusion.applies_since(call_.begin))
+  checker_.check_expiry(*this);
+  if (superseded_ && holds() && !checker_.exclusion.applies_since(call_.key, call_.begin))
     report_violation("exclusion", call_.key, fmt::format("is held by {} again, after another had it", call_.actor));
   std::erase(checker_.keys_[call_.key].holders, this);
 }
@@ -38,7 +35,7 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
   if (place.slot >= total.limit) report_violation("limit", call.key, "has a slot beyond the limit");
   Key& key = keys_[call.key];
   for (Holder* const other : key.holders) {
-    const bool excused = exclusion.applies_since(std::min(call.begin, other->call_.begin));
+    const bool excused = exclusion.applies_since(call.key, std::min(call.begin, other->call_.begin));
     if (!excused && other->holds()) {
       total.permits += other->place_.share.permits;
       total.limit = std::min(total.limit, other->place_.share.limit);
@@ -66,29 +63,95 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
 }
 
 void Checker::check_succession(const Call& call, const Grant& last, const Grant& grant) {
-  const bool intact = !exclusion.applies_since(std::min(grant.requested, last.requested));
+  const bool intact = !exclusion.applies_since(call.key, std::min(grant.requested, last.requested));
   if (intact && grant.received - last.requested < last.min_hold * 99 / 100 - 1ms)
     report_violation("min_hold", call.key, "was granted again too early");
   if (grant.fence > last.fence) return;
   const Duration lag = clock_lag() + (scenario_.is(Topology::quorum) ? 20ms : 0ms);
-  const bool remembered = intact && lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
+  const bool remembered = intact && !lost_fences_.applies_since(std::min(grant.requested, last.requested)) &&
+                          lag < std::min<Duration>(scenario_.fence_retention, scenario_.max_ttl - 1s);
   if (remembered || lag < grant.requested - last.received)
     report_violation("fence", call.key,
                      fmt::format("fell from {} to {}", to_integer(last.fence), to_integer(grant.fence)));
 }
 
+// A deadline that is later than the key's expiry gives two holders only if a rival comes in between. So this checks the
+// rule itself: the lease counts from no later than the servers do, and ends earlier by the margin for drift. The margin
+// has another 2 ms, which are left as the tolerance for a leader's stop signal.
+void Checker::check_expiry(const Holder& holder) {
+  const Call& call = holder.call_;
+  if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
+  const Duration term = Duration(holder.ttl_) * 99 / 100;
+  const Duration counted_from = call.machine.host.true_time(holder.deadline_().time_since_epoch() - term);
+  const std::size_t copies = copies_needed(call.key);
+  const Duration promised_from = keys_[call.key].ledger.promised_from(holder.fence_, holder.ttl_, copies);
+  if (promised_from == Duration::min())
+    report_violation("expiry", call.key, fmt::format("is held by {}, but not at {} servers", call.actor, copies));
+  if (counted_from > promised_from)
+    report_violation("expiry", call.key,
+                     fmt::format("of {} has a deadline that is {} too late for {} servers", call.actor,
+                                 in_millis(counted_from - promised_from), copies));
+}
+
+// Acks do not cover a key that has migrated, and a replica with another clock lets a key expire at another time.
+std::size_t Checker::copies_needed(std::string_view key) {
+  if (scenario_.is(Topology::quorum)) return scenario_.majority();
+  return servers_.has_migrated(key) || clock_lag() > 0s ? 1 : 1 + scenario_.acks;
+}
+
+void Checker::check_record(const Call& call, const std::string& token, Ledger::Stage stage, Millis retention) {
+  const Duration until = call.begin + retention * 99 / 100;
+  if (keys_[call.key].ledger.recorded_at(token, stage, until) >= copies_needed(call.key)) return;
+  report_violation("once", call.key,
+                   fmt::format("of {} has no lasting record of its {}", call.actor,
+                               stage == Ledger::Stage::start ? "start" : "result"));
+}
+
+// A deadline moves only after a server has written, so checking before each write sees every grant and renewal.
+// Checking after the write sees a lease that was ended under its holder.
+void Checker::on_changes(const Node& node, const Changes& changes) {
+  for (const auto& [written, entry] : changes.keys) {
+    const auto found = keys_.find(name_of(written));
+    if (found == keys_.end()) continue;  // of fenced_set
+    Key& key = found->second;
+    for (const Holder* const holder : key.holders) check_expiry(*holder);
+    key.ledger.on_write(node, written, entry);
+    for (const Holder* const holder : key.holders) check_expiry(*holder);
+  }
+}
+
+void Checker::on_data_loss(const Node& node) {
+  if (!scenario_.is(Topology::quorum)) return exclusion.of_shard(servers_.shard_with(node)).extend({});
+  for (const auto& [name, key] : keys_) {
+    if (key.ledger.depends_on(node, scenario_.majority())) exclusion.of_name(name).extend({});
+  }
+  lost_fences_.extend({});
+  on_quarantine(node);
+}
+
+void Checker::on_quarantine(const Node& node) {
+  for (auto& [name, key] : keys_) key.ledger.on_data_loss(node);
+}
+
+bool Checker::explains_loss(const Call& call, LossCause cause, const LeaseOptions& options) const {
+  if (cause == LossCause::max_hold) return true;
+  if (cause != LossCause::deadline) return exclusion.applies_since(call.key, call.begin);
+  const bool renewable = options.renew && op_timeout_of(options) >= scenario_.min_timeout;
+  return !renewable || availability.applies_since(call.begin);
+}
+
 void Checker::on_lost(const Call& call, LossCause cause, const LeaseOptions& options) const {
   ++summary().losses;
   call.record(fmt::format("lost: {}", to_string(cause)));
-  const bool renewable = options.renew && op_timeout_of(options) >= scenario_.min_timeout;
-  if (cause == LossCause::max_hold || (cause == LossCause::deadline && !renewable)) return;
-  if (!(cause == LossCause::deadline ? availability : exclusion).applies_since(call.begin))
+  if (!explains_loss(call, cause, options))
     report_violation("loss", call.key, fmt::format("of {} was lost, and no fault explains it", call.actor));
 }
 
-void Checker::on_killed(const Machine& machine) {
-  for (auto& [name, key] : keys_)
+void Checker::on_process_end(const Machine& machine) {
+  for (auto& [name, key] : keys_) {
     std::erase_if(key.holders, [&](const Holder* each) { return &each->call_.machine == &machine; });
+    if (key.users.erase(&machine) > 0) cleanup.of_name(name).extend({});
+  }
 }
 
 void Checker::check_leftovers() const {
@@ -98,17 +161,17 @@ void Checker::check_leftovers() const {
       report_violation("leftover", subject, fmt::format("at {}: {}", node.address(), what));
     };
     for (const auto& [name, entry] : node.redis().snapshot().keys) {
-      const auto lease = keys_.find(name.substr(0, name.find(":{")));
+      const auto lease = keys_.find(name_of(name));
       if (lease == keys_.end()) continue;  // of fenced_set
       if (entry->expires_at == 0) report(lease->first, name + " never expires");
       // A withdrawal is given up after the ttl, so only a long one leaves no dead entry in a queue.
       const bool may_stay = name.ends_with(":meta") || (name != lease->first && !name.starts_with("order:"));
-      if (!may_stay && !cleanup.applies_since(lease->second.first_request))
+      if (!may_stay && !cleanup.applies_since(lease->first, lease->second.first_request))
         report(lease->first,
                fmt::format("{} = {}", name, entry->members.empty() ? entry->text : entry->members[0].second));
     }
     for (const std::string& channel : node.redis().channels()) {
-      if (!cleanup.applies_since({})) report(channel, "it still has a subscriber");
+      if (cleanup.was_never_used()) report(channel, "it still has a subscriber");
     }
   }
 }

@@ -5,42 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "call.hpp"
+#include "ledger.hpp"
 #include "redlease/lease_info.hpp"
-#include "redlease/options.hpp"
-#include "scenario.hpp"
+#include "waiver.hpp"
 
 namespace redlease::sim {
-
-/// The host of a client process.
-struct Machine {
-  Host& host;
-  Duration paused{0};  ///< in all
-};
-
-/// A call of the library, and the lease that it may get.
-struct Call {
-  /// Reports a violation if the machine's clock is past `due` by more than its pauses explain.
-  void expect_by(Duration due, std::string_view what) const;
-  void expect_within(Duration limit, std::string_view what) const { expect_by(local_begin + limit, what); }
-  void record(std::string_view text) const;
-
-  const Machine& machine;
-  std::string actor, key;
-  Duration begin{now()}, local_begin{machine.host.monotonic_time()}, paused_before{machine.paused};
-};
-
-/// A time during which some promise does not hold. Waivers nest.
-class Waiver {
- public:
-  void begin() noexcept { ++active_; }
-  void end() noexcept { --active_, extend({}); }
-  void extend(Duration from_now) noexcept { until_ = std::max(until_, now() + from_now); }
-  bool applies_since(Duration time) const noexcept { return active_ > 0 || time <= until_; }
-
- private:
-  int active_{0};
-  Duration until_{Duration::min()};
-};
 
 /// What a holder has of its name.
 struct Place {
@@ -56,7 +26,7 @@ struct Place {
   std::optional<unsigned> slot{};
 };
 
-/// Checks the promises of docs/guarantees.md against what the clients see.
+/// Checks the promises of docs/guarantees.md against what the clients see and what the servers store.
 class Checker {
  public:
   /// Exists from a grant until just before its release.
@@ -73,25 +43,39 @@ class Checker {
 
     Checker& checker_;
     const Call& call_;
+    const Millis ttl_;
+    const FencingToken fence_;
     const std::function<Deadline()> deadline_;
     const Place place_;
     bool superseded_{false};  // another has acquired it since
   };
 
-  Checker(const Scenario& scenario, Deployment& servers) : scenario_(scenario), servers_(servers) {}
+  Checker(const Scenario& scenario, Deployment& servers)
+      : exclusion(servers), cleanup(servers), scenario_(scenario), servers_(servers) {}
 
-  void on_request(const Call& call) { keys_.try_emplace(call.key); }
+  void on_request(const Call& call) { keys_[call.key].users.insert(&call.machine); }
+  bool explains_loss(const Call&, LossCause, const LeaseOptions&) const;
   void on_lost(const Call&, LossCause, const LeaseOptions&) const;
-  void on_killed(const Machine&);
+  /// The process has crashed or exited, so it may leave something of the names that it has used.
+  void on_process_end(const Machine&);
+
+  void on_changes(const Node&, const Changes&);
+  /// The server has lost its data, or lets it expire early. Waives exclusion for the names that this can affect.
+  void on_data_loss(const Node&);
+  /// The same for a server of a quorum that now grants nothing for the longest ttl. That waives nothing.
+  void on_quarantine(const Node&);
+
+  /// The servers must have recorded this stage of a job's run, for the whole retention.
+  void check_record(const Call&, const std::string& token, Ledger::Stage, Millis retention);
   /// When no client has wanted a lease for a while.
   void check_leftovers() const;
 
   /// As docs/guarantees.md defines it; the maximum so far. Call it before and after each step of a clock.
   Duration clock_lag();
 
-  Waiver exclusion;     ///< a server may lose a lease or end it early
-  Waiver cleanup;       ///< a release may be lost, or never be sent
-  Waiver availability;  ///< a fault or its aftermath
+  NameWaivers exclusion;  ///< the servers may lose a lease or end it early
+  NameWaivers cleanup;    ///< a release may be lost, or never be sent
+  Waiver availability;    ///< a fault or its aftermath
 
  private:
   struct Grant {
@@ -102,13 +86,18 @@ class Checker {
     Duration first_request{now()};
     std::map<Place, Grant> highest{};
     std::vector<Holder*> holders{};
+    std::set<const Machine*> users{};
+    Ledger ledger{};
   };
   void check_grant(const Call&, const Place&, const Grant&);
   void check_succession(const Call&, const Grant& last, const Grant&);
+  void check_expiry(const Holder&);
+  std::size_t copies_needed(std::string_view key);
 
   const Scenario& scenario_;
   Deployment& servers_;
-  std::map<std::string, Key> keys_;
+  std::map<std::string, Key, std::less<>> keys_;
+  Waiver lost_fences_;  // at a server of a quorum, even if the others still have all leases
   Duration max_offset_{Duration::min()}, max_lag_{0};
 };
 

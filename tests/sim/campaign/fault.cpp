@@ -45,7 +45,9 @@ void silence_connection(Fault& fault) {
   socket->cut(Socket::Cut::silence, dice().one_of(400));
   fault.last();
   socket->cut(Socket::Cut::silence);
-  fault.recovery = keepalive_timeout;  // until then, a waiter may learn of its turn only by a heartbeat
+  // An idle subscriber learns of the silence only from keepalive or from a grant that it has missed, and then one
+  // hand-over is slow. The experiment silent_subscriber() checks that the later ones are fast.
+  fault.recovery = keepalive_timeout;
 }
 
 // So requests on different connections overtake each other.
@@ -54,6 +56,17 @@ void stall_connections(Fault& fault) {
   fault.strike_network(fmt::format("connections of {} stall", host.ip));
   for (const Duration end = now() + fault.duration; now() < end; sleep_for(between(1ms, 200ms))) {
     if (const auto socket = any_socket(host)) socket->stall(std::min(between(10ms, 2s), end - now()));
+  }
+}
+
+// As if the program's log went to the descriptor of a connection. The server answers the line, which shifts all later
+// replies. A host with short writes is spared, since a line in the middle of a request would change that request.
+void write_stray_lines(Fault& fault) {
+  const Host& host = fault.any_client();
+  if (host.short_io_percent > 0) return;
+  fault.strike_replies(host.ip + " writes stray lines to its connections");
+  for (const Duration end = now() + fault.duration; now() < end; sleep_for(between(100us, 100ms))) {
+    if (const auto sockets = connections(host); !sockets.empty()) pick(sockets)->send("next job\n");
   }
 }
 
@@ -119,20 +132,22 @@ void restart_client(Fault& fault) {
   if (!fault.claim(&process)) return;
   const bool crash = !fault.scenario.host_names && one_in(2);
   fault.strike(process.name + (crash ? " crashes" : " exits"));
-  fault.waive(fault.checker.cleanup);
   process.exiting = true;
+  if (!crash) process.thread.join();
+  fault.checker.on_process_end(process);
   if (crash) {
-    fault.checker.on_killed(process);
     process.host.kill(one_in(2) ? Host::Peers::notified : Host::Peers::unaware);
+    process.thread.join();
   }
-  process.thread.join();
   start_process(fault.world, process);
 }
 
 // A run has only some of the kinds. Otherwise the drastic ones would always hide the subtle ones.
 std::vector<FaultKind> choose_kinds(const Scenario& scenario) {
   std::vector<FaultKind> all = server_faults(scenario);
-  all.insert(all.end(), {delay_packets, cut_connections, stall_connections, partition_network, restart_client});
+  std::ranges::copy(topology_faults(scenario), std::back_inserter(all));
+  all.insert(all.end(),
+             {delay_packets, cut_connections, stall_connections, write_stray_lines, partition_network, restart_client});
   if (one_in(2)) all.push_back(silence_connection);
   if (scenario.passwords) all.push_back(disturb_provider);
   // All processes share the library's resolver, so none may stop while it uses that.
@@ -189,6 +204,12 @@ void Fault::strike(std::string description) {
 void Fault::strike_network(std::string description) {
   strike(std::move(description));
   waive(state.discovery);
+}
+
+// An error reply has no request ID. So a client may take a surplus one as the proof that its request was not executed.
+void Fault::strike_replies(std::string description) {
+  strike_network(std::move(description));
+  waive(checker.cleanup.of_all());
 }
 
 void Fault::waive(Waiver& waiver) {

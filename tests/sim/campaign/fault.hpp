@@ -10,8 +10,9 @@ namespace redlease::sim {
 /// What the faults of a run share.
 struct FaultState {
   std::set<const void*> claimed;
-  Waiver discovery;  ///< a sentinel's reply may be late
-  bool has_migrated{false};
+  Waiver discovery;                ///< a sentinel's reply may be late
+  std::set<std::string> migrated;  ///< names whose slot has moved or is moving
+  std::string migrating;           ///< the latest of them
 };
 
 /// One fault, from its strike until it is healed. It runs on a thread of its own.
@@ -28,6 +29,8 @@ class Fault {
   void strike(std::string description);
   /// The same for one that may keep a client from hearing a sentinel.
   void strike_network(std::string description);
+  /// The same for one that gives a client more replies than it has sent requests.
+  void strike_replies(std::string description);
   /// Until it is healed.
   void waive(Waiver&);
   void last() const { sleep_for(duration); }
@@ -53,7 +56,11 @@ class Fault {
 };
 
 using FaultKind = void (*)(Fault&);
-/// The kinds that are possible in the scenario.
+// The kinds that are possible in the scenario. Each waives only what docs/guarantees.md does not promise for it.
 std::vector<FaultKind> server_faults(const Scenario&);
+std::vector<FaultKind> topology_faults(const Scenario&);
+
+/// Runs a command as an administrator, if the server is up. An error reply ends the run.
+void send(Node&, const std::vector<std::string>& command);
 
 }  // namespace redlease::sim

@@ -1,11 +1,11 @@
-#include "kinds.hpp"
-
+// Workloads for semaphores, readers, several names, leaders and periodic jobs.
 #include <algorithm>
 
 #include "history.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
 #include "support/any_guard.hpp"
+#include "worker.hpp"
 
 namespace redlease::sim {
 namespace {
@@ -33,12 +33,13 @@ struct Turn {
       for (std::size_t i = 0; i < calls.size(); ++i)
         holders.emplace_back(world.checker, calls[i], options, guard.fences[i], guard.deadline,
                              Place{share, guard.slot});
+      const StopSignalCheck signal(call, options, guard.stop, guard.deadline);
       sleep_for(hold_time);
-      if (const auto cause = guard.loss()) {
-        world.checker.on_lost(call, *cause, options);
-        for (const Call signal{call.machine, call.actor, call.key}; !guard.stop.stop_requested(); sleep_for(1ms))
-          signal.expect_within(0ms, "the stop signal");
-      }
+      const std::optional<LossCause> cause = guard.loss();
+      signal.finish(!cause);
+      // The guard does not tell which name was lost, so a fault at any of them explains it.
+      const auto explains = [&](const Call& each) { return world.checker.explains_loss(each, *cause, options); };
+      if (cause) world.checker.on_lost(*std::find_if(calls.begin(), calls.end() - 1, explains), *cause, options);
       call.record("is released");
     });
   }
@@ -47,10 +48,14 @@ struct Turn {
     std::stop_source resign;
     bool deposed = false;
     run_as_leader(client, call.key, options, resign.get_token(), [&](const std::stop_token& term, FencingToken fence) {
-      // A leader has only its stop token, which is late after a pause.
-      const Checker::Holder holder(world.checker, call, options, fence, [&] {
-        const bool paused = call.machine.host.is_paused() || call.machine.paused > call.paused_before;
-        return term.stop_requested() || paused ? Deadline::min() : Deadline::max();
+      // A leader has only its stop token. Until that stops, the deadline must be stop_before away. But the signal is
+      // late after a pause, and takes a moment if it is due from the start.
+      const Checker::Holder holder(world.checker, call, options, fence, [&, elected = now()] {
+        const Machine& machine = call.machine;
+        if (term.stop_requested() || machine.host.is_paused() || machine.paused > call.paused_before)
+          return Deadline::min();
+        const Duration notice = now() > elected + 5ms ? options.stop_before : 0ms;
+        return Deadline(machine.host.monotonic_time() + notice + 1ns);
       });
       call.record("leads");
       sleep_for(hold_time);
@@ -66,17 +71,22 @@ struct Turn {
     const auto report = [&](const std::string& period, std::string_view what) {
       report_violation("once", call.key, fmt::format("{} {}", period, what));
     };
+    std::string token;
     const auto work = [&](const LeaseGuard& guard, const RunRecord& run) {
-      const Checker::Holder holder(world.checker, call, options, guard.fencing_token(),
-                                   [&] { return guard.deadline(); });
+      const auto deadline = [&] { return guard.deadline(); };
+      const Checker::Holder holder(world.checker, call, options, guard.fencing_token(), deadline);
+      const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
+      token = guard.token().str();
+      world.checker.check_record(call, token, Ledger::Stage::start, once.retention);
       call.record(fmt::format("starts {}, attempt {}", run.period, run.attempt));
       JobPeriod& period = world.periods[call.key + run.period];
       period.first_request = std::min(period.first_request, call.begin);
-      if (!world.checker.exclusion.applies_since(period.first_request)) {
+      if (!world.checker.exclusion.applies_since(call.key, period.first_request)) {
         if (++period.starts > once.attempts) report(run.period, "has started too often");
         if (period.confirmed && guard.held()) report(run.period, "has started after its success");
       }
       sleep_for(hold_time);
+      signal.finish(guard.held());
       if (one_in(2)) return 1;
       period.succeeded = true;
       return 0;
@@ -85,7 +95,9 @@ struct Turn {
     call.record(result.message);
     JobPeriod& period = world.periods[call.key + result.period];
     if (result.done() && !period.succeeded) report(result.period, "counts as done without a success");
-    if (result.outcome == OnceOutcome::succeeded && !result.error) period.confirmed = true;
+    if (result.error || (result.outcome != OnceOutcome::succeeded && result.outcome != OnceOutcome::failed)) return;
+    world.checker.check_record(call, token, Ledger::Stage::result, once.retention);
+    if (result.outcome == OnceOutcome::succeeded) period.confirmed = true;
   }
 
   World& world;
@@ -98,10 +110,11 @@ struct Turn {
 
 }  // namespace
 
-void contend_with_any_kind(World& world, Client& client, const Call& call, LeaseOptions options,
-                           const std::stop_token& stop, Duration hold_time) {
+void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions options) {
+  World& world = worker.world;
   options.min_hold.reset();
-  Turn turn{world, client, call, options, stop, hold_time};
+  const RandomStop stop(worker);
+  Turn turn{world, worker.client, call, options, stop.token(), worker.hold_time(options)};
   const bool is_job = call.key.starts_with("job:");
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) return turn.run_job();
 
@@ -122,18 +135,20 @@ void contend_with_any_kind(World& world, Client& client, const Call& call, Lease
   }
 }
 
-void take_fair_turns(World& world, Client& client, const Machine& machine, const std::string& actor) {
+void take_fair_turns(const Worker& worker) {
+  World& world = worker.world;
+  const std::string& actor = worker.name;
   if (!world.scenario.all_kinds) return;
   const bool is_baseline = world.phase == World::Phase::baseline;
   const std::string key = is_baseline ? "fair:before" : "fair:after";
   const Duration transit = 5ms + 40 * world.scenario.latency;  // to connect and queue, or to learn of a grant
   const LeaseOptions options{.ttl = 3s, .wait = 5s, .label = actor};
   for (int round = 0; round < 3; ++round) {
-    const Call call{machine, actor, key};
+    const Call call{worker.process, actor, key};
     world.rivals[actor] = call.begin;
     try {
-      Turn{world, client, call, options, {}, transit}.hold(choose_request(world, key, key + '2'),
-                                                           [&] { world.rivals[actor] = Duration::max(); });
+      Turn{world, worker.client, call, options, {}, transit}.hold(choose_request(world, key, key + '2'),
+                                                                  [&] { world.rivals[actor] = Duration::max(); });
     } catch (const AcquireError& error) {
       report_violation("starvation", key, fmt::format("never went to {}: {}", actor, error.what()));
     }

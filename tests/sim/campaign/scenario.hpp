@@ -2,6 +2,7 @@
 #include <array>
 #include <cmath>
 #include <iterator>
+#include <optional>
 #include <string_view>
 
 #include "redlease/clock.hpp"
@@ -32,12 +33,15 @@ inline Millis millis_between(Duration min, Duration max) noexcept {
 struct Scenario {
   bool is(Topology other) const noexcept { return topology == other; }
   bool is_replicated() const noexcept { return is(Topology::sentinel) || is(Topology::cluster); }
+  std::size_t majority() const noexcept { return size / 2 + 1; }
 
   Topology topology;
+  /// Selects the experiment that replaces the random workload and faults, if any.
+  std::optional<std::uint64_t> experiment{one_in(8) ? std::optional(dice().roll()) : std::nullopt};
   std::size_t size{is(Topology::quorum) && one_in(4) ? 5U : 3U};
   unsigned replicas{one_in(2) ? 1U : 2U};
-  unsigned acks{is_replicated() && one_in(2) ? replicas : 0};
-  bool durable{!is(Topology::quorum) || one_in(2)};
+  unsigned acks{is_replicated() && !experiment && one_in(2) ? replicas : 0};
+  bool durable{!is(Topology::quorum) || experiment || one_in(2)};
   bool lossy{one_in(3)};                   ///< it may have faults that break exclusion
   bool all_kinds{one_in(3)};               ///< not only exclusive leases
   unsigned attempts{one_in(2) ? 1U : 2U};  ///< of a job in a period

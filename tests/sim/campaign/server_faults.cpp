@@ -1,14 +1,8 @@
-// Each fault waives only what docs/guarantees.md does not promise for it.
+// The faults of single servers.
 #include "fault.hpp"
 
 namespace redlease::sim {
 namespace {
-
-void send(Node& node, const std::vector<std::string>& command) {
-  if (!node.is_up()) return;
-  const std::string reply = node.redis().command(command);
-  if (reply.starts_with('-')) report_violation("simulation", command.front(), reply);
-}
 
 void pause_servers(Fault& fault) {
   const Node* const chosen = one_in(3) ? nullptr : pick(fault.world.nodes);
@@ -23,6 +17,16 @@ void pause_servers(Fault& fault) {
   for (Host* const host : hosts) host->resume();
 }
 
+void slow_down_server(Fault& fault) {
+  Node& node = fault.servers.primary(fault.any_shard());
+  if (!fault.claim(&node.capacity)) return;
+  node.capacity = {.per_command = between(1us, 2ms), .per_byte = between(1ns, 1us), .neighbour = between(100us, 200ms)};
+  fault.strike_network(fmt::format("{} takes {} for a command, beside a neighbour's of {}", node.host().ip,
+                                   in_millis(node.capacity.per_command), in_millis(node.capacity.neighbour)));
+  fault.last();
+  node.capacity = {};
+}
+
 void restart_server(Fault& fault) {
   Node& node = *pick(fault.world.nodes);
   if (!fault.claim(&node)) return;
@@ -31,7 +35,12 @@ void restart_server(Fault& fault) {
   const Duration loading = one_in(2) ? between(1ms, 2s) : 0s;
   fault.strike_network(fmt::format("{} {}, and restarts {} its data", node.host().ip,
                                    power_failure ? "loses power" : "crashes", empty ? "without" : "with"));
-  if (empty && durable) fault.waive(fault.checker.exclusion);
+  const std::size_t shard = fault.servers.shard_with(node);
+  if (empty && shard < fault.servers.shards()) {  // a sentinel has no data
+    durable ? fault.checker.on_data_loss(node) : fault.checker.on_quarantine(node);
+    // Until it is back, its replicas go on with the data that they will then lose.
+    if (fault.scenario.is_replicated()) fault.waive(fault.checker.exclusion.of_shard(shard));
+  }
   node.kill(power_failure ? Host::Peers::unaware : Host::Peers::notified);
   fault.last();
   node.restart(empty ? Node::Data::lost : Node::Data::kept, loading);
@@ -41,10 +50,13 @@ void restart_server(Fault& fault) {
 }
 
 void flush_data(Fault& fault) {
-  fault.strike("FLUSHALL");
-  fault.waive(fault.checker.exclusion);
+  const Node* const chosen = one_in(2) ? nullptr : &fault.servers.primary(fault.any_shard());
+  fault.strike("FLUSHALL at " + (chosen == nullptr ? "all primaries" : chosen->host().ip));
   for (std::size_t shard = 0; shard < fault.servers.shards(); ++shard) {
-    if (!one_in(8)) send(fault.servers.primary(shard), {"FLUSHALL"});
+    Node& node = fault.servers.primary(shard);
+    if (!node.is_up() || (chosen != nullptr && &node != chosen)) continue;
+    fault.checker.on_data_loss(node);
+    send(node, {"FLUSHALL"});
   }
 }
 
@@ -65,9 +77,12 @@ void refuse_commands(Fault& fault) {
   struct Setting {
     std::string name, bad, good;
   };
-  const Setting settings[]{{"maxmemory", "1", "0"}, {"maxclients", "1", "10000"}, {"min-replicas-to-write", "3", "0"}};
-  const Setting& setting = pick(settings);
   Node& node = fault.servers.primary(fault.any_shard());
+  const std::size_t max_clients = one_in(2) ? 1 : connections(node.host()).size() + dice().one_of(3);
+  const Setting settings[]{{"maxmemory", "1", "0"},
+                           {"maxclients", std::to_string(max_clients), "10000"},
+                           {"min-replicas-to-write", "3", "0"}};
+  const Setting& setting = pick(settings);
   fault.strike(fmt::format("{} has {} {}", node.host().ip, setting.name, setting.bad));
   send(node, {"CONFIG", "SET", setting.name, setting.bad});
   fault.last();
@@ -79,7 +94,7 @@ void deny_command(Fault& fault) {
                                "evalsha", "wait",      "set",         "ping"};
   const std::string& command = pick(commands);
   fault.strike("an ACL denies " + command);
-  fault.waive(fault.checker.cleanup);
+  fault.waive(fault.checker.cleanup.of_all());
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '-' + command});
   fault.last();
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '+' + command});
@@ -90,6 +105,25 @@ void send_garbage(Fault& fault) {
   const std::string_view garbage[]{"HTTP/1.1 400\r\n", "*99999999\r\n", "$-x\r\n"};
   fault.strike_network(host.ip + " sends something that is not RESP");
   for (const auto& socket : connections(host)) socket->send(pick(garbage));
+}
+
+// Each of these replies is well-formed, and would be a success for some request.
+void send_surplus_replies(Fault& fault) {
+  const Host& host = pick(fault.world.nodes)->host();
+  const std::string_view replies[]{"+OK\r\n", ":1\r\n", ":2\r\n", "$-1\r\n"};
+  fault.strike_replies(host.ip + " sends surplus replies");
+  for (const Duration end = now() + fault.duration; now() < end; sleep_for(between(100us, 100ms))) {
+    if (const auto sockets = connections(host); !sockets.empty()) pick(sockets)->send(pick(replies));
+  }
+}
+
+void duplicate_replies(Fault& fault) {
+  Node& node = *pick(fault.world.nodes);
+  if (!fault.claim(&node.duplicate_percent)) return;
+  node.duplicate_percent = one_in(2) ? 3 : 30;
+  fault.strike_replies(fmt::format("{} sends {} % of its replies twice", node.host().ip, node.duplicate_percent));
+  fault.last();
+  node.duplicate_percent = 0;
 }
 
 void change_password(Fault& fault) {
@@ -111,161 +145,37 @@ void change_password(Fault& fault) {
 }
 
 void step_clock(Fault& fault) {
-  Host& host = pick(fault.servers.nodes()).host();
+  const Node& node = pick(fault.servers.nodes());
+  Host& host = node.host();
   const bool forward = fault.scenario.lossy && one_in(2);
   const Duration step = between(1ms, 1s);
   fault.strike(fmt::format("the clock of {} steps {} by {}", host.ip, forward ? "forward" : "back", in_millis(step)));
   fault.checker.clock_lag();
   host.step_wall_clock(forward ? step : -step);
-  // Forward, leases and a quarantine end early. Back, they last longer, and a late request is not refused.
-  const Duration quarantine = fault.scenario.durable ? 0s : fault.scenario.max_ttl;
-  forward ? fault.checker.exclusion.extend(quarantine) : fault.checker.cleanup.extend(1min);
+  if (forward) {  // leases and a quarantine end early
+    fault.checker.on_data_loss(node);
+    if (!fault.scenario.durable) fault.checker.exclusion.of_all().extend(fault.scenario.max_ttl);
+  } else {  // leases last longer, and a late request is not refused
+    fault.checker.cleanup.of_shard(fault.servers.shard_with(node)).extend(1min);
+  }
   fault.recovery += fault.checker.clock_lag();
-}
-
-void lag_replica(Fault& fault) {
-  Node& replica = *pick(fault.servers.replicas(fault.any_shard()));
-  const Duration lag = between(1ms, 1s);
-  fault.strike(fmt::format("{} lags by {}", replica.host().ip, in_millis(lag)));
-  replica.replication_lag += lag;
-  fault.last();
-  replica.replication_lag -= lag;
-  sleep_for(lag);
-}
-
-// `synced`: the replica has all that the primary has executed.
-void promote(Fault& fault, Node& replica, bool synced) {
-  Checker& checker = fault.checker;
-  // Acks do not cover migrated keys, nor what a replica has lost since.
-  const bool acknowledged =
-      fault.scenario.acks > 0 && !fault.state.has_migrated && !checker.exclusion.applies_since({});
-  const bool migrating = fault.servers.is_migrating();
-  if (!(synced || acknowledged) || migrating || checker.clock_lag() > 0s) fault.waive(checker.exclusion);
-  if (!synced || migrating) fault.waive(checker.cleanup);
-  record_milestone(fmt::format("{} is promoted, {}", replica.host().ip, synced ? "in sync" : "not in sync"));
-  fault.servers.promote(replica);
-}
-
-void spread_news(Fault& fault, const std::set<const Node*>& except) {
-  for (Node* const node : fault.world.nodes) {
-    sleep_for(between(10us, 50ms));
-    if (!except.contains(node)) fault.servers.inform(*node);
-  }
-}
-
-// A standalone server, or a node of another cluster, takes the address of a dead node.
-void reuse_address(Fault& fault, const Node& dead) {
-  const bool cluster = fault.scenario.is(Topology::cluster) && one_in(2);
-  static auto& strangers = *new std::deque<Deployment>;  // their timers outlive the fault
-  Deployment& other = strangers.emplace_back(Deployment::Options{
-      cluster ? Topology::cluster : Topology::single, 1, 0, dead.config, fmt::format("10.1.{}.", strangers.size())});
-  Node& stranger = other.primary();
-  record_milestone(fmt::format("another {} takes {}", cluster ? "cluster" : "server", dead.host().ip));
-  World::observe(stranger);
-  std::swap(stranger.host().ip, dead.host().ip);
-  other.inform_all();
-  fault.last();
-  stranger.kill();
-  std::swap(stranger.host().ip, dead.host().ip);
-}
-
-void crash_primary(Fault& fault) {
-  const std::size_t shard = fault.any_shard();
-  if (!fault.claim_shard(shard)) return;
-  Node &primary = fault.servers.primary(shard), &replica = *pick(fault.servers.replicas(shard));
-  fault.strike(fmt::format("the primary {} crashes", primary.host().ip));
-  const bool synced = replica.is_synced();
-  primary.kill();
-  sleep_for(between(1ms, 2s));
-  promote(fault, replica, synced);
-  spread_news(fault, {});
-  // Most addresses of a URL must be right, so there is one stranger at a time.
-  one_in(2) && fault.claim(&fault.servers) ? reuse_address(fault, primary) : fault.last();
-  primary.restart(Node::Data::kept);
-  fault.servers.inform(primary);
-}
-
-void switch_primary(Fault& fault) {
-  const std::size_t shard = fault.any_shard();
-  if (!fault.claim_shard(shard)) return;
-  Node &primary = fault.servers.primary(shard), &replica = *pick(fault.servers.replicas(shard));
-  fault.strike(fmt::format("the primary {} hangs, and is replaced", primary.host().ip));
-  const bool synced = replica.is_synced();
-  primary.host().pause();
-  fault.last();
-  promote(fault, replica, synced);
-  if (one_in(2)) spread_news(fault, {&primary});
-  fault.servers.inform(primary);
-  primary.host().resume();
-  spread_news(fault, {});
-}
-
-// The former primary goes on granting leases to the clients that reach it.
-void split_brain(Fault& fault) {
-  const std::size_t shard = fault.any_shard();
-  if (!fault.claim_shard(shard)) return;
-  Node &primary = fault.servers.primary(shard), &replica = *pick(fault.servers.replicas(shard));
-  fault.strike(fmt::format("the primary {} is replaced without knowing it", primary.host().ip));
-  promote(fault, replica, false);
-  spread_news(fault, {&primary});
-  fault.last();
-  if (fault.scenario.is(Topology::cluster)) {
-    fault.servers.set_cluster_down(primary, true);
-    sleep_for(between(1ms, 1s));
-    fault.servers.set_cluster_down(primary, false);
-  }
-  fault.servers.inform(primary);
-}
-
-// A primary and a sentinel miss a failover. Then the clients reach both again.
-void stale_sentinel(Fault& fault) {
-  if (!fault.claim_shard(0)) return;
-  Node &primary = fault.servers.primary(), &replica = *pick(fault.servers.replicas());
-  const Node& sentinel = pick(fault.servers.sentinels());
-  fault.strike(
-      fmt::format("the primary {} and the sentinel {} miss a failover", primary.host().ip, sentinel.host().ip));
-  const Duration begin = now();
-  primary.host().pause();
-  promote(fault, replica, replica.is_synced());
-  spread_news(fault, {&primary, &sentinel});
-  sleep_for(200ms);
-  primary.host().resume();
-  for (const Duration end = now() + fault.duration; now() < end; sleep_for(1ms)) {
-    if (!fault.state.discovery.applies_since(begin - 1min)) continue;
-    if (fault.scenario.acks == 0) fault.checker.exclusion.extend(2ms);
-    fault.checker.cleanup.extend(2ms);
-  }
-  fault.servers.inform_all();
-}
-
-void move_slot(Fault& fault) {
-  Deployment& servers = fault.servers;
-  const std::string keys[]{fault.world.shared_key(), World::order_key(), "convoy"};
-  const std::string& key = pick(keys);
-  const std::size_t target = fault.any_shard();
-  if (target == servers.shard_of(key) || !fault.claim(&fault.state.has_migrated)) return;
-  fault.strike(fmt::format("the slot of {} moves to {}", key, servers.primary(target).host().ip));
-  fault.state.has_migrated = true;
-  if (fault.checker.clock_lag() > 0s) fault.waive(fault.checker.exclusion);
-  servers.begin_migration(key, target);
-  do sleep_for(dice().up_to(fault.duration / 4));
-  while (servers.migrate_key(dice().roll()));
-  while (!servers.finish_migration()) sleep_for(50ms);
-  spread_news(fault, {});
 }
 
 }  // namespace
 
+void send(Node& node, const std::vector<std::string>& command) {
+  if (!node.is_up()) return;
+  const std::string reply = node.redis().command(command);
+  if (reply.starts_with('-')) report_violation("simulation", command.front(), reply);
+}
+
 std::vector<FaultKind> server_faults(const Scenario& scenario) {
-  std::vector<FaultKind> kinds{pause_servers, restart_server,  restart_server, flush_scripts,
-                               kill_clients,  refuse_commands, deny_command,   send_garbage};
+  std::vector<FaultKind> kinds{pause_servers,   restart_server, restart_server, flush_scripts,   kill_clients,
+                               refuse_commands, deny_command,   send_garbage,   slow_down_server};
+  kinds.push_back(one_in(2) ? send_surplus_replies : duplicate_replies);
   if (scenario.passwords) kinds.insert(kinds.end(), 2, change_password);
   if (scenario.lossy) kinds.insert(kinds.end(), 2, flush_data);
   if (scenario.lossy || !scenario.is_replicated()) kinds.push_back(step_clock);
-  if (scenario.is_replicated()) kinds.insert(kinds.end(), {lag_replica, crash_primary, crash_primary, switch_primary});
-  if (scenario.is_replicated() && (scenario.lossy || scenario.acks > 0)) kinds.push_back(split_brain);
-  if (scenario.is(Topology::sentinel)) kinds.insert(kinds.end(), 2, stale_sentinel);
-  if (scenario.is(Topology::cluster)) kinds.insert(kinds.end(), 3, move_slot);
   return kinds;
 }
 

@@ -1,5 +1,6 @@
 #include "world.hpp"
 
+#include "connection_rate.hpp"
 #include "history.hpp"
 #include "sim/kernel/network.hpp"
 
@@ -13,14 +14,13 @@ Deployment::Options deployment_of(const Scenario& scenario) {
   return options;
 }
 
-// Returns its slowest hand-over.
-Duration run_convoy(World& world) {
-  Convoy& convoy = world.convoy;
-  convoy.moving = true;
-  for (const Duration limit = now() + 10s; !convoy.waiting.empty(); sleep_for(10ms)) {
-    if (now() > limit) report_violation("recovery", "convoy", "never reached " + convoy.waiting.begin()->first);
-  }
-  return std::exchange(convoy, {.round = convoy.round + 1}).slowest_hand_over;
+void note_contact(World& world, std::string_view client, std::string_view command, std::string_view reply) {
+  using Contact = Process::Contact;
+  const bool is_script = command.starts_with("EVAL"), is_slot_map = command == "CLUSTER" && reply.starts_with('*');
+  const auto is_new = [](const Process& process) { return process.contact != Contact::ran_script; };
+  if ((!is_script && !is_slot_map) || std::ranges::none_of(world.processes, is_new)) return;
+  if (Process* const process = world.process_at(client))
+    process->contact = std::max(process->contact, is_script ? Contact::ran_script : Contact::was_sent_slot_map);
 }
 
 void run_phases(World& world) {
@@ -69,7 +69,9 @@ World::World(Topology topology) : scenario{topology}, servers(deployment_of(scen
   for (Node& node : servers.nodes()) nodes.push_back(&node);
   for (Node& node : servers.sentinels()) nodes.push_back(&node);
   for (Node* const node : nodes) {
-    observe(*node);
+    observe(*node, [this](std::string_view client, auto words, std::string_view reply) {
+      if (scenario.is(Topology::cluster)) note_contact(*this, client, words[0], reply);
+    });
     if (s.drift && (s.lossy || !s.is_replicated())) node->host().set_clock_rate(random_rate());
   }
   for (std::size_t i = 1; i <= s.clients; ++i) {
@@ -79,10 +81,25 @@ World::World(Topology topology) : scenario{topology}, servers(deployment_of(scen
     if (s.drift) host.set_clock_rate(random_rate());
     processes.push_back({{host}, fmt::format("client{}", i)});
   }
+  observe_connects(ConnectionRateCheck(s));
 }
 
-void World::observe(Node& node) {
-  node.observer = [&node](auto... command) { record_command(node.host().ip, command...); };
+void World::observe(Node& node, Redis::Observer on_command) {
+  node.on_changes = [this, &node](const Changes& changes) { checker.on_changes(node, changes); };
+  node.observer = [&node, also = std::move(on_command)](auto... command) {
+    record_command(node.host().ip, command...);
+    also(command...);
+  };
+}
+
+Process* World::process_at(std::string_view address) {
+  for (Process& process : processes) {
+    if (!address.starts_with(process.host.ip)) continue;
+    for (const auto& socket : connections(process.host)) {
+      if (socket->address() == address) return &process;
+    }
+  }
+  return nullptr;
 }
 
 // Each process has its own host names, since all share the library's cache.
@@ -116,7 +133,7 @@ void simulate(Topology topology, std::uint64_t seed) {
          .time_limit = 5min,
          .on_stuck = [](const std::string& report) { report_violation("progress", "", report); }});
   static World& world = *new World(topology);  // detached threads of the library outlive the run
-  run_phases(world);
+  world.scenario.experiment ? run_experiment(world) : run_phases(world);
 }
 
 }  // namespace redlease::sim

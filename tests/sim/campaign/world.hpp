@@ -9,7 +9,7 @@ namespace redlease::sim {
 struct Convoy {
   int round{0};
   bool moving{false};
-  std::map<std::string, Duration> waiting{};  ///< who, and since when
+  std::set<std::string> waiting{};
   Duration released_at{0}, slowest_hand_over{0};
 };
 
@@ -23,6 +23,9 @@ struct Process : Machine {
   std::string name;
   std::jthread thread{};
   bool exiting{false};
+  Duration started{0};
+  /// What its Client has had to do with the real cluster: see reuse_address().
+  enum class Contact : std::uint8_t { none, was_sent_slot_map, ran_script } contact{Contact::none};
 };
 
 /// All that the workload and the faults share. Threads switch only in system calls, so it needs no lock.
@@ -30,8 +33,10 @@ struct World {
   explicit World(Topology);
 
   std::string url(const Process&);
-  /// Adds the node's commands to the history.
-  static void observe(Node&);
+  /// Adds the node's commands to the history and its data to the checker.
+  void observe(Node&, Redis::Observer on_command);
+  /// The running process that has a connection from this ip:port, or null.
+  Process* process_at(std::string_view address);
   /// Few keys, so that they are contended.
   std::string shared_key() const;
   /// In use only for a moment, so that no later call cleans up what an earlier one has left.
@@ -58,6 +63,10 @@ struct World {
 
 /// Starts a Client with a random workload, which follows World::phase and ends after Process::exiting.
 void start_process(World&, Process&);
+/// Lets the convoy move until all have had their turn. Returns its slowest hand-over.
+Duration run_convoy(World&);
+/// Runs Scenario::experiment.
+void run_experiment(World&);
 /// Runs a random subset of the kinds of faults, several at once. Returns when all are healed.
 void inject_faults(World&);
 /// Turns this process into a simulation. A violation ends it.

@@ -1,0 +1,35 @@
+#include "call.hpp"
+
+#include <algorithm>
+
+#include "history.hpp"
+
+namespace redlease::sim {
+
+void Call::expect_by(Duration due, std::string_view what) const {
+  const Duration pauses = machine.paused - paused_before;
+  // A grant that expires during a pause is given back, which may take 25 ms.
+  const Duration tolerance = pauses > 0s ? pauses + pauses / 100 + 30ms : 5ms;
+  const Duration late = machine.host.monotonic_time() - due;
+  if (late > tolerance)
+    report_violation("deadline", key, fmt::format("of {}: {} is {} late", actor, what, in_millis(late)));
+}
+
+void Call::record(std::string_view text) const { record_event(actor, fmt::format("{} {}", key, text)); }
+
+StopSignalCheck::StopSignalCheck(const Call& call, const LeaseOptions& options, const std::stop_token& stop,
+                                 std::function<Deadline()> deadline)
+    : call_(call), stop_before_(options.stop_before), deadline_(std::move(deadline)), stop_(stop) {}
+
+void StopSignalCheck::finish(bool held) const {
+  if (stop_.stop_requested()) return;
+  expect_not_overdue();
+  for (const Call lost{call_.machine, call_.actor, call_.key}; !held && !stop_.stop_requested(); sleep_for(1ms))
+    lost.expect_within(0ms, "the stop signal");
+}
+
+void StopSignalCheck::expect_not_overdue() const {
+  call_.expect_by(std::max(deadline_().time_since_epoch() - stop_before_, since_), "the stop signal");
+}
+
+}  // namespace redlease::sim

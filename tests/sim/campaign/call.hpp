@@ -1,0 +1,47 @@
+#pragma once
+#include <functional>
+#include <stop_token>
+#include <string>
+
+#include "redlease/options.hpp"
+#include "scenario.hpp"
+
+namespace redlease::sim {
+
+/// The host of a client process.
+struct Machine {
+  Host& host;
+  Duration paused{0};  ///< in all
+};
+
+/// A call of the library, and the lease that it may get.
+struct Call {
+  /// Reports a violation if the machine's clock is past `due` by more than its pauses explain.
+  void expect_by(Duration due, std::string_view what) const;
+  void expect_within(Duration limit, std::string_view what) const { expect_by(local_begin + limit, what); }
+  void record(std::string_view text) const;
+
+  const Machine& machine;
+  std::string actor, key;
+  Duration begin{now()}, local_begin{machine.host.monotonic_time()}, paused_before{machine.paused};
+};
+
+/// Checks that a guard's stop token stops LeaseOptions::stop_before ahead of the deadline, while this object exists.
+class StopSignalCheck {
+ public:
+  StopSignalCheck(const Call&, const LeaseOptions&, const std::stop_token&, std::function<Deadline()> deadline);
+  /// Call it when the work is over. If the guard is no longer held, it waits for the signal.
+  void finish(bool held) const;
+
+ private:
+  void expect_not_overdue() const;
+
+  const Call& call_;
+  const Millis stop_before_;
+  const std::function<Deadline()> deadline_;
+  const Duration since_{call_.machine.host.monotonic_time()};
+  const std::stop_token stop_;
+  const std::stop_callback<std::function<void()>> on_stop_{stop_, [this] { expect_not_overdue(); }};
+};
+
+}  // namespace redlease::sim

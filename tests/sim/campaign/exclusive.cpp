@@ -1,0 +1,178 @@
+// The life of one exclusive lease, from the request to the release.
+#include "async/event_loop.hpp"
+#include "history.hpp"
+#include "redlease/redlease.hpp"
+#include "worker.hpp"
+
+namespace redlease::sim {
+namespace {
+
+// A waiter may have to leave the queue after its wait.
+Duration acquire_limit(const LeaseOptions& options) {
+  return std::max(options.wait, op_timeout_of(options)) + op_timeout_of(options);
+}
+
+// One call and what follows from its result.
+struct Attempt {
+  void contend() const {
+    if (worker.is_async) return contend_on_loop();
+    if (options.wait == 0ms) {
+      AcquireResult result = worker.client.try_acquire(call.key, options);
+      call.expect_within(op_timeout_of(options), "try_acquire");
+      if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr) expect_fault("try_acquire");
+      return on_result(std::move(result));
+    }
+    const RandomStop stop(worker);
+    AcquireResult result = worker.client.acquire(call.key, options, stop.token());
+    call.expect_within(acquire_limit(options), "acquire");
+    stop.on_return(call);
+    on_result(std::move(result));
+  }
+
+  void contend_on_loop() const {
+    testing_support::EventLoop loop;
+    std::optional<AsyncClient> leases(std::in_place, worker.client, loop.post());
+    const RandomStop stop(worker);
+    AsyncResult result;
+    int completions = 0;
+    leases->acquire(call.key,
+                    {options.ttl, options.wait, options.op_timeout, options.renew, options.max_hold, options.min_hold,
+                     options.stop_before, options.fence_floor, options.label},
+                    stop.token(), [&](AsyncResult given) {
+                      result = std::move(given);
+                      ++completions;
+                    });
+    if (one_in(16)) {
+      sleep_for(between(1us, 500ms));
+      return call.record("is dropped with its event loop");
+    }
+    loop.run_one();
+    call.expect_within(acquire_limit(options), "an asynchronous acquire");
+    stop.on_return(call);
+    if (result.outcome() != AcquireOutcome::acquired)
+      call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
+    if (std::optional<AsyncGuard> guard = std::move(result).guard()) {
+      work(*guard);
+      const Call releasing = worker.begin(call.key);
+      const bool awaited = one_in(2);
+      call.record("is released asynchronously");
+      if (awaited) leases->release(*std::move(guard), [](ReleaseOutcome) {});
+      awaited ? loop.run_one() : guard.reset();
+      releasing.expect_within(awaited ? op_timeout_of(options) : 0ms, "an asynchronous release");
+    }
+    leases.reset();
+    if (completions != 1 || loop.has_work())
+      report_violation("completion", call.key, "has completed twice for " + worker.name);
+  }
+
+  void on_result(AcquireResult result) const {
+    std::move(result).match(
+        [&](Lease lease) { one_in(3) ? hold_by_hand(std::move(lease)) : hold_in_guard(std::move(lease)); },
+        [&](const Busy& busy) { call.record("busy: " + busy.holder); },
+        [&](Claim claim) { on_unknown(std::move(claim)); },
+        [&](const Unavailable& unavailable) { call.record("unavailable: " + unavailable.error.detail); });
+  }
+
+  void on_unknown(Claim claim) const {
+    call.record("unknown: " + claim.error().detail);
+    const Duration limit = between(100us, 1s);
+    if (one_in(3)) {
+      on_result(worker.within(limit, call.key, "retry", [&] { return std::move(claim).retry(limit); }));
+    } else if (one_in(2)) {
+      const auto outcome = worker.within(limit, call.key, "withdraw", [&] { return std::move(claim).withdraw(limit); });
+      call.record(fmt::format("withdrawal: {}", to_string(outcome)));
+    }
+  }
+
+  void hold_by_hand(Lease lease) const {
+    {
+      const Checker::Holder holder(worker.world.checker, call, options, *lease.fencing_token(),
+                                   [&] { return lease.deadline(); });
+      for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms))) {
+        const Deadline before = lease.deadline();
+        const auto outcome = worker.within(op_timeout_of(options), call.key, "renew", [&] { return lease.renew(); });
+        call.record(fmt::format("renewal: {}", to_string(outcome)));
+        if (outcome == RenewOutcome::lost) {
+          worker.world.checker.on_lost(call, *lease.loss(), {.renew = false});
+        } else if (outcome != RenewOutcome::renewed && lease.deadline() != before) {
+          report_violation("loss", call.key, "has a new deadline after a failed renewal");
+        }
+      }
+    }
+    if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
+      const Deadline deadline = lease.deadline();
+      Lease adopted = worker.client.adopt(call.key, lease.token(), options);
+      lease.abandon();
+      lease = std::move(adopted);
+      const RenewOutcome renewed = lease.renew();
+      call.record(fmt::format("adoption: {}", to_string(renewed)));
+      if (renewed != RenewOutcome::renewed && LeaseClock::now() < deadline) expect_fault("adoption");
+    }
+    release(std::move(lease));
+  }
+
+  void hold_in_guard(Lease lease) const {
+    int losses = 0;
+    LeaseOptions with_callback = options;
+    with_callback.on_lost = [&](LossCause) { ++losses; };
+    try {
+      LeaseGuard guard(worker.client, std::move(lease), with_callback);
+      if (!work(guard) && losses != 1)
+        report_violation("loss", call.key, fmt::format("of {}: on_lost was called {} times", worker.name, losses));
+      release(std::move(guard));
+    } catch (const LeaseLost& lost) {
+      call.record(lost.what());
+    }
+  }
+
+  // False: the lease was lost, and there was time to signal that.
+  bool work(const auto& guard) const {
+    const auto deadline = [&] { return guard.deadline(); };
+    const Checker::Holder holder(worker.world.checker, call, options, guard.fencing_token(), deadline);
+    const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
+    sleep_for(worker.hold_time(options));
+    if (one_in(16)) {
+      (void)worker.within(1s, call.key, "fenced_set", [&] {
+        return fenced_set(worker.client, "data:" + call.key, worker.name, guard.fencing_token());
+      });
+    }
+    const bool held = guard.held();
+    signal.finish(held);
+    // Gives on_lost time, in steps, since one sleep could end together with a pause.
+    for (int step = 0; !held && step < 5; ++step) sleep_for(2ms);
+    if (!held) worker.world.checker.on_lost(call, *guard.loss(), options);
+    return held;
+  }
+
+  void release(auto lease) const {
+    const auto outcome = worker.within(op_timeout_of(options), call.key, "release", [&] {
+      auto last = std::move(lease);
+      if (one_in(2)) return std::string_view("by its destructor");
+      const ReleaseOutcome released = last.release();
+      if (released != ReleaseOutcome::released && LeaseClock::now() < last.deadline()) expect_fault("release");
+      return to_string(released);
+    });
+    call.record(fmt::format("release: {}", outcome));
+  }
+
+  // A request has failed.
+  void expect_fault(std::string_view what) const {
+    const Checker& checker = worker.world.checker;
+    if (op_timeout_of(options) < worker.world.scenario.min_timeout || checker.availability.applies_since(call.begin) ||
+        checker.exclusion.applies_since(call.key, call.begin))
+      return;
+    report_violation("outcome", call.key, fmt::format("of {}: {} failed, and no fault explains it", worker.name, what));
+  }
+
+  const Worker& worker;
+  const Call& call;
+  const LeaseOptions& options;
+};
+
+}  // namespace
+
+void contend_exclusively(const Worker& worker, const Call& call, const LeaseOptions& options) {
+  Attempt{worker, call, options}.contend();
+}
+
+}  // namespace redlease::sim

@@ -1,0 +1,171 @@
+// Experiments with a crowd at a slow server. They look for metastable failures, which outlast their cause.
+#include "crowd.hpp"
+#include "redlease/lease_guard.hpp"
+
+namespace redlease::sim {
+namespace {
+
+// Guards of a process that must outlast the experiment.
+class KeptGuards {
+ public:
+  KeptGuards(const Worker& worker, const std::vector<std::string>& keys, Millis ttl) {
+    for (const std::string& key : keys) {
+      const Call& call = calls_.emplace_back(worker.begin(key));
+      const LeaseGuard& guard = guards_.emplace_back(worker.client, key, LeaseOptions{.ttl = ttl});
+      holders_.emplace_back(worker.world.checker, call, LeaseOptions{.ttl = ttl}, guard.fencing_token(),
+                            [&guard] { return guard.deadline(); });
+    }
+  }
+  ~KeptGuards() {
+    for (const LeaseGuard& guard : guards_) {
+      if (!guard.held()) report_violation("loss", guard.key().str(), "was lost, although its server would renew it");
+    }
+  }
+
+ private:
+  std::deque<Call> calls_;
+  std::deque<LeaseGuard> guards_;
+  std::deque<Checker::Holder> holders_;
+};
+
+std::vector<std::string> new_names(const Experiment& experiment, std::size_t count) {
+  std::vector<std::string> keys(count);
+  for (std::string& key : keys) key = experiment.new_name(experiment.shard);
+  return keys;
+}
+
+// What one of the experiment's servers has received since this object was made.
+class Meter {
+ public:
+  explicit Meter(const Experiment& experiment) : node_(*experiment.servers().front()) {}
+
+  double commands() const { return static_cast<double>(node_.usage.commands - start_.commands); }
+  double bytes() const { return static_cast<double>(node_.usage.bytes - start_.bytes); }
+
+  // Each connection may add its handshake, and send the text of each of its few scripts.
+  void expect_at_most(double commands_allowed) const {
+    const std::uint64_t connections = 3 + node_.usage.connections - start_.connections;
+    const std::uint64_t texts = node_.usage.script_texts - start_.script_texts;
+    if (texts > 4 * connections)
+      report_violation("traffic", node_.address(),
+                       fmt::format("got {} script texts over {} connections", texts, connections));
+    if (commands() > commands_allowed + 10 * static_cast<double>(connections))
+      report_violation("traffic", node_.address(),
+                       fmt::format("got {} commands, where {:.0f} are enough", commands(), commands_allowed));
+  }
+
+ private:
+  const Node& node_;
+  const Usage start_{node_.usage};
+};
+
+// A crowd of single tries and a few guards, at servers that take `turn` for a full read from one connection.
+class Load {
+ public:
+  Load(const Experiment& experiment, Duration turn)
+      : crowd(experiment), guards_(experiment, new_names(experiment, 4), millis_between(6s, 12s)) {
+    crowd.arrive(10, 300ms);  // connects, and loads the scripts
+    sleep_for(100ms);
+    const Meter meter(experiment);
+    const auto grants = static_cast<double>(crowd.arrive(200, 100ms).calls);
+    sleep_for(100ms);
+    commands_per_grant_ = meter.commands() / grants;
+    const double grants_per_turn = ServerLoop::max_read / (meter.bytes() / grants);
+    capacity = grants_per_turn * (std::chrono::duration<double>(1) / turn);
+
+    const Duration neighbour = one_in(2) ? turn : dice().up_to(turn), on_bytes = dice().up_to(turn - neighbour);
+    const Duration per_command =
+        std::chrono::duration_cast<Duration>((turn - neighbour - on_bytes) / (grants_per_turn * commands_per_grant_));
+    for (Node* const node : experiment.servers())
+      node->capacity = {per_command, on_bytes / ServerLoop::max_read, neighbour};
+    record_milestone(fmt::format("the servers can grant {:.0f} leases a second; a turn takes {}, {} for the neighbour",
+                                 capacity, in_millis(turn), in_millis(neighbour)));
+    meter_.emplace(experiment);
+  }
+
+  // From 3 s after the trouble, nine in ten callers must be granted their lease. Without trouble, all are.
+  void expect_recovery(double rate) {
+    crowd.arrive(rate, 3s);
+    const Crowd::Tally& after = crowd.arrive(rate, 1s);
+    crowd.await_all(2s);
+    if (10 * after.granted < 9 * after.calls)
+      report_violation("recovery", "the crowd",
+                       fmt::format("got {} of {} leases, 3 s after the trouble", after.granted, after.calls));
+    // A call's clean-up and retries may cost as much as the call.
+    meter_->expect_at_most(2 * commands_per_grant_ * static_cast<double>(crowd.total().calls));
+  }
+
+  Crowd crowd;
+  double capacity;  // grants a second
+
+ private:
+  const KeptGuards guards_;
+  double commands_per_grant_;
+  std::optional<Meter> meter_;
+};
+
+double fraction_between(unsigned min_percent, unsigned max_percent) {
+  return static_cast<double>(min_percent + dice().one_of(max_percent - min_percent + 1)) / 100;
+}
+
+}  // namespace
+
+// The servers are away for up to 2 s, under a load that they can easily take.
+void outage_under_load(const Experiment& experiment) {
+  Load load(experiment, between(20ms, 100ms));
+  const double rate = load.capacity * fraction_between(15, 40);
+  record_milestone(fmt::format("{:.0f} callers arrive a second", rate));
+  load.crowd.arrive(rate, 500ms);
+  const Duration duration = one_in(2) ? 2s : between(200ms, 2s);
+  const std::jthread outage([&] { experiment.cause_outage(duration); });
+  load.crowd.arrive(rate, duration);
+  load.expect_recovery(rate);
+}
+
+// Up to five times as many callers arrive as the servers can take. Most of what they can take must still be granted.
+void overload(const Experiment& experiment) {
+  Load load(experiment, between(70ms, 120ms));
+  const double rate = load.capacity * (one_in(2) ? 5 : fraction_between(120, 500));
+  record_milestone(fmt::format("{:.0f} callers arrive a second", rate));
+  load.crowd.arrive(rate, 2s);
+  const std::size_t before = load.crowd.total().granted;
+  load.crowd.arrive(rate, 3s);
+  if (const double granted = static_cast<double>(load.crowd.total().granted - before) / 3;
+      granted < 0.7 * load.capacity)
+    report_violation("overload", "the crowd", fmt::format("got {:.0f} leases a second", granted));
+  record_milestone("the overload is over");
+  load.expect_recovery(load.capacity * fraction_between(15, 40));
+}
+
+// Hundreds of waiters sit out an outage behind another process's guards. Then each must get its turn.
+void outage_with_waiters(const Experiment& experiment) {
+  const std::vector<std::string> keys = new_names(experiment, 5 + dice().one_of(25));
+  bool holding = false, released = false;
+  const std::jthread holder = experiment.start_rival([&](const Worker& rival) {
+    const KeptGuards guards(rival, keys, 30s);
+    for (holding = true; !released;) sleep_for(100ms);
+  });
+  while (!holding) sleep_for(10ms);
+
+  Crowd::Tally waiters;
+  Crowd crowd(experiment);
+  for (std::size_t i = 0; i < 10 * keys.size(); ++i, sleep_for(dice().up_to(10ms)))
+    crowd.add(keys[i % keys.size()], {.wait = forever}, waiters);
+  sleep_for(1s);
+  const Duration neighbour = between(1ms, 30ms);
+  for (Node* const node : experiment.servers()) node->capacity = {.per_command = 50us, .neighbour = neighbour};
+  record_milestone(fmt::format("{} callers wait, beside commands of {}", waiters.calls, in_millis(neighbour)));
+
+  const Meter meter(experiment);
+  experiment.cause_outage(between(1s, 6s));
+  sleep_for(3s);
+  // A waiter has two heartbeats in this time, and may have to ask, subscribe and ask again. A quorum's first waiter for
+  // each name polls instead, which is fewer requests for ten.
+  meter.expect_at_most(10 * static_cast<double>(waiters.calls));
+  released = true;
+  crowd.await_all(15s);  // a waiter that was skipped asks within two heartbeats
+  if (waiters.granted < waiters.calls)
+    report_violation("starvation", "billing", fmt::format("went to {} of {} waiters", waiters.granted, waiters.calls));
+}
+
+}  // namespace redlease::sim

@@ -1,0 +1,50 @@
+// A client process: its Client, and the threads that share it.
+#include "history.hpp"
+#include "redlease/observer.hpp"
+#include "worker.hpp"
+
+namespace redlease::sim {
+namespace {
+
+ClientOptions random_client_options(World& world) {
+  const Scenario& scenario = world.scenario;
+  ClientOptions options{.max_connections = one_in(4) ? 1 + dice().one_of(2) : 16,
+                        .quarantine = scenario.max_ttl,
+                        .acks = scenario.acks,
+                        .observer = one_in(3) ? std::make_shared<Observer>() : nullptr,
+                        .fence_retention = scenario.fence_retention};
+  if (!scenario.passwords) return options;
+  const auto valid_for = one_in(2) ? std::optional(millis_between(1s, 4s)) : std::nullopt;
+  options.credentials = [&provider = world.provider, valid_for](const Endpoint&) {
+    sleep_for(provider.delay);
+    if (provider.fails) throw std::runtime_error("the vault is sealed");
+    return Credentials{.password = provider.password, .valid_for = valid_for};
+  };
+  return options;
+}
+
+void run_process(World& world, Process& process) {
+  const std::string url = world.url(process);
+  Client client(url, random_client_options(world));
+  std::stop_source exit;
+  std::vector<std::jthread> threads;
+  for (std::size_t number = 0, count = 3 + dice().one_of(4); number < count; ++number) {
+    threads.emplace_back([&, number] {
+      const Worker worker{world, process, client, fmt::format("{}.{}", process.name, number)};
+      number < 2 ? join_convoys(worker, exit.get_token()) : run_random_calls(worker);
+    });
+  }
+  while (!process.exiting) sleep_for(100ms);
+  exit.request_stop();
+}
+
+}  // namespace
+
+void start_process(World& world, Process& process) {
+  process.exiting = false;
+  process.started = now();
+  process.contact = Process::Contact::none;
+  process.thread = process.host.spawn([&] { run_process(world, process); });
+}
+
+}  // namespace redlease::sim

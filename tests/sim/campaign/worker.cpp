@@ -1,0 +1,99 @@
+// Which calls a worker makes, and with which options.
+#include "worker.hpp"
+
+#include "history.hpp"
+#include "redlease/lease_guard.hpp"
+
+namespace redlease::sim {
+namespace {
+
+bool await(const Worker& worker, World::Phase phase) {
+  while (worker.world.phase < phase && !worker.process.exiting) sleep_for(100ms);
+  return !worker.process.exiting;
+}
+
+LeaseOptions random_options(const Worker& worker, bool is_order) {
+  const Duration min_timeout = worker.world.scenario.min_timeout;
+  LeaseOptions options{.ttl = is_order ? worker.world.scenario.max_ttl : millis_between(6 * min_timeout, 3s),
+                       .label = worker.name};
+  if (!one_in(3)) options.wait = millis_between(1ms, 3s);
+  if (one_in(2)) options.op_timeout = millis_between(min_timeout, op_timeout_of(options));
+  if (worker.is_impatient && !is_order) options.op_timeout = millis_between(1ms, min_timeout);
+  if (one_in(8)) options.stop_before = dice().up_to(options.ttl / 2);
+  if (one_in(16)) options.max_hold = options.stop_before + millis_between(1ms, 3s);
+  if (one_in(16) && !is_order) options.min_hold = millis_between(1ms, 500ms);
+  if (one_in(16)) options.fence_floor = FencingToken{dice().one_of(1'000)};
+  options.renew = !one_in(16);
+  return options;
+}
+
+void contend(const Worker& worker) {
+  const bool is_order = one_in(3);
+  const Call call = worker.begin(is_order ? World::order_key() : worker.world.shared_key());
+  const LeaseOptions options = random_options(worker, is_order);
+  const Millis timeout = op_timeout_of(options);
+  call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {}", options.ttl.count(),
+                          options.wait.count(), timeout.count(), options.min_hold.value_or(0ms).count()));
+  if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
+  contend_exclusively(worker, call, options);
+}
+
+void administer(const Worker& worker) {
+  const std::string key = worker.world.shared_key();
+  if (worker.world.scenario.lossy && one_in(100)) {
+    worker.world.checker.exclusion.of_name(key).extend(1min);  // it may be executed late
+    record_milestone(fmt::format("{} breaks {}", worker.name, key));
+    worker.within(1s, key, "break_lease", [&] { return worker.client.break_lease(key).has_value(); });
+  }
+  worker.within(1s, key, "inspect or ping",
+                [&] { return one_in(2) ? worker.client.inspect(key).has_value() : worker.client.ping().has_value(); });
+}
+
+// The Client may have to find out first that an idle connection is dead.
+void probe(const Worker& worker) {
+  const Call call = worker.begin("probe:" + worker.name);
+  try {
+    const LeaseGuard guard(worker.client, call.key, {.ttl = 3s, .wait = 2s});
+  } catch (const AcquireError& error) {
+    report_violation("recovery", call.key, error.what());
+  }
+}
+
+}  // namespace
+
+Call Worker::begin(std::string key) const {
+  Call call{process, name, std::move(key)};
+  world.checker.on_request(call);
+  return call;
+}
+
+Duration Worker::hold_time(const LeaseOptions& options) const {
+  return one_in(long_hold_one_in) ? dice().up_to(std::min<Duration>(2 * options.ttl, 3s)) : between(10us, 5ms);
+}
+
+RandomStop::RandomStop(const Worker& worker) {
+  if (!one_in(worker.stop_one_in)) return;
+  std::thread([state = state_] {
+    sleep_for(between(1us, 1s));
+    state->at = Host::current().monotonic_time();
+    state->source.request_stop();
+  }).detach();
+}
+
+void RandomStop::on_return(const Call& call) const {
+  if (state_->source.stop_requested()) call.expect_by(state_->at + 60ms, "the return after a stop request");
+}
+
+void run_random_calls(const Worker& worker) {
+  const World& world = worker.world;
+  const Duration max_idle = between(5ms, 3s);
+  if (world.phase == World::Phase::baseline) take_fair_turns(worker);
+  await(worker, World::Phase::faults);
+  for (; world.phase == World::Phase::faults && !worker.process.exiting; sleep_for(dice().up_to(max_idle)))
+    one_in(12) ? administer(worker) : contend(worker);
+  if (!await(worker, World::Phase::recovery)) return;
+  probe(worker);
+  take_fair_turns(worker);
+}
+
+}  // namespace redlease::sim

@@ -1,0 +1,59 @@
+#pragma once
+#include <stop_token>
+
+#include "redlease/client.hpp"
+#include "world.hpp"
+
+// The workload of the client processes. It uses only the public API.
+namespace redlease::sim {
+
+/// One thread of a process.
+struct Worker {
+  /// Tells the checker that the name is in use.
+  Call begin(std::string key) const;
+  /// Calls `function`, which must return within the limit.
+  template <class Function>
+  auto within(Duration limit, const std::string& key, std::string_view what, Function function) const {
+    const Call call{process, name, key};
+    auto result = function();
+    call.expect_within(limit, what);
+    return result;
+  }
+  Duration hold_time(const LeaseOptions&) const;
+
+  World& world;
+  Process& process;
+  Client& client;
+  const std::string name;
+  // Habits last for the thread's life, so that some runs have many calls of a rare sort.
+  const bool is_async{one_in(4)}, is_impatient{one_in(4)};
+  const std::uint64_t long_hold_one_in{one_in(3) ? 4U : 200U}, stop_one_in{one_in(3) ? 1U : 10U};
+};
+
+/// Requests a stop at a random instant of a call, or never.
+class RandomStop {
+ public:
+  explicit RandomStop(const Worker&);
+  std::stop_token token() const { return state_->source.get_token(); }
+  void on_return(const Call&) const;
+
+ private:
+  struct State {
+    std::stop_source source;
+    Duration at{};
+  };
+  const std::shared_ptr<State> state_{std::make_shared<State>()};
+};
+
+/// Follows World::phase until the run or the process ends.
+void run_random_calls(const Worker&);
+/// One call for an exclusive lease, and the work under it: by hand, in a guard or on an event loop.
+void contend_exclusively(const Worker&, const Call&, const LeaseOptions&);
+/// One call for a semaphore, a reader, several names, a leader or a periodic job.
+void contend_with_any_kind(const Worker&, const Call&, LeaseOptions);
+/// Waits for guards of random kinds, as all workers do at once while there is no fault. Each must be served.
+void take_fair_turns(const Worker&);
+/// Takes part in the convoy before the faults, and in the one after them.
+void join_convoys(const Worker&, const std::stop_token& exit);
+
+}  // namespace redlease::sim
