@@ -563,6 +563,11 @@ mutant 'kinds: a period has only its attempts' lease/once_rules.cpp 's/attempt <
   simulate single
 mutant 'kinds: a success ends the period' lease/once_rules.cpp '/return OnceOutcome::succeeded_earlier/d' simulate single
 
+# --- Deadlines, which the simulation compares with the servers' expiries ---
+mutant 'a renewal does not count from its reply' plan/renewal_plan.cpp 's/deadline_after(counted_from, term_)/deadline_after(now, term_)/' \
+  simulate single
+mutant 'a published grant does not count from its arrival' plan/wait_plan.cpp 's/return from;/return now;/' simulate single
+
 # --- Former bugs, which random seeds of the simulation must find ---
 mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \
   simulate cluster
