@@ -16,8 +16,9 @@ struct RequestTime {
   Deadline begun, deadline;
 };
 
-// Predicts how long a reply will take, from the latest one. The time has two parts: the round trip, which a request has
-// to wait for in any case, and the queueing delay, which grows with the number of requests in flight.
+// Predicts how long a reply will take, from the latest one. By Little's law, the server needs at most that latency
+// divided by the requests that were in flight for each request. What exceeds the round trip is queueing delay. On a
+// long path the estimate is too high at first, and falls as more requests are in flight, like TCP's slow start.
 class LatencyModel {
  public:
   // So many requests are always allowed in flight, since the model needs their replies.
@@ -26,7 +27,7 @@ class LatencyModel {
   // `depth`: the requests that were in flight once this one was sent.
   void on_reply(LeaseClock::duration latency, std::size_t depth) noexcept {
     if (depth <= min_window || latency < round_trip_.known()) round_trip_.record(latency);
-    delay_per_request_ = (latency - round_trip_.known()) / static_cast<LeaseClock::rep>(depth);
+    time_per_request_ = latency / static_cast<LeaseClock::rep>(std::max(depth, min_window));
   }
 
   // In the following, `silence` is how long the requests in flight have had no reply.
@@ -45,11 +46,12 @@ class LatencyModel {
 
  private:
   LeaseClock::duration queueing_delay(std::size_t in_flight, LeaseClock::duration silence) const noexcept {
-    return std::max(delay_per_request_ * static_cast<LeaseClock::rep>(in_flight), silence - round_trip_.known());
+    const LeaseClock::duration backlog = time_per_request_ * static_cast<LeaseClock::rep>(in_flight);
+    return std::max({backlog, silence, round_trip_.known()}) - round_trip_.known();
   }
 
   RoundTrip round_trip_;
-  LeaseClock::duration delay_per_request_{};
+  LeaseClock::duration time_per_request_{};
 };
 
 // Returns the waiting request that goes next, or null. That is the oldest while it can still be answered in time, and

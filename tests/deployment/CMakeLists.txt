@@ -3,7 +3,8 @@ redlease_test(deployment_test
   cluster_address_test.cpp cluster_resharding_test.cpp fence_retention_test.cpp multiplexing_test.cpp
   sentinel_address_test.cpp tls_files_test.cpp url_test.cpp ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
 target_link_libraries(deployment_test PRIVATE redlease_wall_clocks)
-redlease_test(topology_test VIRTUAL_TIME failover_test.cpp rotation_test.cpp slow_network_test.cpp)
+redlease_test(topology_test VIRTUAL_TIME
+  failover_test.cpp overload_test.cpp rotation_test.cpp sick_connection_test.cpp slow_network_test.cpp)
 redlease_test(recovery_test
   VIRTUAL_TIME credentials_test.cpp hand_over_test.cpp quorum_test.cpp
   REAL_TIME

@@ -1,8 +1,11 @@
 // Certificate files are parsed once, and again when they change.
+#include <array>
 #include <ctime>
 #include <fstream>
 
 #include "deployment/lone_sentinel.hpp"
+#include "redlease/leader.hpp"
+#include "store/tls_redis_server.hpp"
 #include "support/sockets.hpp"
 #include "support/temp_dir.hpp"
 #include "wire/certificates.hpp"
@@ -71,6 +74,14 @@ TEST_F(TlsFiles, ClientWithoutVerificationWeakensNoOther) {
   Client careless("rediss://127.0.0.1:" + port, {.tls = unverified});
   EXPECT_TRUE(acquires_at(careless, server));
   EXPECT_FALSE(reconnects());
+}
+
+TEST(TlsAtAQuorum, MissingFileEndsAWait) {
+  const std::array<TlsRedisServer, 3> servers;
+  Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + servers[2].url(),
+                {.quarantine = 0ms, .tls = {.ca_file = "/no/such/file"}});
+  EXPECT_EQ(error_of(client.acquire("job", {.wait = forever})).code, Errc::tls_failed);
+  EXPECT_THROW(run_as_leader(client, "job", {}, {}, [](const std::stop_token&, FencingToken) {}), AcquireError);
 }
 
 }  // namespace redlease::testing_support::tls_files

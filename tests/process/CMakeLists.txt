@@ -1,4 +1,5 @@
-redlease_test(process_test fork_lease_test.cpp lifetime_process_test.cpp lifetime_test.cpp fork_test.cpp)
+redlease_test(process_test
+  fork_lease_test.cpp fork_test.cpp inheritance_test.cpp lifetime_process_test.cpp lifetime_test.cpp)
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize=address")
   redlease_test(fork_load_test fork_load_test.cpp)
 endif()

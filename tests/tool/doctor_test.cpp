@@ -1,6 +1,7 @@
 // A good deployment; how the doctor speaks; and what it leaves behind, which is nothing.
 #include <signal.h>
 
+#include <deque>
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -60,6 +61,14 @@ class Doctor : public ::testing::Test {
   RedisServer server_;
   RawClient raw_{server_.unix_url()};
 };
+
+TEST_F(Doctor, NearlyFullServerIsAWarning) {
+  raw_.config_set("maxclients", "50");
+  EXPECT_EQ(examine(server_.unix_url()).status("topology.connections"), "ok");
+  std::deque<RawClient> others;
+  for (int i = 0; i < 44; ++i) others.emplace_back(server_.unix_url()).command({"PING"});
+  EXPECT_EQ(examine(server_.unix_url()).status("topology.connections"), "warn");
+}
 
 TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
   Monitor monitor(server_.unix_url());

@@ -28,9 +28,9 @@ class QuorumServers {
   // Begins a call. Waits a moment for servers that are being connected to: if a lease reached only a bare majority, the
   // failure of one server would end it, and a release would leave it at the server that reconnects last.
   Task<void> connect(const Limits&);
-  // Begins a call that brings new work. Waits until a majority of the servers would admit its requests: if each server
+  // Begins an acquire. Waits until a majority of the servers would admit its requests: if each server
   // chose among the waiting calls by itself, few would get a majority. In quorum_admission.cpp.
-  Task<std::optional<Error>> admit(const RequestTime&, const Limits&);
+  Task<std::optional<Error>> admit(const Limits&);
   // Whether the server has failed lately, while a majority is connected. Then no call waits for it.
   bool is_skipped(std::size_t server) noexcept;
   // The median of upper bounds of the servers' clocks, in microseconds; 0: none is known.

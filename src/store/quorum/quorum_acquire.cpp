@@ -35,9 +35,8 @@ bool is_grant_reply(const Reply& reply, std::int64_t& fence) noexcept {
 // a distant server's time is being read, so that server would never get a lease.
 class AcquireAttempt {
  public:
-  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, Deadline begun, const Limits& limits)
-      : round(servers, {.key = request.key, .priority = Link::Priority::acquire, .begun = begun}, request.token,
-              limits),
+  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
+      : round(servers, {.key = request.key, .priority = Link::Priority::acquire}, request.token, limits),
         servers_(servers),
         request_(request),
         deadline_(limits.deadline),
@@ -150,8 +149,7 @@ class AcquireAttempt {
 Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
   using Outcome = AcquireRound::Outcome;
   if (auto error = refusal(limits, request.ttl)) co_return named("acquire", request.key, *std::move(error));
-  const RequestTime time{loop().cached_now(), limits.deadline};
-  std::optional<Error> overload = co_await servers_.admit(time, limits);
+  std::optional<Error> overload = co_await servers_.admit(limits);
   if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
@@ -159,7 +157,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
   std::uint64_t holder = 0;
   for (int times_found = 0;;) {
     const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
-    AcquireAttempt attempt(servers_, request, time.begun, limits);
+    AcquireAttempt attempt(servers_, request, limits);
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
     const Outcome outcome = votes.outcome();

@@ -34,7 +34,9 @@ void QuorumServers::wake_next() const noexcept {
   if (Waiting* const next = next_waiting()) next->turn.set();
 }
 
-Task<std::optional<Error>> QuorumServers::admit(const RequestTime& time, const Limits& limits) {
+Task<std::optional<Error>> QuorumServers::admit(const Limits& limits) {
+  // Slow servers choose different fences, so half of the time is kept for the round that raises them.
+  const RequestTime time{loop.cached_now(), loop.cached_now() + time_left(limits.deadline, loop.cached_now()) / 2};
   co_await connect(limits);
   if (waiting_.empty() && overloaded_link(time, true) == nullptr) co_return std::nullopt;
 
@@ -53,7 +55,7 @@ Task<std::optional<Error>> QuorumServers::admit(const RequestTime& time, const L
   if (overloaded == nullptr || limits.stop.stop_requested())
     co_return not_sent("the quorum", limits.stop.stop_requested());
   Error error = overloaded->overload();
-  for (const auto& router : routers_) router->node.commands.on_not_admitted(time.deadline);
+  for (const auto& router : routers_) router->node.commands.on_not_admitted(limits.deadline);
   co_return std::move(error);
 }
 

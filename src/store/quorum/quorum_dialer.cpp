@@ -60,7 +60,10 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
     const auto encode_config = [](Encoder& out) { out.command({"CONFIG", "GET", "*appendfsync*"}); };
     const auto config = co_await connection.call(encode_config, limits);
     if (!config.has_value()) co_return config.error();
-    who.forgets = !always_syncs(config.value().front());
+    const Reply& settings = config.value().front();
+    if (settings.kind != Reply::Kind::array && !settings.is_error())
+      co_return Error{Errc::bad_reply, fmt::format("{} did not answer CONFIG GET with settings", server())};
+    who.forgets = !always_syncs(settings);
   }
   co_return std::move(who);
 }

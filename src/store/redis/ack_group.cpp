@@ -94,6 +94,7 @@ Task<void> AckGroup::commit(Link& link) {
   }
   untouched.for_each([&](Member& member) { member.outlasts_wait = member.wait_until == wait_until; });
 
+  std::uint32_t wait_reply = 0;
   // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
   const auto encode = [&](Encoder& out) {
     out.connection.missing_scripts |= Scripts::touch.bit();
@@ -103,11 +104,17 @@ Task<void> AckGroup::commit(Link& link) {
       member.reply = out.replies;
     });
     encode_wait(out, acks_, time_left(wait_until, loop.now()));
+    wait_reply = out.replies;
+    // WAIT's reply is a bare number. The request ID of a script behind it proves that it was not a surplus one.
+    out.asking = false;
+    out.must_run = true;
+    out.script(Scripts::time, 0, {});
   };
   std::uint32_t replies = 0;
+  Reply acknowledged;
   bool demoted = false, any_missing = false;
   const auto on_reply = [&](const Reply& reply) {
-    ++replies;
+    if (++replies == wait_reply) acknowledged = reply;
     demoted = demoted || is_from_replica(error_text_of(reply));
     Member* const member = untouched.front();
     if (member == nullptr || member->reply != replies) return;
@@ -122,7 +129,7 @@ Task<void> AckGroup::commit(Link& link) {
   if (demoted && connection != nullptr) connection->on_demoted();
   if (any_missing) link.disconnect();  // the address may lead to another server by now, which gets the commands
   const std::optional<Error> error =
-      response.has_reply() ? too_few_acks(response.reply, acks_, link.server()) : response.error;
+      response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);
 }

@@ -191,7 +191,7 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
   Execution execution;
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
-  const RequestTime time{std::min(command.begun, loop.cached_now()), limits.deadline};
+  const RequestTime time{loop.cached_now(), limits.deadline};
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
   for (Backoff backoff(Millis(5), Millis(100)); !refusal;) {

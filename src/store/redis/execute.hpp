@@ -16,7 +16,6 @@ struct Command {
   bool expires{false};                   // it uses Encoder::not_after()
   bool is_lease{true};                   // the key must pass Router::validate()
   std::uint64_t behind{0};               // see Link::submit
-  Deadline begun{Deadline::max()};       // see RequestTime. By default it begins now
   Deadline late_until{Deadline::min()};  // see RenewRequest for a renewal, and otherwise ReleaseRequest
   // While its slot is moving, a command waits. From this time on it is encoded with Encoder::single_key instead, and
   // follows ASK.

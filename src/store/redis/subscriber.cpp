@@ -128,8 +128,8 @@ Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
   }
 }
 
-// Behind a proxy, a connection can die without a sign while the server still counts its subscriptions. Any reply will
-// do, also a refusal of PING.
+// Behind a proxy, a connection can die without a sign while the server still counts its subscriptions. Unlike PING, the
+// request that tests it needs no further permission.
 Task<void> Subscriber::probe(Millis timeout) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);

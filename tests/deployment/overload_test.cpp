@@ -1,0 +1,215 @@
+// Servers that are slow, stall or hang. A Client gets what they can do, and recovers when they do.
+#include <deque>
+#include <map>
+#include <thread>
+#include <vector>
+
+#include "async/event_loop.hpp"
+#include "deployment/simulated_servers.hpp"
+#include "redlease/metrics.hpp"
+
+namespace redlease::testing_support::overload {
+
+using std::this_thread::sleep_for;
+
+// Asynchronous callers that arrive at a given rate, whatever became of the earlier ones. Each releases at once.
+class Arrivals {
+ public:
+  explicit Arrivals(Client& client) : leases_(client, loop_.post()) {}
+
+  // Returns the grants per second.
+  double run(int per_second, Millis time, const AsyncOptions& options = {}) {
+    const int before = outcomes[AcquireOutcome::acquired];
+    const Deadline begun = LeaseClock::now();
+    for (long started = 0; LeaseClock::now() < begun + time; sleep_for(5ms)) {
+      for (; started < (LeaseClock::now() - begun) * per_second / 1s; ++started) {
+        leases_.acquire(fresh_key(), options, [this](const AsyncResult& result) {
+          ++outcomes[result.outcome()];
+          if (result.outcome() == AcquireOutcome::unavailable) last_refusal = result.error();
+        });
+      }
+      while (loop_.has_work()) loop_.run_one();
+    }
+    return (outcomes[AcquireOutcome::acquired] - before) / std::chrono::duration<double>(time).count();
+  }
+
+  std::map<AcquireOutcome, int> outcomes;
+  Error last_refusal;
+
+ private:
+  EventLoop loop_;
+  AsyncClient leases_;
+};
+
+class Overload : public ::testing::TestWithParam<sim::Topology> {
+ protected:
+  Overload() {
+    for (int i = 0; i < 10; ++i) guards.emplace_back(client, fresh_key(), LeaseOptions{.ttl = 4s});
+  }
+  ~Overload() override {
+    EXPECT_TRUE(std::ranges::all_of(guards, [](const LeaseGuard& guard) { return guard.held(); }));
+  }
+
+  void add_neighbour(Millis slow_command) {
+    for (sim::Node& node : servers.nodes()) node.capacity.neighbour = slow_command;
+  }
+  void stall(Millis time) {
+    for (sim::Node& node : servers.nodes()) {
+      node.host().pause();
+      sim::after(time, [&node] { node.host().resume(); });
+    }
+  }
+  sim::Usage usage() const { return servers.primary().usage; }
+  std::size_t leases_left() {
+    const auto is_lease = [](const auto& key) { return !contains(key.first, "lease:meta"); };
+    return static_cast<std::size_t>(std::ranges::count_if(servers.primary().redis().snapshot().keys, is_lease));
+  }
+
+  const int shards{GetParam() == sim::Topology::cluster ? 3 : 1};
+  SimulatedServers servers{GetParam()};
+  Client client{servers.url(), {.quarantine = 0ms}};
+  std::deque<LeaseGuard> guards;
+  Arrivals arrivals{client};
+};
+
+TEST_P(Overload, RateIsBackThreeSecondsAfterAStall) {
+  add_neighbour(20ms);
+  const double before = arrivals.run(400, 2s);
+  stall(2s);
+  arrivals.run(400, 5s);
+  EXPECT_GT(arrivals.outcomes[AcquireOutcome::unknown], 0);
+  EXPECT_GE(arrivals.run(400, 1s), 0.9 * before);
+  arrivals.run(0, 2s);
+  EXPECT_LE(leases_left(), guards.size());
+}
+
+TEST_P(Overload, FiveTimesTheCapacityGetsMostOfIt) {
+  add_neighbour(100ms);
+  const int capacity = 250 * shards;
+  arrivals.run(capacity, 1s);
+  const double at_capacity = arrivals.run(capacity, 2s);
+  ASSERT_GE(at_capacity, 0.9 * capacity);
+  arrivals.run(5 * capacity, 2s);
+  arrivals.outcomes.clear();
+  EXPECT_GE(arrivals.run(5 * capacity, 3s), 0.9 * at_capacity);
+  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], arrivals.outcomes[AcquireOutcome::acquired] / 50);
+  EXPECT_EQ(arrivals.last_refusal.code, Errc::overloaded);
+  EXPECT_TRUE(contains(arrivals.last_refusal.detail, "overloaded")) << arrivals.last_refusal.detail;
+}
+
+TEST_P(Overload, CallersThatWaitAreServedToo) {
+  add_neighbour(100ms);
+  arrivals.run(1'000 * shards, 3s, {.wait = 2s});
+  EXPECT_GE(arrivals.run(1'000 * shards, 3s, {.wait = 2s}), 200 * shards);
+}
+
+TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
+  guards.clear();
+  arrivals.run(400, 1s);
+  arrivals.run(0, 1s);
+  arrivals.outcomes.clear();
+  const sim::Usage before = usage();
+  stall(6s);
+  arrivals.run(400, 100ms);
+  arrivals.run(0, 20s);
+  ASSERT_GE(arrivals.outcomes[AcquireOutcome::unknown], 30);
+  const std::uint64_t handshakes = 6 * (usage().connections - before.connections);
+  EXPECT_LE(usage().commands - before.commands, 2 * 40 + handshakes);
+  EXPECT_EQ(usage().script_texts, before.script_texts);
+  EXPECT_EQ(leases_left(), 0U);
+}
+
+TEST_P(Overload, ForgottenScriptIsSentOnceForAllRequests) {
+  guards.clear();
+  add_neighbour(20ms);
+  arrivals.run(1'000, 1s);
+  const sim::Usage before = usage();
+  servers.primary().redis().command({"SCRIPT", "FLUSH"});
+  EXPECT_GE(arrivals.run(1'000, 2s), 900);
+  EXPECT_LE(usage().script_texts - before.script_texts, 4U) << "a quorum uses four scripts";
+}
+
+INSTANTIATE_TEST_SUITE_P(Topology, Overload,
+                         ::testing::Values(sim::Topology::single, sim::Topology::sentinel, sim::Topology::cluster,
+                                           sim::Topology::quorum),
+                         topology_name);
+
+TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
+  SimulatedServers servers{sim::Topology::single};
+  const auto metrics = std::make_shared<Metrics>();
+  Client client(servers.url(), {.observer = metrics});
+  const LeaseGuard holder(client, "job", {.ttl = 10min});
+  std::vector<std::jthread> waiters;
+  for (int i = 0; i < 20; ++i) {
+    waiters.emplace_back([&](const std::stop_token& stop) {
+      (void)client.acquire("job", {.ttl = 30s, .wait = forever, .op_timeout = 100ms}, stop);
+    });
+  }
+  sleep_for(1s);
+  servers.primary().host().pause();
+  sleep_for(20s);
+  const auto counts = metrics->snapshot();
+  EXPECT_GE(counts.unknown + counts.unavailable, 20U * 3);
+  EXPECT_LE(counts.unknown + counts.unavailable, 20U * 4) << "one for each heartbeat of 5 s";
+  servers.primary().host().resume();
+}
+
+class HungNode : public ::testing::Test {
+ protected:
+  ~HungNode() override { cluster.primary(0).host().resume(); }
+  bool stands(const std::string& key) { return cluster.primary(cluster.shard_of(key)).redis().find(key) != nullptr; }
+
+  SimulatedServers cluster{sim::Topology::cluster};
+  Client client{cluster.url()};
+};
+
+TEST_F(HungNode, GuardAtAnotherNodeIsReleasedByItsDestructor) {
+  const std::string healthy = cluster.key_at(1);
+  {
+    const LeaseGuard second(client, healthy), first(client, cluster.key_at(0));
+    cluster.primary(0).host().pause();
+  }
+  EXPECT_FALSE(stands(healthy));
+}
+
+TEST_F(HungNode, ReleaseIsNotDeferredOnceItsNodeAnswers) {
+  const std::string key = cluster.key_at(0);
+  {
+    const LeaseGuard second(client, key);
+    {
+      const LeaseGuard first(client, cluster.key_at(0));
+      cluster.primary(0).host().pause();
+    }
+    cluster.primary(0).host().resume();
+    sleep_for(10ms);
+  }
+  EXPECT_FALSE(stands(key));
+}
+
+TEST_F(HungNode, NoReleaseIsDroppedWhileItHangs) {
+  std::vector<std::string> keys;
+  {
+    std::deque<LeaseGuard> guards;
+    for (int i = 0; i < 3'000; ++i) guards.emplace_back(client, keys.emplace_back(cluster.key_at(0)));
+    cluster.primary(0).host().pause();
+  }
+  sleep_for(5s);
+  const sim::Usage before = cluster.primary(0).usage;
+  cluster.primary(0).host().resume();
+  sleep_for(2s);
+  EXPECT_EQ(std::ranges::count_if(keys, [&](const std::string& key) { return stands(key); }), 0);
+  EXPECT_LE(cluster.primary(0).usage.commands - before.commands, keys.size() + 100);
+}
+
+TEST_F(HungNode, AsynchronousReleasesThereDelayNoCallToAnotherNode) {
+  AsyncCaller caller(client);
+  std::vector<AsyncGuard> guards;
+  for (int i = 0; i < 2'500; ++i) guards.push_back(caller.hold(cluster.key_at(0), {}));
+  cluster.primary(0).host().pause();
+  guards.clear();
+  const Stopwatch watch;
+  EXPECT_EQ(caller.release(caller.hold(cluster.key_at(1), {})), ReleaseOutcome::released);
+  EXPECT_LE(watch.elapsed(), 500ms);
+}
+
+}  // namespace redlease::testing_support::overload

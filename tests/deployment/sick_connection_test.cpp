@@ -1,0 +1,214 @@
+// Connections that are refused, slow to open, silent, or lead to a server that no longer works.
+#include <atomic>
+#include <deque>
+#include <thread>
+#include <vector>
+
+#include "deployment/simulated_servers.hpp"
+#include "redlease/share_guard.hpp"
+#include "sim/kernel/network.hpp"
+
+namespace redlease::testing_support::sick_connection {
+
+using std::this_thread::sleep_for;
+
+struct Attempts : Observer {
+  void connected(const Event&) noexcept override { ++count; }
+  std::atomic<int> count{0};
+};
+
+std::vector<std::jthread> start_waiters(Client& client, int count, std::atomic<int>& served) {
+  std::vector<std::jthread> waiters;
+  for (int i = 0; i < count; ++i) {
+    waiters.emplace_back([&, key = fresh_key()](const std::stop_token& stop) {
+      const AcquireResult result = client.acquire(key, {.wait = forever}, stop);
+      if (result.outcome() == AcquireOutcome::acquired) ++served;
+    });
+  }
+  return waiters;
+}
+
+class FullServer : public ::testing::TestWithParam<sim::Topology> {
+ protected:
+  void set_maxclients(const std::string& limit) {
+    for (sim::Node& node : servers.nodes()) node.redis().command({"CONFIG", "SET", "maxclients", limit});
+  }
+
+  SimulatedServers servers{GetParam()};
+  Client client{servers.url(), {.quarantine = 0ms}};
+};
+
+TEST_P(FullServer, WaitersShareTheBackoff) {
+  set_maxclients("0");
+  std::atomic<int> served{0};
+  const auto waiters = start_waiters(client, 200, served);
+  for (int second = 0; second < 5; ++second) {
+    const std::uint64_t before = servers.primary().usage.connections;
+    sleep_for(1s);
+    EXPECT_LE(servers.primary().usage.connections - before, 10U);
+  }
+  set_maxclients("10000");
+  EXPECT_TRUE(eventually([&] { return served == 200; }, 2s)) << served;
+}
+
+TEST_P(FullServer, GuardIsRenewedOverTheConnectionOfTheCalls) {
+  LeaseGuard guard(client, "job", {.ttl = 1s});
+  set_maxclients("1");
+  sleep_for(5s);
+  EXPECT_TRUE(guard.held());
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+}
+
+INSTANTIATE_TEST_SUITE_P(Topology, FullServer,
+                         ::testing::Values(sim::Topology::single, sim::Topology::sentinel, sim::Topology::cluster,
+                                           sim::Topology::quorum),
+                         topology_name);
+
+TEST(Reconnect, WaitersOfAServerThatIsDownShareTheBackoff) {
+  SimulatedServers servers{sim::Topology::single};
+  const auto attempts = std::make_shared<Attempts>();
+  Client client(servers.url(), {.observer = attempts});
+  servers.primary().kill();
+  std::atomic<int> served{0};
+  const auto waiters = start_waiters(client, 200, served);
+  sleep_for(3s);
+  EXPECT_GE(attempts->count, 5);
+  EXPECT_LE(attempts->count, 15);
+  servers.primary().restart(sim::Node::Data::lost);
+  EXPECT_TRUE(eventually([&] { return served == 200; }, 1s)) << served;
+}
+
+TEST(Reconnect, ConnectionThatIsAcceptedAndCutCountsAsAnAttempt) {
+  RedisServer server;
+  FaultProxy proxy(server.url());
+  proxy.on_new({.cut_at = {"EVALSHA", "EVAL"}});
+  Client client(proxy.url());
+  for (const Deadline end = deadline_in(3s); LeaseClock::now() < end;) (void)client.try_acquire(fresh_key());
+  EXPECT_LE(proxy.connections(), 15U);
+}
+
+// The connection and its handshake take a round trip each.
+void expect_grant_despite_round_trip(Millis round_trip, Millis op_timeout) {
+  SimulatedServers servers{sim::Topology::single};
+  servers.primary().host().latency = round_trip / 2;
+  Client client(servers.url());
+  EXPECT_FALSE(servers.grants(client, op_timeout));
+  for (int failures = 0; !servers.grants(client, op_timeout); ++failures) ASSERT_LT(failures, 6);
+}
+
+TEST(Reconnect, AttemptOutlastsAShortTimeout) { expect_grant_despite_round_trip(100ms, 180ms); }
+TEST(Reconnect, AttemptGetsMoreTimeUntilItSucceeds) { expect_grant_despite_round_trip(800ms, 1s); }
+
+// The former primary refuses writes, since its replica has left it. It never learns that it was replaced.
+class Balancer : public ::testing::Test {
+ protected:
+  void fail_over(const std::string& key) {
+    RawClient old_primary(former.url()), new_primary(next.url());
+    if (const auto token = old_primary.get(key)) new_primary.command({"SET", key, *token, "PX", "3000"});
+    old_primary.config_set("min-replicas-to-write", "1");
+    proxy.retarget(next.url());
+  }
+
+  RedisServer former, next;
+  FaultProxy proxy{former.url()};
+  Client client{proxy.url()};
+};
+
+TEST_F(Balancer, GuardFindsTheNewPrimary) {
+  const LeaseGuard guard(client, "job", {.ttl = 3s});
+  ASSERT_TRUE(renewed_again(guard));
+  fail_over("job");
+  sleep_for(10s);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(Balancer, CallsFindTheNewPrimary) {
+  ASSERT_TRUE(reachable(client));
+  fail_over("job");
+  const AcquireResult result = client.acquire("job", {.wait = 3s});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::acquired);
+}
+
+TEST(SilentSubscriber, IsReplacedOnceAWaiterFindsItsGrantByAsking) {
+  RedisServer server;
+  FaultProxy proxy(server.url());
+  Client near(server.url()), far(proxy.url());
+  std::atomic<int> turns{0};
+  const auto take_turns = [&](const std::stop_token& stop, Client* client) {
+    while (!stop.stop_requested()) {
+      const auto lease = client->acquire("job", {.ttl = 6s, .wait = forever}, stop).lease();
+      sleep_for(10ms);
+      ++turns;
+    }
+  };
+  const std::jthread first(take_turns, &near), second(take_turns, &far);
+  sleep_for(1s);
+  ASSERT_EQ(proxy.connections(), 2U);
+  proxy.on_newest({.up = {.withhold = true}, .down = {.withhold = true}});
+  sleep_for(4s);
+  turns = 0;
+  sleep_for(1s);
+  EXPECT_GE(turns, 80);
+}
+
+TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
+  for (const std::string_view surplus : {"-ERR unknown command 'next', with args beginning with: 'job' \r\n", ":1\r\n",
+                                         "+OK\r\n", "-ERR syntax error\r\n", "$18\r\n7 1700000000000000\r\n"}) {
+    RedisServer server;
+    RawClient truth(server.unix_url());
+    truth.set("taken", "another's");
+    FaultProxy proxy(server.url());
+    proxy.delay(5ms);
+    Client client(proxy.url());
+    lease_of(client.try_acquire("free")).release();
+    // It arrives while the first request is on its way.
+    for (const auto& socket : sim::connections(sim::Host::current())) {
+      if (socket->peer_address().ends_with(fmt::format(":{}", server.port()))) socket->peer()->send(surplus);
+    }
+    {
+      const AcquireResult first = client.try_acquire("free"), second = client.try_acquire("taken");
+      EXPECT_EQ(first.outcome(), AcquireOutcome::unknown) << surplus;
+      EXPECT_NE(second.outcome(), AcquireOutcome::acquired) << surplus;
+    }
+    sleep_for(3s);
+    EXPECT_FALSE(truth.exists("free")) << surplus;
+  }
+}
+
+TEST(SlotMigration, WaitingWriterKeepsItsPosition) {
+  SimulatedServers cluster{sim::Topology::cluster};
+  Client client(cluster.url());
+  const std::string key = cluster.key_at(0);
+  const SharedLeaseGuard reader(client, key);
+  const std::jthread writer(
+      [&](const std::stop_token& stop) { (void)client.acquire(key, {.ttl = 6s, .wait = forever}, stop); });
+  sleep_for(2'500ms);
+  cluster.begin_migration(key, 1);
+  sleep_for(1'100ms);  // a heartbeat
+  cluster.finish_migration();
+  sleep_for(1'100ms);  // with the next one, the writer subscribes at the slot's new node
+  for (int i = 0; i < 50; ++i, sleep_for(100ms)) {
+    const SharedLeaseGuard later(client, key, std::try_to_lock);
+    ASSERT_FALSE(later.owns()) << i;
+  }
+}
+
+TEST(QuorumRepair, RepairThatIsDelayedPastTheReleaseIsUndone) {
+  std::deque<RedisServer> servers(3);
+  FaultProxy proxy(servers[0].url());
+  RawClient truth(servers[0].unix_url());
+  Client client(fmt::format("quorum:{},{},{}", proxy.url(), servers[1].url(), servers[2].url()), {.quarantine = 0ms});
+  LeaseGuard guard(client, "job", {.ttl = 3s});
+  ASSERT_TRUE(renewed_again(guard));
+  sleep_for(100ms);
+  proxy.on_newest({.up = {.withhold = true}});
+  ASSERT_TRUE(renewed_again(guard));
+  ASSERT_EQ(guard.release(), ReleaseOutcome::released);
+  sleep_for(10ms);
+  truth.del(meta_of("job"));  // the mark of this release is lost, as it is by the withdrawal of another token
+  proxy.heal();
+  ASSERT_TRUE(eventually([&] { return truth.exists("job"); }, 100ms));
+  EXPECT_TRUE(eventually([&] { return !truth.exists("job"); }, 1'500ms));
+}
+
+}  // namespace redlease::testing_support::sick_connection
