@@ -118,7 +118,7 @@ script 'nobody adopts what was released' adopt 's/value == token and 0 or //' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'an adopter gets a new fence if that of the grant is lost' lib/repeat_grant '/^  write_meta/d' \
   script_rules_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
-script 'the expiry is written again as it is' touch "s/call('PEXPIRE', key, left)/call('PEXPIRE', key, 1)/" \
+script 'the expiry is written again as it is' touch "s/must('PEXPIRE', key, left)/must('PEXPIRE', key, 1)/" \
   script_rules_test ScriptRules.TouchingChangesNothing
 script 'the expiry is written again only for the holder' touch '/return -2/d' \
   script_rules_test ScriptRules.TouchingChangesNothing
@@ -240,9 +240,9 @@ script 'shares: a full server frees' lib/shrink_key '/PEXPIRE/d' \
   script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
 script 'shares: nobody passes a waiter that does not fit' lib/admit 's/return false, waiter/return true, waiter/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: a waiter that does not fit keeps its position' lib/admit '/^        requeue(waiter/d' \
+script 'shares: a waiter that does not fit keeps its position' lib/admit 's/local is_free = .*/local is_free = true/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit '/= nil$/d' \
+script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit '/^      heartbeats.* = nil$/d' \
   script_rules_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
 script 'shares: a waiter gets only one' lib/admit 's/ and not index_of.*//' \
   script_rules_test ShareRules.WaiterWithTwoEntriesGetsOneShare
@@ -349,17 +349,17 @@ mutant 'a pushed message is not a reply' wire/connection.cpp '/if (subscriber_ &
 # --- Links ---
 mutant 'a stalled connection is replaced' wire/connection.cpp 's/return now >= overdue_at_/return false/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'a connection that gets replies is not stalled' wire/connection.cpp '/progress_at_ = read_at_;/d' \
+mutant 'a connection that gets replies is not stalled' wire/connection.cpp 's/progress_at_ = replied_at_ =/replied_at_ =/' \
   protocol_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
 mutant 'a replaced connection stays open until its replies have come' wire/link.cpp 's/return each->is_idle();/return true;/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'the number of draining connections is bounded' wire/link.cpp 's/draining_.size() > room/false/' \
+mutant 'the number of draining connections is bounded' wire/link_connect.cpp 's/draining_.size() > room/false/' \
   protocol_test LinkTest.DrainingConnectionsAreBounded
-mutant 'a draining connection that a caller waits for is not dropped' wire/link.cpp 's/unused != draining_.end() ? unused : //' \
+mutant 'a draining connection that a caller waits for is not dropped' wire/link_connect.cpp 's/unused != draining_.end() ? unused : //' \
   protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
 mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (!is_idle())/if (false)/' \
   protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
-mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(latest_deadline())/d' \
+mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(Deadline::min())/d' \
   protocol_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
 mutant 'a reply makes room for the backlog' wire/connection.cpp '/handler_->on_progress();/d' \
   protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
@@ -368,13 +368,14 @@ mutant 'releases leave the backlog before acquires' wire/link.cpp \
   protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
 mutant 'the backlog is bounded' wire/link.cpp 's/backlog.size == max_backlog/false/' \
   protocol_test LinkTest.FullBacklogRefusesAcquiresButNotReleases
-mutant 'a request that expired in the backlog is not sent' wire/link.cpp 's/loop().cached_now() < request.deadline_/true/' \
-  protocol_test LinkTest.RequestThatExpiredInTheBacklogIsNotSentWhenRoomComes
-mutant 'background connection attempts back off' wire/link.cpp 's/options_.backs_off && attempt_began_ < next_attempt_/false/' \
-  protocol_test LinkTest.BackgroundRequestsBackOffFromARefusingServer
-mutant 'the backoff between connection attempts grows' wire/link.cpp \
-  's/next_attempt_ = now + backoff_.next();/& backoff_.reset();/' \
-  protocol_test LinkTest.BackgroundRequestsBackOffFromARefusingServer
+mutant 'a request that expired in the backlog is not sent' wire/link.cpp 's/loop().cached_now() < request->time_.deadline/true/' \
+  protocol_test LinkTest.ReleaseThatExpiredInTheBacklogIsNotSentWhenRoomComes
+mutant 'the backoff between connection attempts grows' wire/reconnect_backoff.hpp 's/delay_ \* 3 \/ 2/delay_/' \
+  protocol_test LinkTest.RequestsShareTheBackoffFromARefusingServer
+mutant 'an attempt to connect outlasts its request' wire/link_connect.cpp '/begun + min_connect_timeout/d' \
+  protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
+mutant 'an attempt to connect gets more time after a timeout' wire/link_connect.cpp 's/2 \* connect_time_/connect_time_/' \
+  topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
 mutant 'an acquire that arrived too late is resent' store/redis/redis_backend.cpp '/if (reply.too_late &&/d' \
@@ -388,16 +389,16 @@ mutant 'a request in doubt is resent only if it is idempotent' store/redis/execu
   faults_test Retry.AcquireAndBreakInDoubtAreNotResent
 mutant 'a refused retry leaves the first attempt in doubt' store/redis/execute.cpp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
   faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
-mutant 'a request is resent after NOSCRIPT' store/redis/execute.cpp 's/!std::exchange(by_text_, true)/false/' \
+mutant 'a request is resent after NOSCRIPT' store/redis/execute.cpp 's/++noscript_replies_ <= 2/false/' \
   faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
-mutant 'the text of a script is resent if its connection breaks' store/redis/execute.cpp '/out.by_text = by_text_;/d' \
-  faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
+mutant 'a request that gets NOSCRIPT twice sends the text itself' store/redis/execute.cpp '/out.by_text = noscript/d' \
+  faults_test Retry.SecondNoscriptIsAnsweredWithTheText
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' store/redis/redis_backend.cpp \
   's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
-mutant 'a dropped acquire in doubt is withdrawn' store/redis/redis_backend.cpp '/(void)connection->post(/d' \
+mutant 'a dropped acquire in doubt is withdrawn' store/redis/redis_backend.cpp '/command.behind = request.doubt/d' \
   faults_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' store/backend.cpp 's/if (sent >= doubt.refused_after ||/if (true ||/' \
   faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
@@ -474,13 +475,39 @@ mutant 'the destructors of many leases wait once for a server that hangs' lease/
 mutant 'a demoted server is left, also without sentinels' wire/connection.cpp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
 
+# --- Overload and sick connections ---
+mutant 'the queueing delay is held to a part of the timeout' wire/admission.hpp '/in_flight >= min_window && delay/d' \
+  protocol_test SlowServer.WindowFollowsTheTimeout
+mutant 'under overload the newest request goes first' wire/admission.hpp 's/waiting.back()/waiting.front()/g' \
+  protocol_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
+mutant 'a quorum admits a call as a whole' store/quorum/quorum_admission.cpp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \
+  topology_test Topology/Overload.FiveTimesTheCapacityGetsMostOfIt/quorum
+mutant 'one text serves all requests that got NOSCRIPT' wire/connection.cpp 's/ & ~texts_in_flight_//' \
+  topology_test Topology/Overload.ForgottenScriptIsSentOnceForAllRequests/single
+mutant 'a withdrawal waits for a server that has stalled' service/withdrawals.cpp 's/= orphan.expires_by}/= Deadline::min()}/' \
+  topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
+mutant 'few withdrawals are in flight' store/withdrawal_queue.cpp 's/1 : max_in_flight/1 : max_size/' \
+  command_test WithdrawalQueueTest.OrphanCostsOneRequestAndFewAreInFlight
+mutant 'withdrawals that fail are repeated one at a time' store/withdrawal_queue.cpp 's/is_throttled = .*/is_throttled = false;/' \
+  command_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
+mutant 'a withdrawal that may have overtaken is not final' store/withdrawal_queue.cpp 's/sent >= refused_after/true/' \
+  command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
+mutant 'a renewal that finds no connection uses that of the calls' service/renewer_requests.cpp '/entry.use_call_loop = true/d' \
+  topology_test Topology/FullServer.GuardIsRenewedOverTheConnectionOfTheCalls/single
+mutant 'a connection that refuses requests is replaced' wire/link_connect.cpp '/is_outdated_ = true/d' \
+  topology_test Balancer.GuardFindsTheNewPrimary
+mutant 'a silent subscriber connection is replaced' store/redis/subscriber.cpp '/!link_.is_usable()) disconnect/d' \
+  topology_test SilentSubscriber.IsReplacedOnceAWaiterFindsItsGrantByAsking
+mutant "a quorum's release is repeated after an unanswered renewal" store/quorum/quorum_renew.cpp 's/if (servers != 0)/if (false)/' \
+  topology_test QuorumRepair.RepairThatIsDelayedPastTheReleaseIsUndone
+
 # --- Replica acknowledgements ---
 mutant 'a renewal counts once enough replicas have it' store/redis/redis_backend.cpp \
   's/if (config_.acks && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' store/redis/ack_group.cpp 's/if (word == "MOVED".*/if (false)/' \
   faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
-mutant 'a released token is not used again' store/redis/redis_backend.cpp '/if (is_transient(error->code) /d' \
+mutant 'a released token is not used again' store/redis/redis_backend.cpp '/if (!is_final(error->code) /d' \
   faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' store/redis/ack_group.cpp \
   's/if (!has_its_ttl(.*/if (false) {/' \
@@ -578,6 +605,18 @@ script "a quorum's fence does not come from the client's guess of the time" quor
 mutant 'hand-overs are fast again after an outage' plan/wait_plan.cpp 's/asked_ = outage_ = true/asked_ = true/' simulate single
 mutant 'a durable server is not quarantined for loading' store/quorum/quorum_dialer.cpp 's/if (who.loading)/if (false)/' \
   simulate quorum
+mutant 'a reply proves which request it answers' wire/request_id.hpp \
+  's/ || found != id//; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
+mutant 'a withdrawal does not carry the text of its script' store/redis/commands.cpp 's/out.must_run = true/out.by_text = true/' \
+  simulate single
+mutant 'what cannot be answered in time is not sent' wire/connection.cpp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
+mutant 'attempts to connect back off' wire/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
+mutant 'the health of each server is known separately' store/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
+  simulate cluster
+# The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
+requeue="s/local is_free = .*/local is_free = true/; s/^      heartbeats.* = nil$/requeue(waiter, lease.retention, heartbeats)"
+requeue+=" if is_caller and call('ZCARD', queue_key) ~= 1 then error({-2, 'ZADD', 'ERR', queue_key}) end/"
+script 'a waiter keeps its position while its slot migrates' lib/admit "$requeue" simulate cluster 2
 # The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
 resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
 resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'

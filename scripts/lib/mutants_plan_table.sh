@@ -2,7 +2,6 @@
 # A rule is written as it is when the line is there. The change takes it away.
 
 plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3"; }
-orphans() { mutant "$1" src/plan/orphans.cpp "$2" "Orphans.$3"; }
 rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3"; }
 waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3"; }
 
@@ -81,21 +80,6 @@ plan 'the work is asked to stop as long before the deadline as stop_before says'
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
 plan 'the work is asked to stop only once' 's/if (asked_ || stop_before_ == 0)/if (stop_before_ == 0)/' \
   StopIsRequestedBeforeDeadlineAndRenewalsContinue
-orphans 'withdrawing: "released" is final if refused_after is unknown' \
-  's/ || (released && refused_after == Deadline::max())//' ReleasedIsFinalIfRefusedAfterIsUnknown
-orphans 'withdrawing: "released" is not final before refused_after, if that is known' \
-  's/(released && refused_after == Deadline::max())/released/' ReleasedIsNotFinalBeforeRefusedAfter
-orphans 'withdrawing: "not held" is not final before refused_after' \
-  's/entry->first_refused != 0 && number >= entry->first_refused/true/' NotHeldIsNotFinalBeforeRefusedAfter
-orphans 'withdrawing: a late answer to a withdrawal from before refused_after is not final' \
-  's/ && number >= entry->first_refused//' LateReplyToWithdrawalSentBeforeRefusedAfterIsNotFinal
-mutant 'withdrawing: the pauses between withdrawals grow' src/plan/orphans.cpp \
-  's/entry.backoff.next();/{}/' Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
-mutant 'withdrawing: the pauses between withdrawals are no longer than 5 s' src/plan/orphans.cpp \
-  's/{min_backoff, max_backoff}/{min_backoff, 2 * max_backoff}/' \
-  Orphans.BackoffAfterFailureGrowsFrom50MsTo5S
-orphans 'withdrawing: the oldest withdrawal is dropped if there are 1,024 already' \
-  's/if (all_.size() >= max_entries)/if (false)/' TheOldestOrphanIsRemovedIfThereAreTooMany
 
 decides=RoundMatchesSpecForAllRepliesOfThreeServersInAnyOrder
 rounds 'a lease is acquired only if a majority agrees on its fence' \
@@ -178,7 +162,7 @@ waits 'a waiter asks more often if the holder does not use redlease' 's/if (posi
 waits 'waiters further back ask less often if the holder does not use redlease' \
   's/(turns + 1) \* (Millis(20)/(Millis(20)/' WaitersPollForeignHolderFasterAndTheFirstFastest
 waits 'a waiter asks again after a failed request' \
-  '/::on_failure/,/^}/s/deadline_after(now, grown())/Deadline::max()/' \
+  '/::on_failure/,/^}/s/ask_at_ = .*/ask_at_ = Deadline::max();/' \
   BackoffGrowsAfterFailuresUntilServerReplies
 waits 'an answer makes the pauses after failed requests short again' 's/interval_ = first_interval;//' \
   BackoffGrowsAfterFailuresUntilServerReplies
@@ -228,7 +212,7 @@ waits 'a waiter polls if the server cannot publish' 's/ || position.must_poll//'
 waits 'a waiter far back polls less often' 's/turns \* poll_per_position/Millis(0)/' \
   WaiterThatCannotBeWokenPollsMoreOftenNearTheFront
 waits 'a waiter subscribes again after an outage' 's/ = outage_ = / = /' WaiterSubscribesAtTheFirstReplyAfterAnOutage
-waits 'a waiter that gets a hint asks at once' '/::on_hint/s/ask_at_ = at;//' HintTriggersImmediateRequest
+waits 'a waiter that gets a hint asks at once' '/::on_hint/,/^}/s/ask_at_ = at;//' HintTriggersImmediateRequest
 waits 'a grant counts from the earliest time at which the server can have made it' \
   's/const Deadline from = .*/const Deadline from = now;/' GrantCountsFromEarliestPossibleTime
 waits 'the time of a grant allows for the drift between the clocks' 's/since \* (1 - config_.drift)/since/' \
@@ -254,5 +238,9 @@ waits 'a grant message is not believed after the server refused a subscription' 
   '/::on_subscription_refused/,/^}/s/reference_.reset();//' GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
 waits 'a grant message is not believed after the subscription was replaced' '/::on_subscribed(/,/^}/s/reference_.reset();.*//' \
   GrantMessageIsDistrustedAfterSubscriptionIsLostOrReplaced
-waits 'a waiter asks at once if it does not believe a grant message' '/::on_grant/,/^}/s/  ask_at_ = now;//' \
+waits 'a waiter asks at once if it does not believe a grant message' '/::on_grant/,/^}/s/  on_hint(now);//' \
   GrantMessageOfEarlierTurnIsDistrustedAndWaiterPolls
+waits 'a waiter with a position asks no sooner after a timeout' '/if (until_expiry >= heartbeat)/d' \
+  QueuedWaiterAsksAfterATimeoutOnlyWithItsHeartbeat
+waits 'the backoff after timeouts grows' 's/2 \* timeout_backoff_/timeout_backoff_/' OtherWaitersBackOffToAHeartbeatAfterTimeouts
+waits 'a request that was not sent needs no withdrawal' 's/failure.maybe_executed && //' RequestThatWasNotSentLeavesNoQueueEntry

@@ -116,6 +116,7 @@ void Link::install(std::unique_ptr<Connection> connection) {
 void Link::retire() noexcept {
   login_watch_.cancel();
   is_outdated_ = false;
+  if (!current_->is_open() && current_->replied_at() > current_->state().opened_at) backoff_.reset(loop());
   draining_.push_back(std::move(current_));
   if (options_.on_disconnect) options_.on_disconnect();
 }

@@ -22,6 +22,12 @@ class ReconnectBackoff {
     return start;
   }
 
+  // The latest attempt gave a connection that worked.
+  void reset(Loop& loop) noexcept {
+    delay_ = min_delay;
+    next_ = std::min(next_, last_ + loop.jittered(delay_));
+  }
+
  private:
   Deadline last_{Deadline::min()}, next_{Deadline::min()};
   Millis delay_{min_delay};

@@ -42,6 +42,34 @@ constexpr auto failure = [](WaitPlan& plan, Deadline now) { plan.on_failure(now,
 constexpr auto busy_for_long = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, 1h); };
 constexpr auto busy_for_ever = [](WaitPlan& plan, Deadline now) { plan.on_busy(now, std::nullopt); };
 
+constexpr auto timeout = [](WaitPlan& plan, Deadline now) { plan.on_failure(now, {.timed_out = true}); };
+
+TEST(WaitPlan, QueuedWaiterAsksAfterATimeoutOnlyWithItsHeartbeat) {
+  for (const Pause pause : pauses(in_line(long_wait()), 5, timeout)) {
+    EXPECT_GE(pause, 1'800ms);
+    EXPECT_LE(pause, 2s);
+  }
+  const Pause before_expiry = pauses(in_line(long_wait(), position_at({}, 500ms)), 1, timeout).at(0);
+  EXPECT_GE(before_expiry, 500ms);
+  EXPECT_LE(before_expiry, 750ms);
+}
+
+TEST(WaitPlan, OtherWaitersBackOffToAHeartbeatAfterTimeouts) {
+  const std::vector<Pause> all = pauses(WaitPlan(long_wait()), 8, timeout);
+  EXPECT_GE(all.at(0), 250ms);
+  EXPECT_LE(all.at(0), 500ms);
+  EXPECT_GE(all.at(7), 1s);
+  EXPECT_LE(all.at(7), 2s);
+}
+
+TEST(WaitPlan, RequestThatWasNotSentLeavesNoQueueEntry) {
+  WaitPlan::Config config = long_wait();
+  config.subscribed = true;
+  WaitPlan plan(config);
+  plan.on_failure(start, {.maybe_executed = false});
+  EXPECT_FALSE(plan.in_queue());
+}
+
 TEST(WaitPlan, WaiterSendsFirstRequestEvenPastDeadline) {
   for (const bool queue : {false, true}) {
     for (const Deadline give_up : {Deadline::max(), start, Deadline::min()}) {

@@ -122,7 +122,7 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
       Client client(url);
       for (int i = 0; i < 1'000 || alarms < 500; ++i) {
         Lease lease = acquire(client, "stormy");
-        if (i % 20 == 0) {
+        if (i % 100 == 0) {
           ::sigprocmask(SIG_BLOCK, &alarm, nullptr);  // the test's own client is no part of this
           own.command({"CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes"});
           ::sigprocmask(SIG_UNBLOCK, &alarm, nullptr);

@@ -61,6 +61,17 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
+// Behind a proxy, the text that another request has sent may have reached another server.
+TEST_F(Retry, SecondNoscriptIsAnsweredWithTheText) {
+  const std::string noscript = "-NOSCRIPT none\r\n";
+  set_replies({silence, noscript + noscript, silence, one + noscript, one});
+  const auto renew = [&] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); };
+  {
+    const std::jthread first(renew), second(renew);
+  }
+  EXPECT_EQ(server.commands().back().at(0), "EVAL");
+}
+
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", one});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);

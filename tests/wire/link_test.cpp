@@ -145,9 +145,9 @@ TEST_F(LinkTest, RequestAbandonedInTheBacklogIsNeverSent) {
   EXPECT_EQ(stopped.failure(), not_executed(Errc::cancelled));
 }
 
-TEST_F(LinkTest, RequestThatExpiredInTheBacklogIsNotSentWhenRoomComes) {
+TEST_F(LinkTest, ReleaseThatExpiredInTheBacklogIsNotSentWhenRoomComes) {
   FakePeer& peer = fill_window();
-  const Call& late = submit("a", {.timeout = 1ms});
+  const Call& late = submit("a", {.timeout = 1ms, .priority = Link::Priority::release});
   submit("b");
   system_.time += 2ms;
   respond(peer, "+\r\n+\r\n");
