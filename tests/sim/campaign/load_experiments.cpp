@@ -34,29 +34,32 @@ std::vector<std::string> new_names(const Experiment& experiment, std::size_t cou
   return keys;
 }
 
-// What one of the experiment's servers has received since this object was made.
+// What the experiment's servers have received since this object was made, on average.
 class Meter {
  public:
-  explicit Meter(const Experiment& experiment) : node_(*experiment.servers().front()) {}
+  explicit Meter(const Experiment& experiment) {
+    for (const Node* const node : experiment.servers()) start_.emplace_back(node, node->usage);
+  }
 
-  double commands() const { return static_cast<double>(node_.usage.commands - start_.commands); }
-  double bytes() const { return static_cast<double>(node_.usage.bytes - start_.bytes); }
+  double operator[](std::uint64_t Usage::*counter) const {
+    std::uint64_t sum = 0;
+    for (const auto& [node, start] : start_) sum += node->usage.*counter - start.*counter;
+    return static_cast<double>(sum) / static_cast<double>(start_.size());
+  }
 
-  // Each connection may add its handshake, and send the text of each of its few scripts.
+  // Each connection may add its handshake, and send the text of each of its few scripts. Three may be older.
   void expect_at_most(double commands_allowed) const {
-    const std::uint64_t connections = 3 + node_.usage.connections - start_.connections;
-    const std::uint64_t texts = node_.usage.script_texts - start_.script_texts;
-    if (texts > 4 * connections)
-      report_violation("traffic", node_.address(),
-                       fmt::format("got {} script texts over {} connections", texts, connections));
-    if (commands() > commands_allowed + 10 * static_cast<double>(connections))
-      report_violation("traffic", node_.address(),
-                       fmt::format("got {} commands, where {:.0f} are enough", commands(), commands_allowed));
+    const double connections = 3 + (*this)[&Usage::connections];
+    if (const double texts = (*this)[&Usage::script_texts]; texts > 4 * connections)
+      report_violation("traffic", "a server",
+                       fmt::format("got {:.0f} script texts over {:.0f} connections", texts, connections));
+    if (const double commands = (*this)[&Usage::commands]; commands > commands_allowed + 10 * connections)
+      report_violation("traffic", "a server",
+                       fmt::format("got {:.0f} commands, where {:.0f} are enough", commands, commands_allowed));
   }
 
  private:
-  const Node& node_;
-  const Usage start_{node_.usage};
+  std::vector<std::pair<const Node*, Usage>> start_;
 };
 
 // A crowd of single tries and a few guards, at servers that take `turn` for a full read from one connection.
@@ -64,13 +67,14 @@ class Load {
  public:
   Load(const Experiment& experiment, Duration turn)
       : crowd(experiment), guards_(experiment, new_names(experiment, 4), millis_between(6s, 12s)) {
-    crowd.arrive(10, 300ms);  // connects, and loads the scripts
-    sleep_for(100ms);
+    crowd.arrive(10, 300ms);  // loads the scripts
+    // The cost of a grant is measured at slow servers, because a quorum then needs a second round to agree on a fence.
+    for (Node* const node : experiment.servers()) node->capacity = {.neighbour = turn};
+    serve_a_few(turn);
     const Meter meter(experiment);
-    const auto grants = static_cast<double>(crowd.arrive(200, 100ms).calls);
-    sleep_for(100ms);
-    commands_per_grant_ = meter.commands() / grants;
-    const double grants_per_turn = ServerLoop::max_read / (meter.bytes() / grants);
+    const auto grants = static_cast<double>(serve_a_few(turn).calls);
+    commands_per_grant_ = meter[&Usage::commands] / grants;
+    const double grants_per_turn = ServerLoop::max_read / (meter[&Usage::bytes] / grants);
     capacity = grants_per_turn * (std::chrono::duration<double>(1) / turn);
 
     const Duration neighbour = one_in(2) ? turn : dice().up_to(turn), on_bytes = dice().up_to(turn - neighbour);
@@ -99,6 +103,13 @@ class Load {
   double capacity;  // grants a second
 
  private:
+  const Crowd::Tally& serve_a_few(Duration turn) {
+    const Crowd::Tally& tally = crowd.arrive(20, 500ms);
+    crowd.await_all(2s);
+    sleep_for(100ms + 3 * turn);  // for the releases
+    return tally;
+  }
+
   const KeptGuards guards_;
   double commands_per_grant_;
   std::optional<Meter> meter_;
