@@ -18,7 +18,8 @@ void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tall
   leases_.acquire(key, options, [this, &tally, options, call = experiment_.begin(key)](AsyncResult result) {
     ++tally.completed;
     ++total_.completed;
-    if (options.wait == 0ms) call.expect_within(op_timeout_of({.ttl = options.ttl}), "an asynchronous try");
+    // Hundreds of calls may complete at once, and one thread has to work through them.
+    if (options.wait == 0ms) call.expect_within(op_timeout_of({.ttl = options.ttl}) + 50ms, "an asynchronous try");
     if (result.outcome() != AcquireOutcome::acquired)
       return call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
     ++tally.granted;
