@@ -200,6 +200,14 @@ TEST(Commands, AnAckedLeaseMustStillHaveItsTtl) {
   EXPECT_FALSE(has_its_ttl(-2, 30s, 60s)) << "it is gone";
 }
 
+TEST(Commands, AnAckedLeaseCountsFromWhatItsExpiryProves) {
+  const Deadline sent{100s};
+  const AckedLease lease{"key", "token", 300ms, sent};
+  EXPECT_EQ(proven_start(lease, 291, sent + 10ms), sent);
+  EXPECT_EQ(proven_start(lease, 284, sent + 10ms), sent - 6ms) << "the server has only the renewal of 6 ms before";
+  EXPECT_EQ(proven_start(lease, -1, sent + 10ms), sent) << "it never expires";
+}
+
 TEST(Commands, MissingScriptIsSentAsTextOnce) {
   const auto renew_twice = [](Encoder& out) {
     out.connection.missing_scripts = Scripts::renew.bit();

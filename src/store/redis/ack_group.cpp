@@ -27,23 +27,24 @@ Error unconfirmed(const Acks& acks, std::string_view server) {
 }  // namespace
 
 struct AckGroup::Member : ListHook<> {
-  Member(Loop& loop, const AckedLease& of, Deadline limit) : lease(of), deadline(limit), done(loop) {}
+  Member(Loop& loop, AckedLease& of, Deadline limit) : lease(of), deadline(limit), done(loop) {}
   void finish(std::optional<Error> result) noexcept {
     unlink();
     error = std::move(result);
     done.set();
   }
 
-  const AckedLease& lease;
+  AckedLease& lease;
   const Deadline deadline;
   Deadline wait_until{};      // for replicas
+  Deadline touched_at{};      // when its touch left, by the clock of the lease
   std::uint32_t reply{0};     // the number of its touch's reply; 0: it is pending
   bool outlasts_wait{false};  // its WAIT ends by wait_until
   Signal done;
   std::optional<Error> error;
 };
 
-Task<std::optional<Error>> AckGroup::wait(const AckedLease& lease, const Limits& limits) {
+Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Limits& limits) {
   Loop& loop = dialer_.loop();
   const Deadline begun = loop.now();
   const auto time = std::min<LeaseClock::duration>(time_left(limits.deadline, begun), max_ack_wait);
@@ -102,6 +103,7 @@ Task<void> AckGroup::commit(Link& link) {
       out.asking = member.lease.asking;
       out.script(Scripts::touch, 1, {member.lease.key, member.lease.token});
       member.reply = out.replies;
+      member.touched_at = clock_.now();
     });
     encode_wait(out, acks_, time_left(wait_until, loop.now()));
     wait_reply = out.replies;
@@ -147,9 +149,10 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
   }
   // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
   if (!has_its_ttl(reply.integer, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
-    member.finish(Error{Errc::too_few_acks,
-                        fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+    return member.finish(Error{Errc::too_few_acks,
+                               fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
   }
+  member.lease.counted_from = proven_start(member.lease, reply.integer, member.touched_at);
 }
 
 }  // namespace redlease::inline v0::detail

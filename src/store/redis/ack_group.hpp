@@ -17,7 +17,8 @@ class AckGroup {
       : dialer_(dialer), clock_(clock), acks_(acks), max_connections_(max_connections) {}
 
   // Empty: they have the lease, with the ttl that it was given. Leaves some of the time for giving it back.
-  Task<std::optional<Error>> wait(const AckedLease&, const Limits&);
+  // Corrects AckedLease::counted_from to what the acknowledged expiry proves.
+  Task<std::optional<Error>> wait(AckedLease&, const Limits&);
 
  private:
   struct Member;

@@ -64,9 +64,10 @@ Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& requ
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
     if (reply.too_late && count < max_late_acquires && !loop().expired(limits)) continue;  // its clock was set forward
 
-    if (config_.acks && std::holds_alternative<Granted>(reply.outcome)) {
-      const AckedLease lease{request.key, request.token, request.ttl, execution.counted_from};
+    if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
+      AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
       std::optional<Error> error = co_await attempt.node->acks.wait(lease, limits);
+      granted->counted_from = lease.counted_from;
       attempt.unacknowledged = error.has_value();
       if (error) reply.outcome = *std::move(error);
     }
@@ -118,8 +119,9 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
 
   // Without acknowledgements it is unknown, and the old deadline still holds.
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
-    const AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
+    AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
+    renewal.counted_from = lease.counted_from;
     if (error) {
       renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
       execution.node->commands.replace(execution.connection);  // its replicas may have another primary now

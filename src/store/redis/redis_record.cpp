@@ -35,7 +35,7 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
   RecordReply reply{std::move(items[0].text), items[1].integer == 1, ServerTime(Millis(items[2].integer))};
   if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
     // The record itself is checked: after a failover, a server may have the lease without it.
-    const AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};
+    AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};
     std::optional<Error> error = co_await execution.node->acks.wait(record, limits);
     if (error) co_return Error{Errc::unknown_outcome, std::move(error->detail)};
   }

@@ -38,6 +38,11 @@ bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexce
   return left == -1 || (left >= 0 && Millis(left) + passed + drift + rounding >= ttl);
 }
 
+Deadline proven_start(const AckedLease& lease, long long left, Deadline touched_at) noexcept {
+  if (left < 0 || Millis(left) >= lease.ttl) return lease.counted_from;
+  return std::min(lease.counted_from, touched_at - (lease.ttl - Millis(left)));
+}
+
 void encode_wait(Encoder& out, const Acks& acks, LeaseClock::duration limit) {
   const Decimal time(std::max(std::chrono::duration_cast<Millis>(limit), Millis(1)).count());  // 0 would be for ever
   const Decimal replicas(acks.replicas);

@@ -36,6 +36,10 @@ struct AckedLease {
 // `passed`: the time since the request left.
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 
+// From when the ttl may be counted, given that `left` remained at some time after `touched_at`. That is earlier than
+// `counted_from` if a failover has lost the renewal, and the one before it was too close for has_its_ttl to tell.
+Deadline proven_start(const AckedLease&, long long left, Deadline touched_at) noexcept;
+
 // Appends the command that waits, for at most `limit`, until everything that the server had executed when this
 // connection last wrote something is where `acks` wants it.
 void encode_wait(Encoder&, const Acks&, LeaseClock::duration limit);
