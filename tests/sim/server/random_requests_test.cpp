@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "base/number.hpp"
 #include "plan/against_server.hpp"
 #include "standalone.hpp"
 #include "store/quorum/quorum_commands.hpp"
@@ -19,17 +20,24 @@ namespace {
 using namespace detail;
 using namespace testing_support;
 
+// A script returns an integer as "ID:INTEGER". The ID is left out, so that equal replies are counted together.
+std::string describe_text(std::string_view text) {
+  const std::size_t colon = text.find(':');
+  if (colon == text.npos || !number_in<std::uint64_t>(text.substr(0, colon))) return fmt::format("'{}'", text);
+  return std::string(text.substr(colon + 1));
+}
+
 // The wording of errors differs between versions, so only their meaning to the library is compared.
 std::string describe(const Reply& reply) {
   switch (reply.kind) {
     case Reply::Kind::nil: return "nil";
     case Reply::Kind::integer: return std::to_string(reply.integer);
-    case Reply::Kind::text: return fmt::format("'{}'", reply.text);
+    case Reply::Kind::text: return describe_text(reply.text);
     case Reply::Kind::status: return reply.text;
     case Reply::Kind::error: return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
     case Reply::Kind::array: break;
   }
-  if (has_shape(reply, "ittt") && reply.items[0].integer == -2) {
+  if (has_shape(reply, "itttt") && reply.items[0].integer == -2) {
     return fmt::format("refused, {} {}", reply.items[1].text, static_cast<int>(classify_refusal(reply.items[2].text)));
   }
   std::string text = "[";
