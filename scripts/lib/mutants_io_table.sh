@@ -314,12 +314,8 @@ mutant 'a signal ends only one wait' io/signal.cpp 's/return std::exchange(set_,
   io_test SignalTest.PostBeforeWaitEndsExactlyOneWait
 
 # --- Connections ---
-mutant 'nothing is sent after an abandoned partial command' wire/connection.cpp '/if (entry.end > bytes_sent_ &&/d' \
-  protocol_test ConnectionTest.NothingIsSentAfterPartialCommand
-mutant 'a partial command is completed if others share its connection' wire/connection.cpp 's/ && in_flight_.size() == 1//' \
-  protocol_test ConnectionTest.HalfWrittenRequestIsCompletedIfOthersFollow
 mutant 'a late reply is not matched to a later request' wire/connection.cpp \
-  's/^  entry.request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
+  's/^  entry_of(request).request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
   protocol_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
 mutant 'a late reply completes its abandoned request' wire/connection.cpp \
   's/if (--entry.replies > 0)/if (request == nullptr || --entry.replies > 0)/' \
@@ -337,9 +333,10 @@ mutant 'a sent request is in doubt when its connection breaks' wire/connection.c
 mutant 'a request with an unsent byte was not executed' wire/connection.cpp 's/entry.end <= bytes_sent_ ?/true ?/' \
   protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
 mutant 'a caller that gives up does not close a shared connection' wire/connection.cpp \
-  's/if (entry.end > bytes_sent_ &&.*) return/return/' \
+  's/^  entry_of(request).request = nullptr;/  return close(no_reply(server_, stopped));/' \
   faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
-mutant 'an abandoned request keeps its connection open' wire/connection.cpp 's/entry.end > bytes_sent_ && //' \
+mutant 'an abandoned request keeps its connection open' wire/connection.cpp \
+  's/^  entry_of(request).request = nullptr;/  if (in_flight_.size() == 1) return close(no_reply(server_, stopped));&/' \
   faults_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' wire/connection.cpp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
@@ -607,7 +604,7 @@ mutant 'a durable server is not quarantined for loading' store/quorum/quorum_dia
   simulate quorum
 mutant 'a reply proves which request it answers' wire/request_id.hpp \
   's/ || found != id//; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
-mutant 'a withdrawal does not carry the text of its script' store/redis/commands.cpp 's/out.must_run = true/out.by_text = true/' \
+mutant 'a withdrawal does not carry the text of its script' store/redis/commands.cpp '/withdraw/s/out.must_run = true/out.by_text = true/' \
   simulate single
 mutant 'what cannot be answered in time is not sent' wire/connection.cpp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
 mutant 'attempts to connect back off' wire/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single

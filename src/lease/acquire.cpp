@@ -17,7 +17,7 @@ AcquireResult LeaseMaker::acquire(const AcquireSpec& spec, const Limits& limits)
   } catch (...) {
     // Out of memory or threads: the request may have been sent.
     Doubt doubt;
-    clean_up_all(spec, token, doubt);
+    clean_up_after_exception(spec, token, doubt);
     throw;
   }
 }
@@ -73,7 +73,7 @@ void LeaseMaker::clean_up(const AcquireSpec& spec, const OwnerToken& token, cons
   if (doubt.refused_after != Deadline::min()) spec.withdraw_later(token, spec.min_hold, doubt);
 }
 
-void LeaseMaker::clean_up_all(const AcquireSpec& spec, const OwnerToken& token, Doubt& doubt) noexcept {
+void LeaseMaker::clean_up_after_exception(const AcquireSpec& spec, const OwnerToken& token, Doubt& doubt) noexcept {
   doubt.refused_after = doubt.unordered_until = Deadline::max();
   clean_up(spec, token, doubt);
 }

@@ -27,7 +27,7 @@ AcquireResult LeaseMaker::retry(Claim claim, const Limits& limits) {
       return settle(s.spec, s.token, std::move(outcome), begun, limits, doubt);
     } catch (...) {
       // Out of memory or threads: the request may have been sent.
-      clean_up_all(s.spec, s.token, doubt);
+      clean_up_after_exception(s.spec, s.token, doubt);
       throw;
     }
   }

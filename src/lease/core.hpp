@@ -246,7 +246,7 @@ struct LeaseMaker {
   // Withdraws the token in the background, unless none of its requests is in doubt.
   static void clean_up(const AcquireSpec&, const OwnerToken&, const Doubt&) noexcept;
   // The same after an exception, when any request may have been sent.
-  static void clean_up_all(const AcquireSpec&, const OwnerToken&, Doubt&) noexcept;
+  static void clean_up_after_exception(const AcquireSpec&, const OwnerToken&, Doubt&) noexcept;
 
  private:
   static AcquireResult settle(const AcquireSpec&, const OwnerToken&, Acquisition, Deadline begun, const Limits&,

@@ -211,9 +211,8 @@ std::optional<Lease::State::Releasing> Lease::State::begin_release(bool at_the_e
 }
 
 Task<Released> Lease::State::send_release(const Releasing& releasing) const {
-  // After the Client's end, nobody waits for the background.
   const Services* const services = core().services.existing();
-  const bool may_defer = releasing.may_defer && (services == nullptr || !services->renewer.is_closed());
+  const bool may_defer = releasing.may_defer && (services == nullptr || !services->withdrawals.is_closed());
   return core().backend().release_within(releasing.request, context.op_timeout, may_defer);
 }
 

@@ -52,7 +52,7 @@ void Wait::block() {
 
 // Out of memory or threads: a request may have been sent.
 void Wait::on_exception() noexcept {
-  if (attempts_ > 0) LeaseMaker::clean_up_all(spec_, token_, doubt_);
+  if (attempts_ > 0) LeaseMaker::clean_up_after_exception(spec_, token_, doubt_);
 }
 
 AcquireResult Wait::result(LateGrant late) {

@@ -13,7 +13,8 @@ namespace redlease::inline v0::detail {
 
 // Whether the calling thread is pinned to other processors, or has another priority, than the process had at its start.
 bool has_own_scheduling() noexcept;
-// Gives the calling thread the processors and the priority that the process had at its start.
+// Gives the calling thread the processors and the priority that the process had at its start. Without privileges, it
+// cannot raise the priority.
 void restore_scheduling() noexcept;
 
 // Blocks all signals of the calling thread while it lives. New threads inherit that.
@@ -32,8 +33,8 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
-// Starts a thread that inherits nothing from the caller which could delay a renewal: it blocks all signals, and it is
-// neither pinned to the caller's processor nor has its priority. Throws std::system_error if no thread can be started.
+// Starts a thread that inherits nothing from the caller which could delay a renewal: it blocks all signals, and calls
+// restore_scheduling(). Throws std::system_error if no thread can be started.
 // `name`: a literal of up to 15 characters, as shown by ps and debuggers.
 template <class Work>
 std::jthread start_thread([[maybe_unused]] const char* name, Work work) {

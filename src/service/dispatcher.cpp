@@ -110,12 +110,13 @@ Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits)
 }
 
 Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key, ServerId server)
-    : all_(dispatcher.releases_),
+    : dispatcher_(dispatcher),
       window_(dispatcher.windows_[server]),
       turn_(dispatcher.loop_),
-      own_(all_.try_emplace({key, ++dispatcher.last_release_}).first) {
+      own_(dispatcher.releases_.try_emplace({key, ++dispatcher.last_release_}).first) {
   if (++window_.size > max_releases) {
     window_.waiting.push_back(turn_);
+    dispatcher.queueing_delay_ -= delay_per_operation;
   } else {
     turn_.set();
   }
@@ -123,9 +124,12 @@ Dispatcher::Release::Release(Dispatcher& dispatcher, std::string_view key, Serve
 
 Dispatcher::Release::~Release() {
   --window_.size;
-  if (Follower* const next = window_.waiting.pop_front()) next->set();
+  if (Follower* const next = window_.waiting.pop_front()) {
+    dispatcher_.queueing_delay_ += delay_per_operation;
+    next->set();
+  }
   while (Follower* const follower = own_->second.pop_front()) follower->set();
-  all_.erase(own_);
+  dispatcher_.releases_.erase(own_);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -14,8 +14,9 @@
 
 namespace redlease::inline v0::detail {
 
-// Runs the asynchronous operations of one Client. Its thread is one blocking caller of the call loop on behalf of all
-// of them, so it also runs what they pass to Loop::on_caller(). It ends after a second without work. Thread-safe.
+// Runs the asynchronous operations of one Client, and what its Renewer hands to the call loop. Its thread is one
+// blocking caller of the call loop on behalf of all of them, so it also runs what they pass to Loop::on_caller(). It
+// ends after a second without work. Thread-safe.
 class Dispatcher {
  public:
   class Operation : public ListHook<> {
@@ -43,7 +44,7 @@ class Dispatcher {
   class Release;
   // Waits for the releases of this key that are in flight now. Not for later ones: with shares there may be no gap.
   Task<void> await_release(std::string_view key, const Limits&);
-  // How long a request may have to queue if all operations send one at the same time.
+  // How long a request may have to queue if all operations that may send one do so at the same time.
   const LeaseClock::duration& queueing_delay() const noexcept { return queueing_delay_; }
 
  private:
@@ -53,7 +54,7 @@ class Dispatcher {
   using Releases = std::map<std::pair<std::string_view, std::uint64_t>, IntrusiveList<Follower>>;  // by key and number
   // The releases at one server.
   struct Window {
-    std::size_t size{0};  // those that wait included
+    std::size_t size{0};  // of those in flight and those that wait
     IntrusiveList<Follower> waiting;
   };
 
@@ -89,7 +90,7 @@ class Dispatcher::Release {
   [[nodiscard]] Signal::Awaiter turn() noexcept { return turn_.wait(); }
 
  private:
-  Releases& all_;
+  Dispatcher& dispatcher_;
   Window& window_;
   Follower turn_;
   const Releases::iterator own_;

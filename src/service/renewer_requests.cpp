@@ -8,6 +8,7 @@
 #include <memory>
 #include <new>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -26,16 +27,15 @@ constexpr Millis window_time{2};
 constexpr Millis timeout_grace{1};
 constexpr Millis near_the_end{50};
 
-// It has copies of the texts, since the lease may end before it.
+// A renewal on the call loop. It copies the key and the token, since the lease may end before it.
 class RenewOperation final : public Dispatcher::Operation {
  public:
-  RenewOperation(Backend& backend, const RenewRequest& request, Deadline deadline,
-                 std::shared_ptr<Future<Renewal>> result)
+  RenewOperation(Backend& backend, const RenewRequest& request, Limits limits, std::shared_ptr<Future<Renewal>> result)
       : backend_(backend),
         key_(request.key),
         token_(request.token),
         request_{key_, token_, request.ttl, request.adopt},
-        limits_{deadline, {}},
+        limits_(std::move(limits)),
         result_(std::move(result)) {}
 
   Task<void> run(Dispatcher&) override {
@@ -185,9 +185,13 @@ void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
 }
 
 Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
+  struct StopAtExit {
+    ~StopAtExit() { source.request_stop(); }
+    std::stop_source source;
+  } stop;  // the end of the guard destroys this task, and must end the operation too
   const auto result = std::make_shared<Future<Renewal>>();
-  std::unique_ptr<Dispatcher::Operation> operation =
-      std::make_unique<RenewOperation>(call_loop_.backend, request, limits.deadline, result);
+  std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<RenewOperation>(
+      call_loop_.backend, request, Limits{limits.deadline, stop.source.get_token()}, result);
   call_loop_.dispatcher.submit(operation);
   const Limits late{request.late_until, {}};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);

@@ -28,8 +28,8 @@ void Withdrawals::add(Orphan orphan) noexcept {
 
 void Withdrawals::add_locked(Orphan orphan) {
   max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
-  orphan.doubt.withdrawn =
-      false;  // the caller's own withdrawal has no reply, so this one has to follow the requests too
+  // The caller's own withdrawal has got no reply, so this one has to follow the requests too.
+  orphan.doubt.withdrawn = false;
   WithdrawalQueue::Handler& handler = *this;
   queues_.try_emplace(backend_.server_of(orphan.key), backend_.loop(), handler).first->second.add(std::move(orphan));
 }
@@ -78,6 +78,7 @@ Task<Deadline> Withdrawals::drain() {
   const auto is_empty = [](const auto& each) { return each.second.empty(); };
   while (loop.now() < until && !std::ranges::all_of(queues_, is_empty)) co_await progress.wait(until);
   on_progress_ = nullptr;
+  closed_ = true;
   queues_.clear();
   co_return until;
 }

@@ -1,4 +1,5 @@
 #pragma once
+#include <atomic>
 #include <map>
 #include <string>
 #include <utility>
@@ -23,8 +24,10 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   void add(Orphan) noexcept;
   // The same for a task of the loop. Throws std::bad_alloc.
   void add_locked(Orphan);
-  // Tries each withdrawal once more, and waits for the replies for up to one op_timeout. Returns when that time ends.
+  // Makes all withdrawals due, and waits for them for up to one op_timeout. Returns the end of that time.
   Deadline close() noexcept;
+  // After close(), nobody waits for the background, so a release must wait for its own reply.
+  bool is_closed() const noexcept { return closed_; }
 
  private:
   Task<Released> withdraw(Orphan&, const Limits&) override;
@@ -36,6 +39,7 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   const std::string prefix_;
   std::map<ServerId, WithdrawalQueue> queues_;
   Millis max_op_timeout_{0};
+  std::atomic<bool> closed_{false};
   Signal* on_progress_{nullptr};  // of drain()
 };
 

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "../base/error_table.hpp"
 #include "../base/out_of_memory.hpp"
 
 namespace redlease::inline v0::detail {
@@ -64,11 +65,10 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
   Orphan& orphan = node.mapped().orphan;
   const Deadline sent = loop_.now();
   const Limits limits{sent + orphan.op_timeout, {}};
-  ReleaseOutcome outcome = ReleaseOutcome::unknown;
+  Released released{ReleaseOutcome::unknown};
   ++in_flight_;
   try {
-    const Released released = co_await handler_.withdraw(orphan, limits);
-    outcome = released.outcome;
+    released = co_await handler_.withdraw(orphan, limits);
   } catch (const std::exception&) {
     // Memory or threads are short. The withdrawal is repeated like one that has failed.
   }
@@ -77,15 +77,17 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
 
   const Deadline now = loop_.now(), refused_after = orphan.doubt.refused_after;
   node.key() = now + loop_.jittered(node.mapped().backoff.next());
-  if (nothing_left(outcome)) {
+  if (nothing_left(released.outcome)) {
     next_retry_.reset();
     backoff_.reset();
     // An earlier withdrawal may have overtaken a request that the server still executes. If nobody knows until when it
     // may do so, only finding the lease is final.
     const bool is_unbounded = refused_after == Deadline::max();
-    if (hurried_ || sent >= refused_after || (is_unbounded && outcome == ReleaseOutcome::released))
+    if (hurried_ || sent >= refused_after || (is_unbounded && released.outcome == ReleaseOutcome::released))
       co_return handler_.on_end(orphan, {});
     if (!is_unbounded) node.key() = refused_after;
+  } else if (hurried_ && is_final(released.error.code)) {  // otherwise an operator has time to fix a login or an ACL
+    co_return handler_.on_end(orphan, released.error);
   } else if (!next_retry_ || sent >= *next_retry_) {  // those that fail together count once
     next_retry_ = now + loop_.jittered(backoff_.next());
   }

@@ -21,7 +21,7 @@ struct RequestTime {
 // long path the estimate is too high at first, and falls as more requests are in flight, like TCP's slow start.
 class LatencyModel {
  public:
-  // So many requests are always allowed in flight, since the model needs their replies.
+  // Below so many requests in flight, only one that would come too late is refused: the model needs replies.
   static constexpr std::size_t min_window = 32;
 
   // `depth`: the requests that were in flight once this one was sent.

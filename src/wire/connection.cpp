@@ -174,13 +174,9 @@ bool Connection::post(Request::Encode encode, Deadline deadline) {
 }
 
 void Connection::give_up(Request& request, bool stopped) {
-  const Error error = no_reply(server_, stopped);
-  InFlight& entry = entry_of(request);
-  // Closing proves that a half-written request is never executed, but is only for a connection that nobody else uses.
-  if (entry.end > bytes_sent_ && in_flight_.size() == 1 && !subscriber_) return close(error);
-  entry.request = nullptr;
+  entry_of(request).request = nullptr;
   request.on_overdue();
-  request.fail(Delivery::in_doubt, error);
+  request.fail(Delivery::in_doubt, no_reply(server_, stopped));
 }
 
 Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const Limits& limits) {

@@ -105,7 +105,7 @@ class Connection final : public Pollable {
   bool is_full() const noexcept;
   // Whether a request that is sent now is likely to be answered in time. `may_probe`: see next_admitted().
   bool admits(const RequestTime&, bool may_probe) const noexcept;
-  // Why it did not admit a request.
+  // The error for a request that admits() has refused.
   Error overload() const;
   // A request in flight has passed this deadline, or one that waited for them.
   void on_overdue(Deadline deadline) noexcept;
@@ -163,7 +163,7 @@ class Connection final : public Pollable {
   ConnectionState state_;
   LoginTicket login_;
   ReplyReader reader_;
-  RoundTrip round_trip_;
+  RoundTrip round_trip_;  // unlike the model's, it grows under load, so a slow server does not count as stalled
   LatencyModel latency_;
   Error error_;
 

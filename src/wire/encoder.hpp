@@ -42,7 +42,7 @@ struct REDLEASE_EXPORT Encoder {
   ConnectionState& connection;
 
   bool by_text{false};     // use EVAL in any case
-  bool must_run{false};    // nobody may read a NOSCRIPT, so use EVAL unless the server is known to have the script
+  bool must_run{false};    // NOSCRIPT would do harm, so use EVAL unless this connection has sent the script before
   bool asking{false};      // put ASKING before each script, for a slot that is moving to this node
   bool single_key{false};  // a moving slot's nodes refuse scripts with several keys
 

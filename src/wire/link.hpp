@@ -51,7 +51,7 @@ class Link final : private Connection::Handler {
 
   // Whether it has a connection for new requests.
   bool is_usable() const noexcept { return current_ && !current_->is_retired() && !current_->is_stalled(); }
-  // Whether that is another one than the connection with this id.
+  // Whether new requests would use another connection than the one with this id.
   bool is_replaced(std::uint64_t id) const noexcept { return is_usable() && current_->state().id != id; }
   // See Connection::admits and Connection::overload. Both require is_usable().
   bool admits(const RequestTime& time, bool may_probe) const noexcept { return current_->admits(time, may_probe); }
@@ -75,7 +75,7 @@ class Link final : private Connection::Handler {
   bool has_replied_since(Deadline time) noexcept { return connection() != nullptr && current_->replied_at() > time; }
   // Why the latest attempt failed, or the connection has stalled. No code: nothing is known to be wrong.
   const Error& last_error() const noexcept { return last_error_; }
-  // Of the latest attempt. It is in the future during a backoff.
+  // When the latest attempt to connect starts. That is in the future during a backoff.
   Deadline attempt_starts_at() const noexcept { return attempt_starts_at_; }
   RoundTrip round_trip() const noexcept { return current_ ? current_->round_trip() : RoundTrip(); }
 
@@ -98,7 +98,7 @@ class Link final : private Connection::Handler {
   // Connections: link_connect.cpp.
   bool needs_connection() const noexcept { return !is_usable() || is_outdated_; }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
-  bool is_exhausted() const noexcept;
+  bool at_connection_limit() const noexcept;
   void start_attempt(Deadline) noexcept;
   Task<void> connect(TaskGroup& rival, Deadline);
   Task<void> attempt(TaskGroup& rival, Deadline);

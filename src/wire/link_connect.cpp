@@ -42,7 +42,7 @@ void Link::disconnect() noexcept {
 }
 
 // Another connection would push out one that a caller still waits for, and leave its request in doubt.
-bool Link::is_exhausted() const noexcept {
+bool Link::at_connection_limit() const noexcept {
   if (options_.repeats_requests || is_usable()) return false;
   const auto awaited =
       std::ranges::count_if(draining_, &Connection::is_awaited) + (current_ && current_->is_awaited() ? 1 : 0);
@@ -51,7 +51,7 @@ bool Link::is_exhausted() const noexcept {
 
 void Link::start_attempt(Deadline deadline) noexcept {
   const std::size_t free = attempts_[0].empty() ? 0 : 1;
-  if (!attempts_[free].empty() || is_exhausted()) return;
+  if (!attempts_[free].empty() || at_connection_limit()) return;
   try {
     attempts_[free].spawn(connect(attempts_[1 - free], deadline));
   } catch (const std::bad_alloc&) {

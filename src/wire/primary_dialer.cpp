@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "reconnect_backoff.hpp"
 #include "sentinels.hpp"
 #include "server_errors.hpp"
 
@@ -11,7 +12,7 @@ namespace redlease::inline v0::detail {
 
 Task<Opened> PrimaryDialer::open(const Limits& limits) {
   std::optional<Error> refusal;  // of an earlier attempt
-  for (;;) {
+  for (ReconnectBackoff backoff;;) {
     begin_step("no sentinel has named the primary");
     const Result<Primary> found = co_await sentinels_->primary(loop(), limits);
     if (!found.has_value()) co_return found.error();
@@ -32,7 +33,7 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
     }
 
     sentinels_->on_failure(primary, *error, loop().now());
-    const Deadline next = std::max(backoff_.schedule(loop()), begun + ReconnectBackoff::min_delay);
+    const Deadline next = std::max(backoff.schedule(loop()), begun + ReconnectBackoff::min_delay);
     if (is_final(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;

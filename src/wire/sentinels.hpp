@@ -11,7 +11,6 @@
 #include "background_timeout.hpp"
 #include "dialer.hpp"
 #include "primary_tracker.hpp"
-#include "reconnect_backoff.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -86,7 +85,6 @@ class PrimaryDialer final : public Dialer {
 
  private:
   const std::shared_ptr<Sentinels> sentinels_;
-  ReconnectBackoff backoff_;
 };
 
 }  // namespace redlease::inline v0::detail

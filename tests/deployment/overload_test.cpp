@@ -130,8 +130,7 @@ TEST_P(Overload, ForgottenScriptIsSentOnceForAllRequests) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Topology, Overload,
-                         ::testing::Values(sim::Topology::single, sim::Topology::cluster,
-                                           sim::Topology::quorum),
+                         ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
                          topology_name);
 
 TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
@@ -210,6 +209,19 @@ TEST_F(HungNode, AsynchronousReleasesThereDelayNoCallToAnotherNode) {
   const Stopwatch watch;
   EXPECT_EQ(caller.release(caller.hold(cluster.key_at(1), {})), ReleaseOutcome::released);
   EXPECT_LE(watch.elapsed(), 500ms);
+}
+
+TEST_F(HungNode, ClientEndsWithinAFewTimeoutsHoweverManyReleasesWait) {
+  std::optional<Client> ending(std::in_place, cluster.url());
+  {
+    AsyncCaller caller(*ending);
+    std::vector<AsyncGuard> guards;
+    for (int i = 0; i < 8'500; ++i) guards.push_back(caller.hold(cluster.key_at(0), {.ttl = 1h}));
+    cluster.primary(0).host().pause();
+  }
+  const Stopwatch watch;
+  ending.reset();
+  EXPECT_LE(watch.elapsed(), 3s);
 }
 
 }  // namespace redlease::testing_support::overload

@@ -42,7 +42,7 @@ void expect_reply(Decode decode, const std::string& reply, IsRight is_right, IsD
 template <class Encode, class... Arguments>
 std::string frame_of(Encode encode, const Arguments&... arguments) {
   std::string frame;
-  ConnectionState connection;
+  ConnectionState connection{.cached_scripts = ~0U};
   Encoder out{frame, connection};
   encode(out, arguments...);
   for (std::size_t at = 0; (at = frame.find("\r\n", at)) != frame.npos;) frame.replace(at, 2, " ");
@@ -211,7 +211,7 @@ TEST(Commands, AnAckedLeaseCountsFromWhatItsExpiryProves) {
 TEST(Commands, MissingScriptIsSentAsTextOnce) {
   const auto renew_twice = [](Encoder& out) {
     out.connection.missing_scripts = Scripts::renew.bit();
-    for (int i = 0; i < 2; ++i) encode_renew(out, 9s, {"k", "t", 30s}, false);
+    for (int i = 0; i < 2; ++i) out.script(Scripts::renew, 1, {"k", "t", "30000"});
   };
   const std::string frame = frame_of(renew_twice);
   EXPECT_TRUE(frame.starts_with("*7 $4 EVAL "));

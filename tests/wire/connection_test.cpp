@@ -53,15 +53,6 @@ TEST_F(ConnectionTest, ShortWritesKeepBytesAndOffsetsExact) {
   EXPECT_EQ(calls[25]->failure(), not_executed(Errc::connection_closed));
 }
 
-TEST_F(ConnectionTest, NothingIsSentAfterPartialCommand) {
-  FakePeer& peer = open_peer();
-  peer.room = 2;
-  const Call& half = submit("aaaa", {.timeout = 1ms});
-  advance(2ms);
-  EXPECT_EQ(half.failure(), not_executed(Errc::timed_out));
-  EXPECT_TRUE(peer.closed);
-}
-
 TEST_F(ConnectionTest, HalfWrittenRequestIsCompletedIfOthersFollow) {
   FakePeer& peer = open_peer();
   peer.room = 2;

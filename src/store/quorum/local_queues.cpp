@@ -73,7 +73,7 @@ class LocalQueues::Ticket final : public Mailbox, public ListHook<> {
 
   void on_unannounced_grant() override {
     for (Subscription* const channel : queue_->channels) {
-      if (channel != nullptr) channel->probe(queue_->subscribe_timeout);
+      if (channel != nullptr) channel->check_health(queue_->subscribe_timeout);
     }
   }
 

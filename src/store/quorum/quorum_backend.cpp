@@ -98,10 +98,10 @@ std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
   return {};
 }
 
-Task<void> QuorumBackend::vote(VoteCount& votes, FanOut::Encode encode, VoteCount::Judge judge, VoteCount::Until until,
-                               const Limits& limits) {
+Task<void> QuorumBackend::vote(VoteCount& votes, Link::Priority priority, FanOut::Encode encode, VoteCount::Judge judge,
+                               VoteCount::Until until, const Limits& limits) {
   co_await servers_.connect(limits);
-  FanOut requests(servers_, {.priority = Link::Priority::acquire}, limits);
+  FanOut requests(servers_, {.priority = priority}, limits);
   requests.send_all(encode);
   co_await votes.count(requests, judge, until);
 }
@@ -116,7 +116,7 @@ Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key
     return vote_of_result(each[result.index] = decode_inspect(result), why);
   };
   VoteCount votes(servers_);
-  co_await vote(votes, encode, judge, until, limits);
+  co_await vote(votes, Link::Priority::acquire, encode, judge, until, limits);
   Inspection inspection{std::move(each), std::nullopt};
   if (votes.ballot().count(Ballot::Vote::yes) < votes.ballot().majority()) inspection.error = votes.error("answered");
   co_return std::move(inspection);
@@ -146,7 +146,7 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
     return vote_of_result(broken, why);
   };
   VoteCount votes(servers_);
-  co_await vote(votes, encode, judge, VoteCount::Until::all_but_stragglers, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::all_but_stragglers, limits);
   if (votes.ballot().has_majority()) co_return Result<bool>(removed);
   co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
 }
@@ -163,7 +163,7 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
     return written.value().accepted ? Ballot::Vote::yes : Ballot::Vote::no;
   };
   VoteCount votes(servers_);
-  co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
   if (votes.ballot().has_majority()) co_return Fenced{true, fence};
   if (votes.ballot().refused()) co_return Fenced{false, highest};
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
@@ -178,7 +178,7 @@ Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
     return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;
   };
   VoteCount votes(servers_);
-  co_await vote(votes, encode, judge, VoteCount::Until::majority, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
   if (votes.ballot().has_majority()) co_return Unit{};
   co_return votes.error("answered");
 }

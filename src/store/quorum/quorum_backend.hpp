@@ -52,9 +52,9 @@ class QuorumBackend final : public ServerBackend {
   struct Release;
   class RenewalInFlight;
   // The releases that a majority has confirmed, but one server has not.
-  class Deferred final : private WithdrawalQueue::Handler {
+  class DeferredReleases final : private WithdrawalQueue::Handler {
    public:
-    Deferred(QuorumBackend& backend, std::size_t server)
+    DeferredReleases(QuorumBackend& backend, std::size_t server)
         : queue(backend.loop(), *this), router_(backend.servers_[server]) {}
     WithdrawalQueue queue;
 
@@ -66,7 +66,7 @@ class QuorumBackend final : public ServerBackend {
   // Why a call sends nothing. `ttl`: of the lease that it would create or renew.
   std::optional<Error> refusal(const Limits&, Millis ttl = {}) const;
   // Sends one request to all servers, and counts the votes.
-  Task<void> vote(VoteCount&, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Limits&);
+  Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Limits&);
 
   Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Limits&);
   Task<Renewal> adopt(const RenewRequest&, const Limits&);
@@ -81,7 +81,7 @@ class QuorumBackend final : public ServerBackend {
   const Millis retention_;
   QuorumServers servers_;
   LocalQueues queues_;
-  std::deque<Deferred> deferred_;  // by server
+  std::deque<DeferredReleases> deferred_;  // by server
   TaskGroup releases_;
 };
 

@@ -149,7 +149,7 @@ Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadl
   }
 }
 
-Task<Released> QuorumBackend::Deferred::withdraw(Orphan& orphan, const Limits& limits) {
+Task<Released> QuorumBackend::DeferredReleases::withdraw(Orphan& orphan, const Limits& limits) {
   const QuorumRelease release{.key = orphan.key, .token = orphan.token, .min_hold = orphan.min_hold};
   const auto encode = [&](Encoder& out) { encode_quorum_release(out, router_.config().retention, release); };
   const Command command{.encode = encode, .late_until = orphan.expires_by};

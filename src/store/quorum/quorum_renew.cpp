@@ -121,6 +121,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
   // A majority has the lease until then, so whoever was granted it elsewhere since got no majority.
   const Deadline repair_until = std::min(limits.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
+    if (limits.stop.stop_requested()) return;  // the lease may have been released
     for (std::size_t i = 0; i < servers_.size() && loop().cached_now() < repair_until; ++i) {
       const Repair with{std::exchange(replies.granted_since[i], FencingToken{0}), repair_until};
       Connection* const connection = with.fence != FencingToken{0} ? servers_[i].node.commands.connection() : nullptr;

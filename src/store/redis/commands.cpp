@@ -25,6 +25,7 @@ void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& reques
 }
 
 void encode_renew(Encoder& out, Millis retention, const RenewRequest& request, bool refresh_meta) {
+  out.must_run = true;  // after a restart, the lease may expire during the round trip that NOSCRIPT would cost
   if (!refresh_meta || out.single_key)
     return out.script(Scripts::renew, 1, {request.key, request.token, Decimal(request.ttl)});
   const HelperNames names(request.key);

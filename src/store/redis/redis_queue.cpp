@@ -57,7 +57,7 @@ class ChannelMailbox final : public Mailbox {
                         .slot = grant.slot};
   }
 
-  void on_unannounced_grant() override { subscription.probe(waiter_.request.op_timeout); }
+  void on_unannounced_grant() override { subscription.check_health(waiter_.request.op_timeout); }
 
   Subscription subscription;
   bool subscribed{false};  // as far as the waiter knows

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view channel_prefix = "redlease:inbox:";
 constexpr Millis channel_linger{500};
-constexpr Millis min_probe_interval{1'000};
+constexpr Millis min_check_interval{1'000};
 
 }  // namespace
 
@@ -64,9 +64,9 @@ void Subscription::close(bool reusable) noexcept {
   active_ = false;
 }
 
-void Subscription::probe(Millis timeout) {
-  if (!active_ || !subscriber_->probe_.empty() || wakeup_.loop().cached_now() < subscriber_->next_probe_) return;
-  subscriber_->probe_.spawn(subscriber_->probe(timeout));
+void Subscription::check_health(Millis timeout) {
+  if (!active_ || !subscriber_->health_check_.empty() || wakeup_.loop().cached_now() < subscriber_->next_check_) return;
+  subscriber_->health_check_.spawn(subscriber_->check_health(timeout));
 }
 
 Subscriber::Subscriber(Dialer& dialer)
@@ -130,11 +130,11 @@ Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
 
 // Behind a proxy, a connection can die without a sign while the server still counts its subscriptions. Unlike PING, the
 // request that tests it needs no further permission.
-Task<void> Subscriber::probe(Millis timeout) {
+Task<void> Subscriber::check_health(Millis timeout) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
-  next_probe_ = link_.loop().now() + min_probe_interval;
+  next_check_ = link_.loop().now() + min_check_interval;
   const auto encode = [](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}probe", channel_prefix)}); };
   const Limits limits{link_.loop().cached_now() + timeout, {}};
   co_await connection->call(encode, limits);

@@ -36,7 +36,7 @@ class Subscription {
   // `reusable`: no queue can have the name any more, so the next waiter may take the channel.
   void close(bool reusable) noexcept;
   // A message that was due has not come. Tests the connection, and replaces it unless it replies within the timeout.
-  void probe(Millis timeout);
+  void check_health(Millis timeout);
   // The latest message.
   std::optional<std::string> take_message() noexcept { return std::exchange(message_, std::nullopt); }
 
@@ -74,15 +74,15 @@ class Subscriber {
   void release(const Subscription&, bool reusable) noexcept;
   Task<void> unsubscribe(std::string name, bool reusable);
   Task<void> expire_idle();
-  Task<void> probe(Millis timeout);
+  Task<void> check_health(Millis timeout);
 
   std::map<std::string_view, Subscription*> subscriptions_;
   std::deque<Idle> idle_;            // the oldest first
   std::uint64_t connection_{0};      // the id of the one that has the channels
   bool unsubscribe_refused_{false};  // so idle channels stay until the connection is closed
-  Deadline next_probe_{Deadline::min()};
+  Deadline next_check_{Deadline::min()};
   Link link_;
-  TaskGroup unsubscribes_, expiry_, probe_;
+  TaskGroup unsubscribes_, expiry_, health_check_;
 };
 
 }  // namespace redlease::inline v0::detail
