@@ -83,30 +83,35 @@ target_sources(redlease PRIVATE
   src/base/endpoint.cpp
   src/base/error.cpp
   src/base/event_queue.cpp
+  src/base/logger.cpp
   src/base/metrics.cpp
   src/base/metrics_text.cpp
   src/base/options.cpp
+  src/base/quorum_url.cpp
   src/base/types.cpp
+  src/io/helper_pool.cpp
   src/io/loop.cpp
   src/io/loop_driver.cpp
   src/io/resolve.cpp
   src/io/signal.cpp
   src/io/system.cpp
   src/io/task.cpp
-  src/lease/acquire.cpp
   src/lease/async_acquire.cpp
   src/lease/async_release.cpp
-  src/lease/claim.cpp
+  src/lease/busy_error.cpp
   src/lease/client.cpp
   src/lease/core.cpp
   src/lease/fenced.cpp
-  src/lease/guard_sequence.cpp
+  src/lease/guard.cpp
+  src/lease/guard_builder.cpp
+  src/lease/guard_kinds.cpp
+  src/lease/guard_state.cpp
   src/lease/leader.cpp
   src/lease/lease.cpp
-  src/lease/lease_guard.cpp
   src/lease/lease_state.cpp
   src/lease/once.cpp
   src/lease/once_rules.cpp
+  src/lease/once_run.cpp
   src/lease/wait.cpp
   src/os/fork.cpp
   src/os/poll.cpp
@@ -121,8 +126,6 @@ target_sources(redlease PRIVATE
   src/service/renewer.cpp
   src/service/renewer_requests.cpp
   src/service/renewer_step.cpp
-  src/service/services.cpp
-  src/service/waits_for.cpp
   src/service/withdrawals.cpp
   src/store/backend.cpp
   src/store/blocking.cpp
@@ -131,10 +134,7 @@ target_sources(redlease PRIVATE
   src/store/cluster/membership.cpp
   src/store/cluster/slot_refresher.cpp
   src/store/cluster/slots.cpp
-  src/store/custom_backend.cpp
-  src/store/lease_store.cpp
   src/store/memory/memory_backend.cpp
-  src/store/memory/memory_store.cpp
   src/store/memory/memory_table.cpp
   src/store/open_store.cpp
   src/store/quorum/fan_out.cpp
@@ -149,7 +149,6 @@ target_sources(redlease PRIVATE
   src/store/quorum/quorum_nodes.cpp
   src/store/quorum/quorum_release.cpp
   src/store/quorum/quorum_renew.cpp
-  src/store/quorum/quorum_store.cpp
   src/store/quorum/vote_count.cpp
   src/store/redis/ack_group.cpp
   src/store/redis/commands.cpp
@@ -161,8 +160,6 @@ target_sources(redlease PRIVATE
   src/store/redis/replies.cpp
   src/store/redis/script_reply.cpp
   src/store/redis/subscriber.cpp
-  src/store/redis_store.cpp
-  src/store/server_store.cpp
   src/store/withdrawal_queue.cpp
   src/wire/connect.cpp
   src/wire/connection.cpp
@@ -189,17 +186,19 @@ target_sources(redlease PUBLIC FILE_SET asio TYPE HEADERS BASE_DIRS include FILE
   include/redlease/async/asio_run.hpp
   include/redlease/boost_asio.hpp)
 target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
+  include/redlease/acquire_result.hpp
   include/redlease/async.hpp
-  include/redlease/async/guard.hpp
-  include/redlease/async/kinds.hpp
   include/redlease/async/receiver.hpp
+  include/redlease/async/scope.hpp
+  include/redlease/async_guard.hpp
   include/redlease/client.hpp
   include/redlease/clock.hpp
   include/redlease/endpoint.hpp
   include/redlease/error.hpp
   include/redlease/export.hpp
   include/redlease/fenced.hpp
-  include/redlease/guard_set.hpp
+  include/redlease/format.hpp
+  include/redlease/guard.hpp
   include/redlease/leader.hpp
   include/redlease/lease.hpp
   include/redlease/lease_guard.hpp
@@ -211,14 +210,10 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/options.hpp
   include/redlease/redlease.hpp
   include/redlease/share_guard.hpp
-  include/redlease/store/cluster_store.hpp
-  include/redlease/store/lease_store.hpp
-  include/redlease/store/memory_store.hpp
-  include/redlease/store/quorum_store.hpp
-  include/redlease/store/redis_store.hpp
-  include/redlease/store/server_store.hpp
+  include/redlease/target.hpp
   include/redlease/testing/manual_clock.hpp
   include/redlease/types.hpp
+  include/redlease/url.hpp
   include/redlease/version.hpp)
 target_compile_features(redlease PUBLIC cxx_std_20)
 # Optimized for size, because the library mostly waits for a server. The sources below run in each cycle or renewal, and
@@ -231,8 +226,13 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
     src/io/loop_driver.cpp
     src/io/signal.cpp
     src/io/task.cpp
-    src/lease/acquire.cpp
+    src/lease/client.cpp
+    src/lease/guard.cpp
+    src/lease/guard_builder.cpp
+    src/lease/guard_state.cpp
     src/lease/lease_state.cpp
+    src/lease/wait.cpp
+    src/plan/wait_plan.cpp
     src/plan/quorum_round.cpp
     src/plan/renewal_plan.cpp
     src/service/renewer.cpp
@@ -242,6 +242,7 @@ if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
     src/store/redis/commands.cpp
     src/store/redis/execute.cpp
     src/store/redis/redis_backend.cpp
+    src/store/redis/redis_queue.cpp
     src/wire/connection.cpp
     src/wire/encoder.cpp
     src/wire/link.cpp

@@ -5,57 +5,14 @@
 #include <stop_token>
 #include <utility>
 
-#include "redlease/async/guard.hpp"
-#include "redlease/async/kinds.hpp"
 #include "redlease/async/receiver.hpp"
+#include "redlease/async/scope.hpp"
+#include "redlease/async_guard.hpp"
 #include "redlease/client.hpp"
+#include "redlease/multi_guard.hpp"
+#include "redlease/share_guard.hpp"
 
 namespace redlease::inline v0 {
-namespace detail {
-
-// The arguments of an acquire, validated and copied.
-struct AsyncRequest {
-  Wanted wanted;
-  LeaseOptions options;
-};
-template <class Guard>
-struct TypedRequest : AsyncRequest {};
-
-// Starts the operations of an AsyncClient or AsioClient. The last copy aborts those that are pending.
-class REDLEASE_EXPORT AsyncScope {
- public:
-  explicit AsyncScope(Client&);
-  AsyncScope(const AsyncScope&) = default;  // also for moves, so that none is ever empty
-  AsyncScope& operator=(const AsyncScope&) = default;
-
-  template <class Key>
-  TypedRequest<GuardFor<Key>> prepare(const Key& key, const AsyncOptions& options) const {
-    return {validated(to_target(key), options)};
-  }
-  // Both the source, which is the operation's own, and the token cancel it.
-  template <class Guard>
-  void acquire(TypedRequest<Guard> request, std::stop_source source, const std::stop_token& token,
-               Continuation<BasicAsyncResult<Guard>> next) const {
-    start_acquire(std::move(request), std::move(source), token,
-                  {std::move(next.scheduler), std::make_shared<TypedReceiver<Guard>>(std::move(next.receiver))});
-  }
-  template <class Guard>
-  void release(Guard guard, Continuation<ReleaseOutcome> next) const {
-    start_release(guard_cast<AnyGuard>(std::move(guard)), std::move(next));
-  }
-  // Stops when the Client is destroyed.
-  std::stop_token client_closed() const;
-
- private:
-  AsyncRequest validated(Wanted, const AsyncOptions&) const;
-  void start_acquire(AsyncRequest, std::stop_source, const std::stop_token&, Continuation<AnyResult>) const;
-  void start_release(AnyGuard, Continuation<ReleaseOutcome>) const;
-
-  struct State;
-  std::shared_ptr<State> state_;
-};
-
-}  // namespace detail
 
 /// Acquires a Client's leases for a program with an event loop, by callbacks or coroutines. No call waits for the
 /// server. For Asio, use AsioClient.
@@ -64,24 +21,24 @@ class REDLEASE_EXPORT AsyncScope {
 /// it, there is no completion and the lease is released. So is a grant that the loop has not taken within one ttl: it
 /// then arrives as unavailable.
 ///
-/// A `key` is a LeaseKey. For the other kinds of guard it is what semaphore(), shared_lease() or multi_lease() return.
+/// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending ones and posts their
 /// completions at once, as unknown. `post` is never called after that, so destroy it before the loop. Guards are not
-/// affected. Destroying the Client cancels pending and later acquires.
+/// affected. An AsyncClient keeps its Client alive.
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.
   using Post = std::function<void(std::function<void()>)>;
 
   /// Throws std::invalid_argument if `post` is empty.
-  AsyncClient(Client&, Post post);
+  AsyncClient(const Client&, Post post);
   AsyncClient(const AsyncClient&) = default;             ///< a move copies too
   AsyncClient& operator=(const AsyncClient&) = default;  ///< a move copies too
 
-  /// As Client::acquire, but returns at once and calls `handler(AsyncResult)` on the loop. The handler may be
-  /// move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided
-  /// before.
+  /// Acquires as Client::acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The handler
+  /// may be move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one was
+  /// decided before.
   ///
   /// Throws std::invalid_argument as Client::acquire does, and std::system_error if no thread can be started. Then
   /// nothing has started, and the handler is not called.
@@ -105,14 +62,13 @@ class REDLEASE_EXPORT AsyncClient {
     return detail::Awaitable<detail::ResultFor<Key>, decltype(start)>(std::move(start));
   }
 
-  /// As LeaseGuard::release, but returns at once and calls `handler(ReleaseOutcome)` on the loop. It cannot be
+  /// Releases as Guard::release does, but returns at once and calls `handler(ReleaseOutcome)` on the loop. It cannot be
   /// cancelled.
-  template <detail::AsyncGuardType Guard, std::invocable<ReleaseOutcome> Handler>
+  template <std::invocable<ReleaseOutcome> Handler>
   void release(Guard guard, Handler handler) const {
     scope_.release(std::move(guard), callback<ReleaseOutcome>(std::move(handler)));
   }
   /// The same for `co_await`, which returns the ReleaseOutcome.
-  template <detail::AsyncGuardType Guard>
   auto release(Guard guard) const {
     auto start = [self = *this, owned = std::move(guard)](auto receiver, const auto&) mutable {
       self.scope_.release(std::move(owned), {self.scheduler_, std::move(receiver)});

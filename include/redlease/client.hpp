@@ -1,99 +1,142 @@
 #pragma once
+#include <concepts>
 #include <cstddef>
 #include <memory>
 #include <stop_token>
+#include <string>
 #include <string_view>
-#include <utility>
 
+#include "redlease/acquire_result.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
+#include "redlease/guard.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/lease_info.hpp"
 #include "redlease/options.hpp"
+#include "redlease/target.hpp"
 #include "redlease/types.hpp"
 
 namespace redlease::inline v0 {
 
-class LeaseStore;
+namespace detail {
+struct Core;
+}
 
 /// Acquires leases at one server, a cluster or a quorum. One for each process is enough.
 ///
-/// Thread-safe. Connects on first use, and pipelines the calls of all threads on a connection. Neither copied nor
-/// moved. After fork() the child may use it and gets connections of its own. Leases may outlive the Client and can
-/// still be released.
+/// **Copies.** A Client is a cheap handle. Its copies, its leases and guards, and an AsyncClient or AsioClient made
+/// from it share one set of connections and threads, and keep them alive. The destructor of the last of them waits for
+/// queued releases and running callbacks, and spends up to one op_timeout on the withdrawals that remain. It may run
+/// inside a callback. An Observer or a credentials provider must not own a copy, since the two would keep each other
+/// alive.
+///
+/// **Threads.** All members are thread-safe. The Client connects on first use, and pipelines the calls of all threads
+/// on one connection. After fork() the child may use the Client, and gets connections of its own.
 class REDLEASE_EXPORT Client {
  public:
-  explicit Client(std::nullptr_t, ClientOptions = {}) = delete;
-
-  /// For the server, the cluster or the quorum that a URL names.
+  /// Makes a Client for the servers that a URL names. It sends nothing.
   ///
-  /// - `redis://[user[:password]@]host[:port][/db]`, or `rediss://…` with TLS; with only a password,
-  /// `redis://:password@host`
-  /// - `unix://[user[:password]@]/path[?db=n]`: a unix socket
-  /// - `redis+sentinel://host,host,host/name[/db]`: the primary `name` that these sentinels watch
-  /// - `redis+cluster://host,host`: a cluster, by some of its nodes (see ClusterStore)
-  /// - `quorum:redis://a,redis://b,redis://c`: a majority of independent servers (see QuorumStore)
-  /// - `memory:`: in this process, for this Client alone; `memory:name`: shared by name within the process
+  /// - `redis://[user[:password]@]host[:port][/db]`, or `rediss://…` with TLS. Without a user, write
+  ///   `redis://:password@host`.
+  /// - `unix://[user[:password]@]/path[?db=n]`: a Unix socket.
+  /// - `redis+sentinel://host,host,host/name[/db]`: the primary `name` that these sentinels watch.
+  /// - `redis+cluster://host,host`: a cluster, by some of its nodes.
+  /// - `quorum:redis://a,redis://b,redis://c`: a majority of 3 to 15 independent servers.
+  /// - `memory:`: leases in this process, for tests. `memory:name` is shared by all Clients with that name, which must
+  ///   have the same ClientOptions::clock. A forked child starts with no leases there.
   ///
   /// IPv6 literals are in brackets, and `%xx` stands for a byte in user, password and path. Throws
   /// std::invalid_argument for any other URL and for options out of bounds.
-  explicit Client(std::string_view url, ClientOptions = {});
+  explicit Client(std::string_view url, const ClientOptions& = {});
   /// The same. Throws std::invalid_argument for null, which std::getenv() returns if the variable is not set.
-  explicit Client(const char* url, ClientOptions options = {})
-      : Client(std::string_view(url != nullptr ? url : ""), std::move(options)) {}
+  explicit Client(const char* url, const ClientOptions& options = {})
+      : Client(std::string_view(url != nullptr ? url : ""), options) {}
+  explicit Client(std::nullptr_t, const ClientOptions& = {}) = delete;
 
-  /// For a store of your own, or a MemoryStore in tests. The store makes the connections, so max_connections,
-  /// name, quarantine and tls change nothing here. Give observer, clock and on_disk to both, and acks only
-  /// to the store. Throws std::invalid_argument if the store is null or acks is not 0.
-  explicit Client(std::shared_ptr<LeaseStore>, ClientOptions = {});
-  /// Stops renewing the leases of its guards, which are then lost at their deadlines. Spends up to one op_timeout (the
-  /// longest that was used) on withdrawals that are still to be made. Waits for every on_lost and stop callback that is
-  /// running, except for those that wait for the calling thread. So a Client may be destroyed inside a callback, and by
-  /// the destructor of something that a callback captured.
-  ~Client();
-  Client(const Client&) = delete;
-  Client& operator=(const Client&) = delete;
+  Client(const Client&) = default;             ///< a move copies too, so no Client is ever empty
+  Client& operator=(const Client&) = default;  ///< a move copies too
 
-  /// Tries once; LeaseOptions::wait is ignored. Takes at most one op_timeout. Throws std::invalid_argument, before
-  /// anything is sent, if the options are invalid, or if prefix and name together are no valid LeaseKey.
-  AcquireResult try_acquire(const LeaseKey&, const LeaseOptions& = {});
-
-  /// Keeps trying until LeaseOptions::wait has passed, as long as trying again may help: while the lease is busy, the
-  /// server is not ready, connections fail or replies are missing. Returns at once if it cannot help (denied,
-  /// not_a_lease, unsupported, server_error, tls_failed). The first attempt always gets a whole op_timeout. Waiters are
-  /// served in the order they came, except at a quorum or a custom store.
+  /// Acquires the exclusive lease of a name. The Lease is renewed only on request; for a guard, see the next function.
   ///
-  /// At the end it returns unknown if the last request may have been executed, busy if the last reply was busy, and
-  /// unavailable otherwise. A stop ends it within 50 ms, or 60 ms if the server does not reply: with unavailable
-  /// (cancelled) if nothing is left on the server, else with unknown. Throws as try_acquire does.
-  AcquireResult acquire(const LeaseKey&, const LeaseOptions& = {}, std::stop_token = {});
+  /// The call keeps trying until LeaseOptions::wait has passed, as long as that may help: while the lease is busy, the
+  /// server is not ready, connections fail or replies are missing. It returns at once if Error::is_final(). The first
+  /// attempt always gets a whole op_timeout. Waiters are served in the order in which they came, except at a quorum.
+  ///
+  /// At the end of the wait, the outcome is unknown if the last request may have been executed, busy if the last reply
+  /// was busy, and unavailable otherwise. A stop ends the wait within 50 ms, or 60 ms if the server does not reply. The
+  /// outcome is then unavailable with Errc::cancelled if nothing is left on the server, and otherwise unknown.
+  ///
+  /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if they ask a Lease for
+  /// `renew` or `on_lost`, or if prefix and name together are no valid LeaseKey.
+  AcquireResult acquire(const LeaseKey& key, const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
+    return acquire_lease({&key}, options, options.wait, stop);
+  }
+  /// The same for any Target. The result holds the guard of the target's kind, unless the call names another `Holder`:
+  ///
+  ///     auto gpu = client.acquire(semaphore("gpu", {.limit = 4}), {.wait = 1min});  // a SemaphoreGuard
+  ///     auto job = client.acquire<LeaseGuard>("invoices", {.wait = 5s});
+  ///
+  /// For a guard, it also throws std::system_error if no thread can be started for the renewals.
+  template <class Holder>
+  BasicAcquireResult<Holder> acquire(const Target<Holder>& target, const LeaseOptions& options = {},
+                                     const std::stop_token& stop = {}) const {
+    return acquire_as<Holder>(target.view(), options, options.wait, stop);
+  }
 
-  /// Takes over a lease from another process, which called abandon() and passed on the token. Sends nothing. The lease
-  /// is not held, has no loss and no fence until renew() succeeds; if it is dropped before that, nothing is released.
-  /// The fence may be higher than the one that the other process had: at a quorum, or if the server has forgotten it.
-  /// Use only the new one from then on. A resource that has seen the new fence refuses the old one. Give min_hold here
-  /// again; it counts from the grant. Throws as try_acquire does.
-  Lease adopt(const LeaseKey&, const OwnerToken&, const LeaseOptions& = {});
+  /// Is acquire() with a wait of zero, whatever LeaseOptions::wait says. Takes at most one op_timeout.
+  AcquireResult try_acquire(const LeaseKey& key, const LeaseOptions& options = {}) const {
+    return acquire_lease({&key}, options, Millis(0), {});
+  }
+  /// The same for any Target. Takes at most one op_timeout for each name.
+  template <class Holder>
+  BasicAcquireResult<Holder> try_acquire(const Target<Holder>& target, const LeaseOptions& options = {}) const {
+    return acquire_as<Holder>(target.view(), options, Millis(0), {});
+  }
+
+  /// Takes over a lease from another process, which has called Lease::abandon() and passed on the token. It sends
+  /// nothing. The lease is not held, and has no fence, until renew() succeeds. If it is dropped before that, nothing is
+  /// released. Give min_hold here again; it counts from the grant. Throws std::invalid_argument as acquire() does.
+  ///
+  /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
+  /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.
+  Lease adopt(const LeaseKey&, const OwnerToken&, const LeaseOptions& = {}) const;
 
   /// Reports who holds the lease, for how long, who waits for it, and what the last fence was. Takes at most
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
-  Result<LeaseInfo> inspect(const LeaseKey&);
+  Result<LeaseInfo> inspect(const LeaseKey&) const;
 
   /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. A key that
-  /// holds something else is left alone (not_a_lease). Takes at most ClientOptions::call_timeout. Throws as inspect
-  /// does.
-  Result<bool> break_lease(const LeaseKey&);
-  /// The same for the one holder with this LeaseHolder::fence. Other holders of shares keep theirs. A quorum fails with
-  /// Errc::unsupported.
-  Result<bool> break_lease(const LeaseKey&, FencingToken);
+  /// holds something else is left alone (not_a_lease). Takes as long and throws as inspect() does.
+  Result<bool> break_lease(const LeaseKey&) const;
+  /// The same for the one holder with this LeaseInfo::Holder::fence. Other holders of shares keep theirs. A quorum
+  /// fails with Errc::unsupported.
+  Result<bool> break_lease(const LeaseKey&, FencingToken) const;
 
-  /// Whether the server replies. Takes at most ClientOptions::call_timeout.
-  Result<Unit> ping();
+  /// Checks that the server replies: in a cluster all nodes that have slots, and at a quorum a majority. Takes at most
+  /// ClientOptions::call_timeout.
+  Result<Unit> ping() const;
+
+  /// The URL for messages, without users and passwords: "redis://host:6379/0".
+  const std::string& server() const noexcept;
 
  private:
-  friend struct LeaseMaker;
-  struct State;
-  std::shared_ptr<State> state_;
+  friend struct detail::Core;
+  explicit Client(std::shared_ptr<detail::Core>) noexcept;
+
+  AcquireResult acquire_lease(detail::TargetView, const LeaseOptions&, Millis wait, const std::stop_token&) const;
+  BasicAcquireResult<Guard> acquire_guard(detail::TargetView, const LeaseOptions&, Millis wait,
+                                          const std::stop_token&) const;
+  template <class Holder>
+  BasicAcquireResult<Holder> acquire_as(detail::TargetView target, const LeaseOptions& options, Millis wait,
+                                        const std::stop_token& stop) const {
+    if constexpr (std::same_as<Holder, Lease>) {
+      return acquire_lease(target, options, wait, stop);
+    } else {
+      return {detail::OfKind{}, acquire_guard(target, options, wait, stop)};
+    }
+  }
+
+  std::shared_ptr<detail::Core> core_;
 };
 
 }  // namespace redlease::inline v0

@@ -1,6 +1,5 @@
 #pragma once
 #include <chrono>
-#include <stop_token>
 #include <type_traits>
 
 #include "redlease/export.hpp"
@@ -11,7 +10,7 @@ namespace redlease::inline v0 {
 using Millis = std::chrono::milliseconds;
 #pragma push_macro("forever")
 #undef forever  // Qt defines it as for (;;)
-/// As a wait: no limit. deadline_in() and deadline_after() make it Deadline::max(); `+` would overflow. Where Qt's
+/// As a wait: no limit. deadline_in() makes it Deadline::max(); `+` would overflow. Where Qt's
 /// macro of this name is defined, write Millis::max().
 inline constexpr Millis forever = Millis::max();
 #pragma pop_macro("forever")
@@ -29,8 +28,9 @@ struct REDLEASE_EXPORT LeaseClock {
 /// A point in time of LeaseClock, in nanoseconds.
 using Deadline = LeaseClock::time_point;
 
-/// `from + d`. A result outside the range of a Deadline becomes Deadline::max() or Deadline::min(); `forever` gives
-/// Deadline::max().
+namespace detail {
+
+// `from + d`, saturating as deadline_in() does.
 template <class R, class P>
 constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) noexcept {
   using D = std::chrono::duration<std::common_type_t<R, LeaseClock::rep>, P>;  // a narrow R could not hold `room`
@@ -46,26 +46,23 @@ constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) 
   return d < duration_cast<D>(room) ? from + duration_cast<LeaseClock::duration>(d) : Deadline::max();
 }
 
-/// Now plus `d`, saturating as deadline_after does.
+}  // namespace detail
+
+/// Now plus `d`. A result outside the range of a Deadline becomes Deadline::max() or Deadline::min(), so `forever`
+/// gives Deadline::max().
 template <class R, class P>
 Deadline deadline_in(std::chrono::duration<R, P> d) noexcept {
-  return deadline_after(LeaseClock::now(), d);
+  return detail::deadline_after(LeaseClock::now(), d);
 }
 
-/// Where a Client and a MemoryStore read the time. Derive from it to move the time in tests. now() must be thread-safe
-/// and must never go backwards.
+/// Where a Client, and `memory:` with it, reads the time. Derive from it to move the time in tests. now() must be
+/// thread-safe and must never go backwards.
 class REDLEASE_EXPORT Clock {
  public:
   virtual ~Clock() = default;
   virtual Deadline now() const noexcept = 0;  ///< the time; called by several threads at once
   /// LeaseClock itself. Lives until the process ends.
   static const Clock& real() noexcept;
-};
-
-/// How long one call may go on: until an absolute time, or until somebody asks it to stop.
-struct Limits {
-  Deadline deadline{Deadline::max()};  ///< of LeaseClock, whatever clock the Client has; max(): no limit
-  std::stop_token stop{};              ///< asks the call to return early
 };
 
 }  // namespace redlease::inline v0

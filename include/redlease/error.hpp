@@ -1,6 +1,7 @@
 #pragma once
 #include <concepts>
 #include <string>
+#include <string_view>
 #include <system_error>  // and std::runtime_error, its base
 #include <type_traits>
 #include <utility>
@@ -31,7 +32,6 @@ enum class Errc {
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
   overloaded,    ///< the server could not have answered in time, so the request was not sent
-  too_many_connections = overloaded,  ///< its former name
 };
 
 }  // namespace redlease::inline v0
@@ -42,21 +42,35 @@ struct std::is_error_code_enum<redlease::Errc> : std::true_type {};
 
 namespace redlease::inline v0 {
 
-/// The category "redlease". Lives until the process ends. Its codes compare equal to the std::errc that means the same:
-/// timed_out, operation_canceled (cancelled), device_or_resource_busy (busy), permission_denied (denied),
-/// connection_refused (connect_failed), connection_reset (connection_closed), host_unreachable (resolve_failed),
-/// not_supported (unsupported), resource_unavailable_try_again (not_ready, overloaded).
-REDLEASE_EXPORT const std::error_category& category() noexcept;
-/// The code in category(). Called by std::error_code, so that an Errc can be written where a code is expected.
+/// The code in the category "redlease". std::error_code calls this, so an Errc can be written where a code is expected.
+///
+/// The codes compare equal to the std::errc that means the same: timed_out, operation_canceled (cancelled),
+/// device_or_resource_busy (busy), permission_denied (denied), connection_refused (connect_failed), connection_reset
+/// (connection_closed), host_unreachable (resolve_failed), not_supported (unsupported), and
+/// resource_unavailable_try_again (not_ready, overloaded).
 REDLEASE_EXPORT std::error_code make_error_code(Errc) noexcept;
 
+/// The enumerator's name, for logs; "?" for any other value.
+REDLEASE_EXPORT std::string_view to_string(Errc) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<Errc> = true;
+
 /// What went wrong.
-struct Error {
+struct REDLEASE_EXPORT Error {
+  /// Whether trying again cannot help until somebody changes the configuration or the data: denied, not_a_lease,
+  /// unsupported, server_error and tls_failed. Every retry of the library decides by this.
+  bool is_final() const noexcept;
+
   /// For programs: compare it with an Errc.
   std::error_code code;
   /// For people: what happened, to which key, at which server, what was proved about it, what to do. Never a password.
   std::string detail;
 };
+
+namespace detail {
+// An Error without a code, which lives until the process ends.
+REDLEASE_EXPORT const Error& no_error() noexcept;
+}
 
 /// A T or an Error. It has no operator bool, because `if (result)` would be misread for a Result<bool>.
 template <class T>
@@ -92,7 +106,7 @@ class [[nodiscard]] Result {
 /// The value of a Result that says only whether something worked.
 struct Unit {};
 
-/// A LeaseGuard did not get its lease. `outcome()` is busy, unknown or unavailable. `code()` is Errc::busy,
+/// A guard did not get its lease. `outcome()` is busy, unknown or unavailable. `code()` is Errc::busy,
 /// Errc::unknown_outcome, or the reason why nothing was executed.
 class REDLEASE_EXPORT AcquireError : public std::system_error {
  public:

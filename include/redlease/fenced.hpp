@@ -1,4 +1,7 @@
 #pragma once
+// Values in Redis that only the holder of the newest fence can write.
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "redlease/client.hpp"
@@ -16,6 +19,13 @@ namespace redlease::inline v0 {
 /// anything else is left alone (not_a_lease). If the server does not reply in time, the error is
 /// Errc::unknown_outcome, and the call may be repeated. Throws std::invalid_argument for a name that is no LeaseKey and
 /// for a fence above 2^53 - 2. Takes at most ClientOptions::call_timeout.
-REDLEASE_EXPORT Result<Fenced> fenced_set(Client&, std::string_view resource_key, std::string_view value, FencingToken);
+REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resource_key, std::string_view value,
+                                          FencingToken);
+
+/// Reads the value that fenced_set() has written last, of up to 15 MiB. Returns nothing if the key does not exist, and
+/// not_a_lease if it holds anything else. Takes as long and throws as fenced_set() does.
+///
+/// A quorum fails with Errc::unsupported: its servers may have different values that were written with one fence.
+REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key);
 
 }  // namespace redlease::inline v0

@@ -7,19 +7,22 @@
 
 #include "redlease/client.hpp"
 #include "redlease/export.hpp"
+#include "redlease/lease_guard.hpp"
 
 namespace redlease::inline v0 {
 
 /// Waits for the lease, calls `work` on this thread, and releases when it has returned. After a loss it queues again.
 /// Returns after `stop`, or when `work` returns although it still leads.
 ///
-/// The work's token stops on `stop` and as LeaseGuard::stop_token() does: then return promptly. `term` is the fence.
-/// LeaseOptions::label is what followers see, such as an address. A LeaseOptions::wait of 0 means no limit.
+/// The work gets the guard. It should check held() before each step: after a pause of the process, that is false at
+/// once, while another thread has yet to stop the token. The guard's stop_token() also stops on `stop`, and its fence
+/// is the number of the term. LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits
+/// each candidacy, and is `forever` by default.
 ///
 /// A LeaseLost from `work` counts as a loss; other exceptions pass, after the release. Throws as LeaseGuard's
 /// constructor if a limited wait ends or waiting cannot help, as with a wrong password. Outages do not end it.
-REDLEASE_EXPORT void run_as_leader(Client&, const LeaseKey&, LeaseOptions, const std::stop_token& stop,
-                                   const std::function<void(std::stop_token, FencingToken term)>& work);
+REDLEASE_EXPORT void run_as_leader(const Client&, const LeaseKey&, LeaseOptions, const std::stop_token& stop,
+                                   const std::function<void(const LeaseGuard&)>& work);
 
 /// Who led when the server replied.
 struct Leader {
@@ -31,7 +34,7 @@ struct Leader {
 };
 
 /// The leader, or none. Takes as long and throws as Client::inspect.
-REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(Client&, const LeaseKey&);
+REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(const Client&, const LeaseKey&);
 
 /// Calls `on_change` on this thread with the leader or none: first at the start, then after each change, until `stop`.
 ///
@@ -40,7 +43,7 @@ REDLEASE_EXPORT Result<std::optional<Leader>> current_leader(Client&, const Leas
 ///
 /// Throws std::system_error if asking again cannot help, std::invalid_argument
 /// unless the interval is 1 ms to 24 h, and what `on_change` throws.
-REDLEASE_EXPORT void watch_leader(Client&, const LeaseKey&, const std::stop_token& stop,
+REDLEASE_EXPORT void watch_leader(const Client&, const LeaseKey&, const std::stop_token& stop,
                                   const std::function<void(const std::optional<Leader>&)>& on_change,
                                   Millis interval = Millis(250));
 

@@ -30,7 +30,7 @@ struct Share {
 struct Busy {
   std::optional<Millis> remaining;  ///< until it ends if nobody renews it; none: never
   std::string holder;               ///< "host:pid label", if it is one of ours
-  bool given_back{false};           ///< released, but busy until its LeaseOptions::min_hold is over
+  bool released{false};             ///< its holder has released it, but its LeaseOptions::min_hold is not over
 
   /// How many hold shares of the name; 0 if the lease is exclusive. With shares, `holder` is the one with the lowest
   /// limit, and `remaining` the time until enough of them have expired.
@@ -39,41 +39,33 @@ struct Busy {
   std::uint32_t limit{1};         ///< the lowest among the holders. The request's own limit applies too
 };
 
-/// One who holds a lease, or a share of it.
-struct LeaseHolder {
-  std::string holder{};                 ///< "host:pid"; empty if it does not use this library
-  std::string label{};                  ///< LeaseOptions::label
-  Share share{};                        ///< what it holds
-  std::optional<std::uint32_t> slot{};  ///< of a semaphore's single permit
-  FencingToken fence{};                 ///< of its grant; 0: unknown
-  std::optional<Millis> remaining{};    ///< none: it never expires
-  std::optional<Millis> held_for{};     ///< since the grant, by the server's clock
-};
-
-/// One who waits for a lease.
-struct QueuedWaiter {
-  std::string holder;  ///< "host:pid"
-  std::string label;   ///< LeaseOptions::label
-  Millis waited{};     ///< since it came, by the server's clock
-  Share share{};       ///< what it asks for
-};
-
 /// What the server knew about a key at one moment. It may have changed since.
 struct LeaseInfo {
-  bool held{};                        ///< nobody else can acquire it exclusively now
-  std::string holder;                 ///< "host:pid"; empty if the holder does not use this library
-  std::string label;                  ///< LeaseOptions::label of the holder
-  std::optional<Millis> remaining;    ///< none: free, or a key that never expires
-  std::optional<Millis> held_for;     ///< since the grant, by the server's clock
-  FencingToken fence{};               ///< of the last grant that is still remembered; 0: none is
-  std::size_t waiters{};              ///< in the queue; may include some whose process has died
-  std::vector<QueuedWaiter> waiting;  ///< the first 100, in order
-  std::vector<std::string> queue;     ///< the same as texts: "host:pid label"
-  bool given_back{false};             ///< released, but held until its LeaseOptions::min_hold is over, in `remaining`
+  /// One who holds the lease, or a share of it.
+  struct Holder {
+    std::string holder{};                 ///< "host:pid"; empty if it does not use this library
+    std::string label{};                  ///< LeaseOptions::label
+    Share share{};                        ///< what it holds
+    std::optional<std::uint32_t> slot{};  ///< of a semaphore's single permit
+    FencingToken fence{};                 ///< of its grant; 0: unknown
+    std::optional<Millis> remaining{};    ///< none: it never expires
+    std::optional<Millis> held_for{};     ///< since the grant, by the server's clock
+  };
+  /// One who waits for the lease.
+  struct Waiter {
+    std::string holder{};  ///< "host:pid"
+    std::string label{};   ///< LeaseOptions::label
+    Millis waited{};       ///< since it came, by the server's clock
+    Share share{};         ///< what it asks for
+  };
 
-  /// All holders, oldest first; one for an exclusive lease. With shares, `holder`, `label` and `held_for` above are
-  /// those of the first, and `remaining` is the longest. A LeaseStore of your own may leave it empty.
-  std::vector<LeaseHolder> holders{};
+  bool held{};                        ///< nobody else can acquire it exclusively now
+  bool released{};                    ///< its holder has released it, but its LeaseOptions::min_hold is not over
+  std::optional<Millis> remaining{};  ///< the longest among the holders; none: free, or a key that never expires
+  FencingToken fence{};               ///< of the last grant that is still remembered; 0: none is
+  std::vector<Holder> holders{};      ///< oldest first; exactly one if an exclusive lease is held
+  std::size_t waiters{};              ///< how many are in the queue; may include some whose process has died
+  std::vector<Waiter> waiting{};      ///< the first 100 of them, in order
 };
 
 /// What a fenced resource replied.

@@ -11,43 +11,43 @@
 
 namespace redlease::inline v0 {
 
-/// A histogram of durations, with cumulative buckets as in Prometheus.
-struct DurationHistogram {
-  /// The durations up to one bound.
-  struct Bucket {
-    std::chrono::nanoseconds le{};  ///< its upper bound, inclusive
-    std::uint64_t count{};          ///< of all durations up to it: buckets are cumulative
-  };
-  std::vector<Bucket> buckets{};   ///< with the bounds ascending
-  std::uint64_t count{};           ///< of all, those above the last bound too
-  std::chrono::nanoseconds sum{};  ///< of all durations
-};
-
-/// The attempts to connect to one server.
-struct ServerConnects {
-  std::string server{};       ///< as in Event::server: "redis://host:6379/0"
-  std::uint64_t connected{};  ///< attempts that succeeded
-  std::uint64_t failed{};     ///< attempts that did not
-};
-
 /// What a Metrics has counted so far. docs/metrics.md explains each number.
 struct MetricsSnapshot {
-  std::uint64_t acquired{};          ///< tries to acquire with this outcome
-  std::uint64_t busy{};              ///< tries to acquire with this outcome
-  std::uint64_t unknown{};           ///< tries to acquire with this outcome
-  std::uint64_t unavailable{};       ///< tries to acquire with this outcome
-  DurationHistogram acquire_time{};  ///< of each try
+  /// A histogram of durations, with cumulative buckets as in Prometheus.
+  struct Histogram {
+    /// The durations up to one bound.
+    struct Bucket {
+      std::chrono::nanoseconds le{};  ///< its upper bound, inclusive
+      std::uint64_t count{};          ///< of all durations up to it: buckets are cumulative
+    };
+    std::vector<Bucket> buckets{};   ///< with the bounds ascending
+    std::uint64_t count{};           ///< of all, those above the last bound too
+    std::chrono::nanoseconds sum{};  ///< of all durations
+  };
 
-  std::uint64_t waiting{};        ///< calls of acquire() that go on now
-  DurationHistogram wait_time{};  ///< of each call of acquire() that has ended
+  /// The attempts to connect to one server.
+  struct ServerConnects {
+    std::string server{};       ///< as in Event::server: "redis://host:6379/0"
+    std::uint64_t connected{};  ///< attempts that succeeded
+    std::uint64_t failed{};     ///< attempts that did not
+  };
+
+  std::uint64_t acquired{};     ///< tries to acquire with this outcome
+  std::uint64_t busy{};         ///< tries to acquire with this outcome
+  std::uint64_t unknown{};      ///< tries to acquire with this outcome
+  std::uint64_t unavailable{};  ///< tries to acquire with this outcome
+  Histogram acquire_time{};     ///< of each try
+
+  std::uint64_t waiting{};        ///< acquires with a wait that go on now
+  Histogram wait_time{};          ///< of each such acquire that has ended
   std::uint64_t wait_attempts{};  ///< tries that finished waits have taken
 
-  std::uint64_t held{};           ///< leases that are ours now
-  DurationHistogram hold_time{};  ///< from the grant to the release or the loss
+  std::uint64_t held{};   ///< leases that are ours now
+  Histogram hold_time{};  ///< from the grant to the release or the loss
 
-  std::uint64_t renewed{};          ///< renewals that moved a deadline
-  std::uint64_t renew_failed{};     ///< unknown or unavailable
-  DurationHistogram renew_slack{};  ///< how far before the old deadline each renewal came
+  std::uint64_t renewed{};       ///< renewals that moved a deadline
+  std::uint64_t renew_failed{};  ///< unknown or unavailable
+  Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 
   std::uint64_t lost_by_deadline{};  ///< LossCause::deadline
   std::uint64_t lost_gone{};         ///< LossCause::gone
@@ -64,10 +64,10 @@ struct MetricsSnapshot {
   std::uint64_t connected{};                ///< connections made
   std::uint64_t connect_failed{};           ///< attempts that failed
   std::vector<ServerConnects> servers{};    ///< the same by server, for the first 32 that were seen
-  std::uint64_t unheard{};                  ///< Clients whose waiters cannot be woken; see Observer::unheard
+  std::uint64_t polling{};                  ///< Clients whose waiters cannot be woken; see Event::Kind::polling
   std::uint64_t stalls{};                   ///< times that this process did not run, although it should have
   std::chrono::nanoseconds stalled_time{};  ///< their total length
-  std::uint64_t missed_events{};            ///< not counted here, because memory or processor time was short
+  std::uint64_t dropped_events{};           ///< not counted here, because the observers were too slow
 };
 
 /// Counts what happens, for Prometheus or for reading it in the program. Hand one to ClientOptions::observer, the same
@@ -90,23 +90,7 @@ class REDLEASE_EXPORT Metrics : public Observer {
   /// need different ones: of two equal names and labels, it drops one.
   std::string to_prometheus(std::string_view labels = {}) const;
 
-  void acquired(const Event&) noexcept override;
-  void busy(const Event&) noexcept override;
-  void unknown(const Event&) noexcept override;
-  void unavailable(const Event&) noexcept override;
-  void waiting(const Event&) noexcept override;
-  void waited(const Event&) noexcept override;
-  void renewed(const Event&) noexcept override;
-  void renew_failed(const Event&) noexcept override;
-  void lost(const Event&) noexcept override;
-  void released(const Event&) noexcept override;
-  void release_failed(const Event&) noexcept override;
-  void abandoned(const Event&) noexcept override;
-  void orphan_withdrawn(const Event&) noexcept override;
-  void connected(const Event&) noexcept override;
-  void unheard(const Event&) noexcept override;
-  void stalled(const Event&) noexcept override;
-  void missed(const Event&) noexcept override;
+  void on_event(const Event&) noexcept override;
 
  private:
   struct State;

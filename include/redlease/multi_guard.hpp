@@ -1,55 +1,53 @@
 #pragma once
+#include <concepts>
 #include <mutex>
+#include <stop_token>
 #include <utility>
 #include <vector>
 
-#include "redlease/guard_set.hpp"
+#include "redlease/client.hpp"
+#include "redlease/export.hpp"
+#include "redlease/guard.hpp"
 
 namespace redlease::inline v0 {
-namespace detail {
-[[noreturn]] REDLEASE_EXPORT void throw_unknown_name(const LeaseKey&);
+
+/// Returns the target for the exclusive leases of all these names. Throws std::invalid_argument for no name, and for
+/// the same name twice.
+REDLEASE_EXPORT Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys);
+/// The same for names that are written out: `client.acquire(multi_lease("account:7", "account:3"), {.wait = 5s})`.
+template <std::convertible_to<LeaseKey>... Keys>
+Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
+  return multi_lease(std::vector<LeaseKey>{LeaseKey(keys)...});
 }
 
-/// Exclusive leases of several names, all or none, tied to a scope. Use it as MultiLeaseGuard.
+/// Exclusive leases of several names, all or none, tied to a scope. Guard describes renewal, loss and threads.
+///
+///     const MultiLeaseGuard both{client, {"account:7", "account:3"}, {.wait = 5s}};
 ///
 /// The names are acquired one by one in sorted order, so two such guards cannot deadlock. They may be in different
-/// cluster slots. Earlier names are held and renewed while it waits for later ones. If one is lost later, the others
-/// are held until the release.
-template <class Guard>
-class [[nodiscard]] BasicMultiGuard : public GuardSet<Guard> {
+/// cluster slots. Earlier names are held and renewed during the wait for later ones. If one is lost afterwards, the
+/// others are held until the release.
+///
+/// LeaseOptions::wait is for all names together, and each name is tried at least once. on_lost is called for the first
+/// loss. The other options apply to each name, from its grant on.
+class [[nodiscard]] MultiLeaseGuard : public Guard {
  public:
-  /// LeaseOptions::wait is for all names together; each is tried at least once. on_lost is called for the first loss.
-  /// The other options apply to each name, from its grant on.
-  ///
-  /// Throws as LeaseGuard's constructor, after releasing what it had acquired. The AcquireError is that of the first
-  /// name that failed, or unavailable with Errc::lost if an earlier name was lost meanwhile. No name, or the same name
-  /// twice, is std::invalid_argument.
-  [[nodiscard]] BasicMultiGuard(Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
-                                const std::stop_token& stop = {}) requires detail::BlockingGuard<Guard>
-      : GuardSet<Guard>(detail::acquire_guards(client, {std::move(keys)}, options, stop)) {}
-  /// Tries each name once. If one is busy, owns() is false and nothing is thrown.
+  /// Acquires all names, or releases those that it has got and throws as multi_lease() and the constructor of Guard.
+  /// The AcquireError is that of the name that failed, or has Errc::lost if an earlier name was lost meanwhile.
+  [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
+                                const std::stop_token& stop = {})
+      : Guard(client, multi_lease(std::move(keys)).view(), options, stop) {}
+  /// Tries each name once. If one is busy, nothing is thrown: owns() is false, and key() and busy() say which and why.
   template <std::same_as<std::try_to_lock_t> Tag>
-  [[nodiscard]] BasicMultiGuard(Client& client, std::vector<LeaseKey> keys, Tag,
-                                const LeaseOptions& options = {}) requires detail::BlockingGuard<Guard>
-      : GuardSet<Guard>(detail::try_acquire_guards(client, {std::move(keys)}, options)) {}
+  [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, Tag tag,
+                                const LeaseOptions& options = {})
+      : Guard(client, multi_lease(std::move(keys)).view(), tag, options) {}
 
   /// The fence of one name. Throws LeaseLost if this guard never owned any, and std::invalid_argument for another name.
-  FencingToken fencing_token(const LeaseKey& key) const {
-    (void)this->first();
-    for (const Guard& guard : guards()) {
-      if (guard.key() == key) return guard.fencing_token();
-    }
-    detail::throw_unknown_name(key);
-  }
-  /// The guard of each name, sorted by name.
-  const std::vector<Guard>& guards() const noexcept { return detail::GuardAccess::list(*this); }
+  FencingToken fencing_token(const LeaseKey& key) const { return FencingToken{fence_of(&key)}; }
 
- private:
-  friend struct detail::GuardAccess;
-  BasicMultiGuard() = default;
+  // For BasicAcquireResult.
+  MultiLeaseGuard(detail::OfKind, Guard&& guard) noexcept : Guard(std::move(guard)) {}
 };
-
-/// `MultiLeaseGuard both{client, {"account:7", "account:3"}, {.wait = 5s}};`
-using MultiLeaseGuard = BasicMultiGuard<LeaseGuard>;
 
 }  // namespace redlease::inline v0

@@ -1,6 +1,7 @@
 #pragma once
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -10,65 +11,102 @@
 
 namespace redlease::inline v0 {
 
-/// What every observer method receives; unused fields are empty. Views and pointers live as long as the call.
+/// Something that has happened in a Client. Members that do not apply to its kind are empty. Views and pointers live as
+/// long as the call of Observer::on_event.
 struct Event {
-  /// The lease's key on the server, without the Client's key_prefix if it has that (a guard may take over the lease of
-  /// a Client with another).
-  std::string_view key{};
-  std::string_view server{};           ///< "redis://host:6379/0", without user and password
-  std::chrono::nanoseconds elapsed{};  ///< of the call or the wait
-  /// released, release_failed, lost, abandoned: how long the lease was held; 0 if it never was (adopted, not renewed).
+  /// What has happened.
+  enum class Kind : std::uint8_t {
+    acquired,         ///< an attempt to acquire has got the lease
+    busy,             ///< an attempt to acquire has found another holder
+    unknown,          ///< an attempt to acquire has got no reply
+    unavailable,      ///< an attempt to acquire has failed, and has left nothing on the server
+    wait_started,     ///< an acquire with a LeaseOptions::wait begins; wait_ended always follows
+    wait_ended,       ///< that acquire has ended, with any outcome
+    renewed,          ///< a renewal has moved the deadline
+    renew_failed,     ///< a renewal was unknown or unavailable; a guard tries again
+    lost,             ///< a lease that was held is lost; reported once for each
+    released,         ///< the server has confirmed a release
+    release_failed,   ///< a release was not_held, unknown or unavailable
+    abandoned,        ///< the program has given up a held lease without releasing it
+    withdrawn,        ///< the Client has removed what an unanswered call may have left on the server
+    withdraw_failed,  ///< the Client has left that to its ttl
+    connected,        ///< a connection was made
+    connect_failed,   ///< an attempt to connect has failed
+    polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once
+    stalled,          ///< this process did not run for `elapsed`, although it should have
+    dropped,          ///< `count` events were not reported, because the observers are too slow
+  };
+
+  Kind kind{};                          ///< what has happened
+  std::string_view key{};               ///< the name of the lease, without ClientOptions::key_prefix
+  std::string_view server{};            ///< "redis://host:6379/0", without user and password
+  std::optional<FencingToken> fence{};  ///< of a lease that is or was ours
+  std::string_view holder{};            ///< "host:pid": this process, and for `busy` the other holder, if it is known
+  std::string_view label{};             ///< the LeaseOptions::label of that holder
+  std::chrono::nanoseconds elapsed{};   ///< how long the call or the wait took
+  /// For released, release_failed, lost and abandoned: how long the lease was held; 0 if it never was.
   std::chrono::nanoseconds held{};
-  /// renewed: how long before the old deadline. 0 for the first renewal after Client::adopt, and for the one with which
-  /// a guard takes over the lease of another Client.
+  /// For renewed: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
   std::chrono::nanoseconds slack{};
-  unsigned attempts{};          ///< waited: how many tries it took
-  std::uint64_t count{};        ///< missed: how many events
-  const Error* error{nullptr};  ///< why it failed
-  /// lost: how. Of a release: `deadline` or `max_hold` if lost() came before it, `gone` or `taken` if it found it so.
+  unsigned attempts{};          ///< for wait_ended: how many attempts it took
+  std::uint64_t count{};        ///< for dropped: how many events
+  const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
+  /// For lost: how. For a release: `deadline` or `max_hold` if `lost` was reported before, and `gone` or `taken` if the
+  /// release has found the loss.
   std::optional<LossCause> loss{};
 };
 
-/// Receives what happens, in place of a log. Methods are called from any thread, with no lock held, and must not throw.
+/// The enumerator's name, for logs; "?" for any other value.
+REDLEASE_EXPORT std::string_view to_string(Event::Kind) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<Event::Kind> = true;
+
+/// Receives the events of the Clients that have it in ClientOptions::observer. Logger and Metrics are ready ones.
 ///
-/// Events of a call (acquire, release) are reported on the thread of that call, before it returns, so a slow method
-/// delays the call. Events of the background (renewals of guards, losses, withdrawals) are reported in order by one
-/// thread of the Client, so a slow method delays only the events behind it. Up to 2^16 renewals and 2^20 events in all
-/// may wait. missed() reports how many found no room. A Client's destructor reports the waiting events for up to one
-/// op_timeout, and the number of the others by missed().
+/// **Threads.** on_event is called from several threads at once, with no lock held.
+/// - The events of a blocking call are reported on its thread before it returns, so a slow observer delays the call.
+/// - Those of asynchronous calls are reported on the one thread that serves them all, and not on the program's loop.
+/// - Those of the background (renewals, losses, withdrawals) are reported in order by one further thread. Up to 2^16
+///   renewals and 2^20 events in all may wait for it, and `dropped` counts the others. The end of the Client waits for
+///   them for up to one op_timeout.
+/// - Connections are reported by the next call that ends, and those of renewals in the background.
 ///
-/// The calls of AsyncClient and AsioClient, and the releases of AsyncGuards, share one thread of the Client. Their
-/// events are reported there and not on the program's loop, so a slow method delays all of these calls.
-///
-/// A method may destroy guards and the Client, but not the lease whose call it reports. It may hold the last reference
-/// to a Client: it is never destroyed on the thread that renews.
+/// on_event may destroy guards and Clients, but not the lease whose call it reports.
 class REDLEASE_EXPORT Observer {
  public:
   virtual ~Observer() = default;
-  virtual void acquired(const Event&) noexcept {}        ///< a try to acquire: the lease is ours
-  virtual void busy(const Event&) noexcept {}            ///< a try to acquire: another holds it
-  virtual void unknown(const Event&) noexcept {}         ///< a try to acquire: no reply came
-  virtual void unavailable(const Event&) noexcept {}     ///< a try to acquire: nothing of ours is on the server
-  virtual void waiting(const Event&) noexcept {}         ///< an acquire() begins; waited() always follows
-  virtual void waited(const Event&) noexcept {}          ///< the acquire() has ended, with any outcome
-  virtual void renewed(const Event&) noexcept {}         ///< a renewal has moved the deadline
-  virtual void renew_failed(const Event&) noexcept {}    ///< unknown or unavailable; a guard tries again
-  virtual void lost(const Event&) noexcept {}            ///< a lease that was held is lost; once for each
-  virtual void released(const Event&) noexcept {}        ///< the server has confirmed a release
-  virtual void release_failed(const Event&) noexcept {}  ///< not held any more, unknown or unavailable
-  /// The program gave up a held lease without releasing it, or a guard of another Client took it over. That guard's
-  /// events count the time since the grant again.
-  virtual void abandoned(const Event&) noexcept {}
-  virtual void orphan_withdrawn(const Event&) noexcept {
-  }  ///< what an unanswered call may have left was withdrawn; with an error: it could not be
-  /// A connection was made, or could not be made (the error says why). Reported by the next call that ends, or, for
-  /// renewals, in the background.
-  virtual void connected(const Event&) noexcept {}
-  /// The server cannot wake waiters (the error says why), so their turns are reserved until they poll. Reported once.
-  virtual void unheard(const Event&) noexcept {}
-  virtual void stalled(const Event&) noexcept {}  ///< this process did not run for `elapsed`, although it should have
-  virtual void missed(const Event&) noexcept {
-  }  ///< `count` events were not reported, because this observer is too slow
+  virtual void on_event(const Event&) noexcept = 0;  ///< handles one event
 };
+
+/// An Observer that turns each event into one line for the program's log:
+///
+///     acquired key="invoices" server=redis://db:6379/0 fence=1887436801996618 holder=web-1:4242 elapsed=0.214ms
+///
+/// A line has the event's kind, then `name=value` pairs as in logfmt. It has no line end and no password.
+class REDLEASE_EXPORT Logger final : public Observer {
+ public:
+  /// How much an event matters.
+  enum class Level : std::uint8_t {
+    debug,    ///< renewals, waits, connections and withdrawals that went well
+    info,     ///< acquired, busy, released and abandoned
+    warning,  ///< all failures, polling, stalled and dropped
+    error,    ///< a lease was lost
+  };
+  /// Writes one line. It is called from several threads at once. Exceptions are ignored.
+  using Sink = std::function<void(Level, std::string_view line)>;
+
+  /// Events below `threshold` are not formatted. Throws std::invalid_argument if `sink` is empty.
+  explicit Logger(Sink sink, Level threshold = Level::info);
+  void on_event(const Event&) noexcept override;
+
+ private:
+  const Sink sink_;
+  const Level threshold_;
+};
+
+/// The enumerator's name, for logs; "?" for any other value.
+REDLEASE_EXPORT std::string_view to_string(Logger::Level) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<Logger::Level> = true;
 
 }  // namespace redlease::inline v0

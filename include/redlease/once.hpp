@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -75,6 +76,10 @@ enum class OnceOutcome : std::uint8_t {
 REDLEASE_EXPORT std::string_view to_string(RunState) noexcept;
 /// The same.
 REDLEASE_EXPORT std::string_view to_string(OnceOutcome) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<RunState> = true;
+template <>
+inline constexpr bool detail::is_named_enum<OnceOutcome> = true;
 
 /// The result of run_once().
 struct [[nodiscard]] OnceResult {
@@ -90,10 +95,8 @@ struct [[nodiscard]] OnceResult {
   std::error_code error;
 };
 
-/// A job. It returns its exit code, 0 for success.
-using OnceWork = std::function<int(const LeaseGuard&, const RunRecord&)>;
-
 /// Calls `work` on this thread, holding the lease, unless this period has had its run. Missed periods are not made up.
+/// The work returns its exit code, which is 0 for success.
 ///
 /// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
 /// that record, the period runs again. If `work` throws, exit code 1 is recorded and the exception is passed on. If the
@@ -102,22 +105,55 @@ using OnceWork = std::function<int(const LeaseGuard&, const RunRecord&)>;
 /// LeaseOptions::wait is how long to wait for the server and for a run in progress. The period is fixed by the server's
 /// first reply. `stop` ends the waiting, not the work. Recording the result is retried for up to 30 s, within the ttl.
 ///
-/// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold, a quorum and a
-/// custom store. A MemoryStore with a Clock of yours takes its time as that since 1970; early callers really sleep.
-REDLEASE_EXPORT OnceResult run_once(Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&,
-                                    const OnceWork& work, std::stop_token stop = {});
+/// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold and a quorum.
+/// With `memory:`, a Clock of yours counts as the time since 1970, and early callers really sleep.
+REDLEASE_EXPORT OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&,
+                                    const std::function<int(const LeaseGuard&, const RunRecord&)>& work,
+                                    const std::stop_token& stop = {});
 
 /// The same with the default LeaseOptions.
-inline OnceResult run_once(Client& client, const LeaseKey& key, const OnceOptions& options, const OnceWork& work) {
+inline OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
+                           const std::function<int(const LeaseGuard&, const RunRecord&)>& work) {
   return run_once(client, key, options, {}, work);
 }
 
+/// The steps of run_once(), for a job that acquires its leases itself, such as one that needs several names. Call
+/// prepare(), acquire the exclusive lease of `key`, call begin(), do the work, call finish(), and release. If a step
+/// returns false, the job must not run, and result() says why.
+///
+/// The steps block. The object is neither copied nor moved, and not thread-safe.
+class REDLEASE_EXPORT OnceRun {
+ public:
+  /// Sends nothing. Throws std::invalid_argument as run_once() does.
+  OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
+  ~OnceRun();
+
+  /// Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
+  /// this took off `wait`.
+  [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {});
+  /// Records the start. Throws std::invalid_argument if the guard does not have the lease of `key`.
+  [[nodiscard]] bool begin(const Guard&);
+  /// Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
+  /// not confirmed that. It does nothing before begin() and after finish().
+  bool cancel();
+  /// Records the result, where 0 means success. Call it before the release, or the next holder finds the run
+  /// interrupted. Throws std::logic_error unless begin() has returned true.
+  void finish(const Guard&, int exit_code);
+
+  /// What is known so far. After begin(), OnceResult::last_run is this run.
+  const OnceResult& result() const noexcept;
+
+ private:
+  struct State;
+  const std::unique_ptr<State> state_;
+};
+
 /// The job's latest run, if the server remembers one. Takes at most ClientOptions::call_timeout. Throws
-/// std::invalid_argument for a quorum and a custom store.
-REDLEASE_EXPORT Result<std::optional<RunRecord>> last_run(Client&, const LeaseKey&);
+/// std::invalid_argument for a quorum.
+REDLEASE_EXPORT Result<std::optional<RunRecord>> last_run(const Client&, const LeaseKey&);
 
 /// Forgets the job's latest run, so that any period can run again. Returns whether there was one. Fails with Errc::busy
 /// while it is running. Takes at most twice ClientOptions::call_timeout. Throws as last_run() does.
-REDLEASE_EXPORT Result<bool> reset_last_run(Client&, const LeaseKey&);
+REDLEASE_EXPORT Result<bool> reset_last_run(const Client&, const LeaseKey&);
 
 }  // namespace redlease::inline v0

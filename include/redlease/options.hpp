@@ -1,10 +1,14 @@
 #pragma once
-#include <cstddef>
+#include <chrono>
+#include <concepts>
 #include <functional>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "redlease/clock.hpp"
 #include "redlease/export.hpp"
@@ -12,20 +16,59 @@
 
 namespace redlease::inline v0 {
 
+class Observer;
+struct Endpoint;
+
+namespace detail {
+
+// The type of LeaseOptions::wait: milliseconds that any duration converts to. It remembers whether it was set, since
+// run_as_leader has another default.
+struct WaitLimit : Millis {
+  constexpr WaitLimit() noexcept : Millis(0) {}
+  template <class Rep, class Period>
+  constexpr WaitLimit(std::chrono::duration<Rep, Period> limit) noexcept : Millis(clamped(limit)), is_set(true) {}
+
+  bool is_set{false};
+
+ private:
+  template <class Duration>
+  static constexpr Millis clamped(Duration limit) noexcept {
+    constexpr double as_good_as_forever = 1e15;  // 30,000 years, and far from an overflow
+    const double millis = std::chrono::duration<double, std::milli>(limit).count();
+    if (millis >= as_good_as_forever) return Millis::max();
+    return millis > 0 ? std::chrono::ceil<Millis>(limit) : Millis(0);
+  }
+};
+
+// The type of ClientOptions::observer, which takes one observer or a list in braces.
+struct ObserverList : std::vector<std::shared_ptr<Observer>> {
+  ObserverList() = default;
+  ObserverList(std::initializer_list<std::shared_ptr<Observer>> all) : vector(all) {}
+  template <std::convertible_to<std::shared_ptr<Observer>> Pointer>
+  ObserverList(Pointer one) : vector{std::shared_ptr<Observer>(std::move(one))} {}
+};
+
+}  // namespace detail
+
 /// How one lease is acquired and kept. Options that fail validate() make a call throw std::invalid_argument before it
 /// sends anything.
-struct LeaseOptions {
+struct REDLEASE_EXPORT LeaseOptions {
+  /// Returns op_timeout, or its default. `on_disk`: see ClientOptions.
+  Millis op_timeout_or_default(bool on_disk = false) const noexcept;
+
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
   /// (ClientOptions::drift).
   Millis ttl{30'000};
-  /// How long Client::acquire and LeaseGuard keep trying. 0: once. `forever`: no limit. Negative is invalid.
-  Millis wait{0};
+  /// How long an acquire keeps trying: any std::chrono duration, or `forever`. Zero or less means one try. That is the
+  /// default, except for run_as_leader.
+  detail::WaitLimit wait{};
   /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
   /// with ClientOptions::on_disk.
   std::optional<Millis> op_timeout{};
-  /// LeaseGuard: renew in the background. If false, the lease is held for one ttl, and its loss is still signalled.
-  bool renew{true};
-  /// LeaseGuard: the longest time that the lease is held, however often it is renewed; positive.
+  /// Whether to renew in the background. By default a guard does. With false it holds the lease for one ttl, and still
+  /// signals the loss. A Lease cannot, so true is invalid for it.
+  std::optional<bool> renew{};
+  /// The longest time that a guard holds the lease, however often it is renewed; positive.
   std::optional<Millis> max_hold{};
   /// The server frees the key no sooner than this after the grant, even if the work ends earlier; positive, at most 24
   /// h. For a short job that several machines start at the same time: one whose clock is a little late must still find
@@ -33,7 +76,7 @@ struct LeaseOptions {
   /// dies, the key is freed after `min_hold` or `ttl`, whichever is longer. But if a LeaseGuard with a `min_hold` took
   /// over a Lease that was acquired without one, the key is then freed after `ttl`.
   std::optional<Millis> min_hold{};
-  /// LeaseGuard: how long before the deadline stop_token() stops, so that the work can end in time; 0 to ttl/2, and
+  /// How long before the deadline a guard's stop_token() stops, so that the work can end in time; 0 to ttl/2, and
   /// less than max_hold.
   Millis stop_before{0};
   /// This grant gets a higher fence than this; below 2^52. If a resource refuses fence 17 because it has seen 23,
@@ -41,20 +84,13 @@ struct LeaseOptions {
   std::optional<FencingToken> fence_floor{};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
-  /// LeaseGuard: called once when the lease is lost, with no lock held, on a thread that renews nothing. Releasing or
-  /// destroying the guard waits for a call that is going on (see LeaseGuard for exceptions), and there is none after
-  /// that. Exceptions are ignored. The guard keeps a copy, which is destroyed after the guard and after the call.
+  /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a
+  /// copy, which is destroyed after the guard and after the call. Nothing watches a Lease, so it is invalid for one.
   std::function<void(LossCause)> on_lost{};
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const LeaseOptions&) noexcept;
-
-/// LeaseOptions::op_timeout, or what it is by default. `on_disk`: see ClientOptions.
-REDLEASE_EXPORT Millis op_timeout_of(const LeaseOptions&, bool on_disk = false) noexcept;
-
-class Observer;
-struct Endpoint;
 
 /// A login at a server: see ClientOptions::credentials.
 struct Credentials {
@@ -79,9 +115,6 @@ struct TlsOptions {
 
 /// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.
 struct ClientOptions {
-  /// Per server; 1 to 65,535. All calls share one connection, so more are not faster. It bounds that one and up to 8
-  /// that await late replies; separately those of renewals, and those of `acks` and `on_disk` (docs/design.md).
-  std::size_t max_connections{16};
   std::string name{"redlease"};  ///< CLIENT SETNAME: printable, no spaces; empty: none is set
   std::string key_prefix{};      ///< put before every name, so end it with a colon; up to 511 bytes
   double drift{0.01};            ///< a lease ends ttl * drift + 2 ms early for its holder; in [0, 0.5)
@@ -91,17 +124,19 @@ struct ClientOptions {
   Millis quarantine{60'000};
   /// How many replicas must have a lease, and each renewal, before it counts. If too few have it within op_timeout, the
   /// error is too_few_acks: a new lease is released, and a renewal is unknown and does not move the deadline. A
-  /// failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 for quorum: and memory:, and
-  /// for a Client that is given a store.
+  /// failover keeps the lease if it promotes one of these replicas. At most 100. Must be 0 for quorum: and memory:.
   unsigned acks{0};
   /// If true, a lease, and each renewal, counts only when the server, and `acks` replicas, have written it to disk:
   /// then no restart forgets it. If that takes longer than op_timeout, the error is too_few_acks, as above. Needs
   /// `appendonly yes`, and Valkey or Redis 7.2 or newer. With `appendfsync everysec` each call takes up to two seconds,
   /// so use it for a ttl of at least 9 s. Must be false for quorum: and memory:.
   bool on_disk{false};
-  TlsOptions tls{};                      ///< for URLs with rediss
-  std::shared_ptr<Observer> observer{};  ///< receives what happens, for example a Metrics; null: nobody does
-  /// The clock for lease deadlines. Null: Clock::real(). Must outlive the Client and its leases. The thread that renews
+  TlsOptions tls{};  ///< for URLs with rediss
+  /// Who receives the events: one Observer, or several as in `.observer = {metrics, logger}`. They are called in this
+  /// order, and null ones are left out.
+  detail::ObserverList observer{};
+  /// The clock for lease deadlines, and for the expiries of `memory:`. Null: Clock::real(). It must outlive the Client
+  /// and its leases. The thread that renews
   /// calls now() too, so now() must not block.
   const Clock* clock{nullptr};
   /// How long the server remembers a name's last fencing token after its release: 1 s to 365 days. Then nothing of the
@@ -111,14 +146,15 @@ struct ClientOptions {
 
   /// Provides the login for a server, instead of the URL: for passwords and tokens that change. The result is cached
   /// for each server, and fetched again after two thirds of `valid_for` and when the server refuses it. It is asked for
-  /// sentinels only if the URL has a sentinel_user and no sentinel_password. Not for a Client that is given a store.
+  /// sentinels only if the URL has a sentinel_user and no sentinel_password.
   ///
   /// It runs on threads of its own, for several servers at once, so it must be thread-safe. If it throws or hangs, a
   /// call that needs a new login fails with not_ready or timed_out; open connections go on. It is called as long as the
   /// Client or one of its leases exists. A call that takes over a second may outlive them, so capture by value.
   std::function<Credentials(const Endpoint&)> credentials{};
 
-  /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and fenced_set; 1 ms to 24 h.
+  /// The timeout of the calls that take no LeaseOptions: inspect, break_lease, ping and the fenced values; 1 ms to 24
+  /// h.
   Millis call_timeout{1'000};
 };
 

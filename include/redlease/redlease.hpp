@@ -1,10 +1,13 @@
 #pragma once
 // Leases on Redis and Valkey: all that users include.
+#include "redlease/acquire_result.hpp"
 #include "redlease/client.hpp"
 #include "redlease/clock.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "redlease/fenced.hpp"
+#include "redlease/format.hpp"
+#include "redlease/guard.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/lease_guard.hpp"
@@ -15,5 +18,6 @@
 #include "redlease/once.hpp"
 #include "redlease/options.hpp"
 #include "redlease/share_guard.hpp"
+#include "redlease/target.hpp"
 #include "redlease/types.hpp"
 #include "redlease/version.hpp"

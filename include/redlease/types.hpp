@@ -4,12 +4,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <iosfwd>
 #include <string>
 #include <string_view>
 
 #include "redlease/clock.hpp"
 #include "redlease/export.hpp"
+#include "redlease/format.hpp"
 
 namespace redlease::inline v0 {
 
@@ -70,18 +70,15 @@ class REDLEASE_EXPORT OwnerToken {
 /// number that is lower than the highest it has seen: nothing else stops a process that was paused until its lease had
 /// ended. At most 2^53 - 2, which every language can represent exactly.
 enum class FencingToken : std::uint64_t {};
-/// 2^53 - 2.
-inline constexpr FencingToken highest_fencing_token{(std::uint64_t{1} << 53) - 2};
+
+/// The fence of one among several holders. It comes from the same counter as the name's FencingToken, but does not
+/// convert to one: a resource that refuses all below the highest would refuse rightful holders.
+enum class SharedFence : std::uint64_t {};
 
 /// The number itself: for a database's column, a header, a log.
 constexpr std::uint64_t to_integer(FencingToken fence) noexcept { return static_cast<std::uint64_t>(fence); }
-/// Prints the number.
-template <class Char, class Traits>
-std::basic_ostream<Char, Traits>& operator<<(std::basic_ostream<Char, Traits>& out, FencingToken fence) {
-  return out << to_integer(fence);
-}
-/// The same for fmt.
-constexpr std::uint64_t format_as(FencingToken fence) noexcept { return to_integer(fence); }
+/// The same.
+constexpr std::uint64_t to_integer(SharedFence fence) noexcept { return static_cast<std::uint64_t>(fence); }
 
 /// How a lease was lost.
 enum class LossCause : std::uint8_t {
@@ -95,7 +92,7 @@ enum class LossCause : std::uint8_t {
 enum class [[nodiscard]] AcquireOutcome : std::uint8_t{
     acquired,     ///< held from now on
     busy,         ///< another holds it
-    unknown,      ///< the whole request left and no reply came, so it may be ours on the server
+    unknown,      ///< the request left and no reply came; the Client withdraws it in the background
     unavailable,  ///< nothing of ours is on the server: the request was not executed, or was undone
 };
 
@@ -123,6 +120,25 @@ REDLEASE_EXPORT std::string_view to_string(RenewOutcome) noexcept;
 REDLEASE_EXPORT std::string_view to_string(ReleaseOutcome) noexcept;
 /// For logs: "deadline", "gone", "taken" or "max_hold"; "?" for any other value.
 REDLEASE_EXPORT std::string_view to_string(LossCause) noexcept;
+
+namespace detail {
+
+inline constexpr FencingToken highest_fencing_token{(std::uint64_t{1} << 53) - 2};
+
+template <>
+inline constexpr bool is_fence<FencingToken> = true;
+template <>
+inline constexpr bool is_fence<SharedFence> = true;
+template <>
+inline constexpr bool is_named_enum<AcquireOutcome> = true;
+template <>
+inline constexpr bool is_named_enum<RenewOutcome> = true;
+template <>
+inline constexpr bool is_named_enum<ReleaseOutcome> = true;
+template <>
+inline constexpr bool is_named_enum<LossCause> = true;
+
+}  // namespace detail
 
 }  // namespace redlease::inline v0
 

@@ -1,4 +1,4 @@
-#include "redlease/endpoint.hpp"
+#include "server_config.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -11,8 +11,8 @@
 #include <fmt/format.h>
 #include "address_text.hpp"
 #include "number.hpp"
+#include "redlease/url.hpp"
 #include "tls_support.hpp"
-#include "url.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -33,7 +33,7 @@ bool is_digit(char c) { return c >= '0' && c <= '9'; }
 bool is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); }
 
 std::string decode_part(std::string_view text, const char* where) {
-  auto decoded = percent_decoded(text);
+  auto decoded = Url::decoded(text);
   if (!decoded) {
     refuse(fmt::format("a '%' in the {} is not followed by two hexadecimal digits (write % itself as %25)", where));
   }
@@ -47,24 +47,24 @@ unsigned db_number(std::string_view text) {
   return *db;
 }
 
-void use_tls(Endpoint& endpoint) {
+void use_tls(ServerConfig& endpoint) {
   if (!has_tls) {
     throw std::invalid_argument(
         fmt::format("redlease: URLs with rediss:// or sentinel_tls=yes cannot be used: {}", tls_missing));
   }
-  endpoint.kind = Endpoint::Kind::tls;
+  endpoint.kind = ServerConfig::Kind::tls;
 }
 
 // Reads how to log in to the sentinels. Returns false for an unknown key.
-bool read_sentinel_option(std::string_view key, std::string_view value, std::vector<Endpoint>& sentinels) {
-  for (Endpoint& sentinel : sentinels) {
+bool read_sentinel_option(std::string_view key, std::string_view value, std::vector<ServerConfig>& sentinels) {
+  for (ServerConfig& sentinel : sentinels) {
     if (key == "sentinel_user") {
       sentinel.user = decode_part(value, "sentinel_user");
     } else if (key == "sentinel_password") {
       sentinel.password = decode_part(value, "sentinel_password");
     } else if (key == "sentinel_tls") {
       if (value != "yes" && value != "no") refuse("sentinel_tls is yes or no");
-      sentinel.kind = Endpoint::Kind::tcp;
+      sentinel.kind = ServerConfig::Kind::tcp;
       if (value == "yes") use_tls(sentinel);
     } else {
       return false;
@@ -88,7 +88,7 @@ bool may_be_password(const Url& url, const Url::Parameter& parameter) {
 }
 
 // `db_path`: "/2", "/" or nothing.
-void read_db_and_query(const Url& url, std::string_view db_path, Endpoint& endpoint) {
+void read_db_and_query(const Url& url, std::string_view db_path, ServerConfig& endpoint) {
   const bool db_in_path = db_path.size() > 1;
   if (db_in_path) endpoint.db = db_number(db_path.substr(1));
   for (const Url::Parameter& parameter : url.query) {
@@ -126,7 +126,7 @@ std::string ipv6_literal(std::string_view text) {
   return host;
 }
 
-void read_host_and_port(std::string_view text, Endpoint& endpoint) {
+void read_host_and_port(std::string_view text, ServerConfig& endpoint) {
   const auto [host, port] = split_host(text);
   if (host.starts_with('[')) {
     const auto end = host.find(']');
@@ -148,17 +148,17 @@ void read_host_and_port(std::string_view text, Endpoint& endpoint) {
   endpoint.port = *value;
 }
 
-void read_login(const Url& url, Endpoint& endpoint) {
+void read_login(const Url& url, ServerConfig& endpoint) {
   const bool misplaced = (url.user + url.password.value_or("")).find('?') != std::string::npos ||
                          url.path.find('@') != std::string::npos || std::ranges::any_of(url.query, has_at_sign);
-  if (misplaced && endpoint.kind != Endpoint::Kind::unix_socket) {
+  if (misplaced && endpoint.kind != ServerConfig::Kind::unix_socket) {
     refuse("an '@' after the host (in user and password, write '/' as %2F, '?' as %3F and '@' as %40)");
   }
   endpoint.user = decode_part(url.user, "user");
   if (url.password) endpoint.password = decode_part(*url.password, "password");
 }
 
-void read_tcp(const Url& url, Endpoint& endpoint) {
+void read_tcp(const Url& url, ServerConfig& endpoint) {
   if (url.hosts.find(',') != std::string::npos) {
     refuse("a ',' in the host (several hosts need redis+cluster://, redis+sentinel:// or quorum:)");
   }
@@ -167,10 +167,10 @@ void read_tcp(const Url& url, Endpoint& endpoint) {
 }
 
 // Reads host[:port],host[:port] into `servers`, which use TLS if `of` does.
-void read_hosts(std::string_view list, std::uint16_t port, const Endpoint& of, std::vector<Endpoint>& servers) {
+void read_hosts(std::string_view list, std::uint16_t port, const ServerConfig& of, std::vector<ServerConfig>& servers) {
   while (!list.empty()) {
     const auto comma = std::min(list.find(','), list.size());
-    Endpoint& server = servers.emplace_back();
+    ServerConfig& server = servers.emplace_back();
     server.kind = of.kind;
     server.port = port;
     read_host_and_port(list.substr(0, comma), server);
@@ -179,7 +179,7 @@ void read_hosts(std::string_view list, std::uint16_t port, const Endpoint& of, s
 }
 
 // host[:port],host[:port]/name[/db]
-void read_sentinels(const Url& url, Endpoint& endpoint) {
+void read_sentinels(const Url& url, ServerConfig& endpoint) {
   read_hosts(url.hosts, 26379, endpoint, endpoint.sentinels);
   if (endpoint.sentinels.empty()) refuse("the hosts of the sentinels are missing");
   std::string_view path = url.path;
@@ -196,14 +196,14 @@ void read_sentinels(const Url& url, Endpoint& endpoint) {
 }
 
 // host[:port],host[:port]
-void read_cluster(const Url& url, Endpoint& endpoint) {
+void read_cluster(const Url& url, ServerConfig& endpoint) {
   read_hosts(url.hosts, endpoint.port, endpoint, endpoint.cluster);
   if (endpoint.cluster.empty()) refuse("the hosts of the cluster's nodes are missing");
   read_db_and_query(url, url.path, endpoint);
   if (endpoint.db != 0) refuse("a cluster has only the database 0");
 }
 
-void read_unix(const Url& url, Endpoint& endpoint) {
+void read_unix(const Url& url, ServerConfig& endpoint) {
   if (url.path.empty()) refuse("the path of the socket is missing (three slashes, as in unix:///run/redis.sock)");
   if (!url.hosts.empty()) {
     refuse(
@@ -223,14 +223,16 @@ void read_unix(const Url& url, Endpoint& endpoint) {
 
 }  // namespace
 
-Endpoint parse_endpoint(std::string_view url) {
+Endpoint parse_endpoint(std::string_view url) { return parse_server(url); }
+
+ServerConfig detail::parse_server(std::string_view url) {
   const auto unfit = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; };
   if (std::ranges::any_of(url, unfit)) refuse("it holds a space, a line end or a control character");
 
   if (is_quorum(url)) refuse_here("quorum: names several servers, and here only one can be used");
   if (url.starts_with("memory:")) refuse_here("memory: names no server, and here one is needed");
   std::string_view more = url;
-  (void)take_url(more);
+  (void)Url::take_first(more);
   if (!more.empty()) refuse("several URLs need 'quorum:' before them");
   const std::optional<Url> parts = Url::split(url);
   const auto in_schemes = [](char c) { return is_digit(c) || is_letter(c) || c == '+' || c == '.' || c == '-'; };
@@ -244,9 +246,9 @@ Endpoint parse_endpoint(std::string_view url) {
         parts->scheme));
   }
 
-  Endpoint endpoint;
+  ServerConfig endpoint;
   if (scheme->tls) use_tls(endpoint);
-  if (scheme->target == Scheme::Target::unix_socket) endpoint.kind = Endpoint::Kind::unix_socket;
+  if (scheme->target == Scheme::Target::unix_socket) endpoint.kind = ServerConfig::Kind::unix_socket;
   read_login(*parts, endpoint);
   switch (scheme->target) {
     case Scheme::Target::host: read_tcp(*parts, endpoint); break;
@@ -255,30 +257,6 @@ Endpoint parse_endpoint(std::string_view url) {
     case Scheme::Target::cluster: read_cluster(*parts, endpoint); break;
   }
   return with_display(std::move(endpoint));
-}
-
-std::vector<Endpoint> parse_quorum(std::string_view url) {
-  url.remove_prefix(std::min(url.find(':') + 1, url.size()));
-  std::vector<Endpoint> servers;
-  while (!url.empty()) {
-    const std::string_view server = take_url(url);
-    try {
-      Endpoint read = parse_endpoint(server);
-      if (!read.sentinels.empty()) {
-        refuse("a failover by sentinels may forget leases, so the servers of a quorum are named themselves");
-      }
-      if (!read.cluster.empty()) {
-        refuse("a cluster's failover may forget leases, so the servers of a quorum are independent ones");
-      }
-      servers.push_back(std::move(read));
-    } catch (const std::invalid_argument& refused) {
-      const bool list = server.find(',') != server.npos;
-      throw std::invalid_argument(
-          fmt::format("{}. This is server {} of the quorum{}", refused.what(), servers.size() + 1,
-                      list ? "; each needs its own redis://, as in quorum:redis://a,redis://b,redis://c" : ""));
-    }
-  }
-  return servers;
 }
 
 }  // namespace redlease::inline v0

@@ -60,6 +60,8 @@ const ErrorRow* row_of(int code) noexcept {
   return row != error_rows.end() ? row : nullptr;
 }
 
+const std::error_category& category() noexcept;
+
 // An error of the system, such as a lack of memory, may pass.
 ErrorKind kind_of(const std::error_code& code) noexcept {
   const ErrorRow* const row = code.category() == category() ? row_of(code.value()) : nullptr;
@@ -80,19 +82,22 @@ class Category final : public std::error_category {
   }
 };
 
+const std::error_category& category() noexcept { return immortal<Category>(); }
+
 }  // namespace
 
 bool detail::is_final(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::final; }
 
 bool detail::is_unreachable(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::unreachable; }
 
-std::string_view detail::code_name(const std::error_code& code) noexcept {
-  if (code.category() != category()) return "system_error";
-  const ErrorRow* const row = row_of(code.value());
-  return row != nullptr ? row->name : "unknown_error";
-}
+bool Error::is_final() const noexcept { return detail::is_final(code); }
 
-const std::error_category& category() noexcept { return immortal<Category>(); }
+const Error& detail::no_error() noexcept { return immortal<Error>(); }
+
+std::string_view to_string(Errc code) noexcept {
+  const ErrorRow* const row = row_of(static_cast<int>(code));
+  return row != nullptr ? row->name : "?";
+}
 
 std::error_code make_error_code(Errc code) noexcept { return {static_cast<int>(code), category()}; }
 

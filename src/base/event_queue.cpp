@@ -1,49 +1,52 @@
 #include "event_queue.hpp"
 
-#include <new>
+#include <array>
 #include <utility>
 
 namespace redlease::inline v0::detail {
-
 namespace {
 
 // Buffers for more events than this are freed after use.
 constexpr std::size_t max_retained = 4'096;
 
-}  // namespace
+constexpr std::array event_texts{&Event::key, &Event::server, &Event::holder, &Event::label};
 
-void EventQueue::add(Method method, std::string_view key, const Event& event, std::shared_ptr<const Error> error,
-                     bool renewal) noexcept {
-  push({method, event, std::move(error), key.size(), event.server.size(), renewal}, key, event.server);
+bool is_frequent(Event::Kind kind) noexcept {
+  using enum Event::Kind;
+  return kind == renewed || kind == renew_failed || kind == connected || kind == connect_failed;
 }
 
-void EventQueue::push(Item item, std::string_view key, std::string_view server) noexcept {
-  const std::size_t before = names_.size();
-  try {
-    if (events_.size() < (item.renewal ? max_renewals : max_events)) {
-      names_.append(key).append(server);
-      events_.push_back(std::move(item));
-      return;
-    }
-  } catch (const std::bad_alloc&) {
-    names_.resize(before);
+}  // namespace
+
+void EventQueue::add(const Event& event) noexcept {
+  if (events_.size() >= (is_frequent(event.kind) ? max_frequent : max_events)) {
+    ++dropped_;
+    return;
   }
-  ++missed_;
+  for (const auto text : event_texts) texts_.append(event.*text);
+  events_.push_back({event, event.error != nullptr ? std::optional(*event.error) : std::nullopt});
+}
+
+void EventQueue::restore(Item& item, std::string_view& texts) noexcept {
+  for (const auto member : event_texts) {
+    std::string_view& text = item.event.*member;
+    text = texts.substr(0, text.size());
+    texts.remove_prefix(text.size());
+  }
+  item.event.error = item.error ? &*item.error : nullptr;
 }
 
 void EventQueue::take(EventQueue& other) noexcept {
-  missed_ += std::exchange(other.missed_, 0);
+  dropped_ += std::exchange(other.dropped_, 0);
   if (events_.empty()) {
     events_.swap(other.events_);
-    names_.swap(other.names_);
+    texts_.swap(other.texts_);
     return;
   }
-  std::string_view names = other.names_;
+  std::string_view texts = other.texts_;
   for (Item& item : other.events_) {
-    const std::string_view key = names.substr(0, item.key_size);
-    const std::string_view server = names.substr(key.size(), item.server_size);
-    push(std::move(item), key, server);
-    names.remove_prefix(key.size() + server.size());
+    restore(item, texts);
+    add(item.event);
   }
   other.clear();
 }
@@ -53,30 +56,29 @@ void EventQueue::deliver(Observer& observer, std::string_view server, const std:
     const Deadline end = until;
     return end == Deadline::max() || LeaseClock::now() < end;
   };
-  std::string_view names = names_;
+  std::string_view texts = texts_;
   std::size_t delivered = 0;
   for (Item& item : events_) {
     if (!in_time()) break;
     ++delivered;
-    item.event.key = names.substr(0, item.key_size);
-    item.event.server = item.server_size > 0 ? names.substr(item.key_size, item.server_size) : server;
-    item.event.error = item.error.get();
-    (observer.*item.method)(item.event);
-    names.remove_prefix(item.key_size + item.server_size);
+    restore(item, texts);
+    if (item.event.server.empty()) item.event.server = server;
+    observer.on_event(item.event);
   }
-  missed_ += events_.size() - delivered;
-  if (missed_ > 0 && until.load() != Deadline::min()) observer.missed({.server = server, .count = missed_});
+  dropped_ += events_.size() - delivered;
+  if (dropped_ > 0 && until.load() != Deadline::min())
+    observer.on_event({.kind = Event::Kind::dropped, .server = server, .count = dropped_});
   clear();
 }
 
 void EventQueue::clear() noexcept {
   if (events_.capacity() > max_retained) {
     std::vector<Item>().swap(events_);  // assigning {} would keep the capacity
-    std::string().swap(names_);
+    std::string().swap(texts_);
   }
   events_.clear();
-  names_.clear();
-  missed_ = 0;
+  texts_.clear();
+  dropped_ = 0;
 }
 
 }  // namespace redlease::inline v0::detail

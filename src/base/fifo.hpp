@@ -19,7 +19,6 @@ class Fifo {
   std::span<T> all() noexcept { return std::span(items_).subspan(first_); }
   std::span<const T> all() const noexcept { return std::span(items_).subspan(first_); }
 
-  // Throws std::bad_alloc and leaves the queue unchanged.
   void push_back(const T& item) {
     // If most items have been removed, reuse the room at the front.
     if (items_.size() == items_.capacity() && first_ > items_.size() / 2) {
@@ -31,8 +30,6 @@ class Fifo {
   void pop_front() noexcept {
     if (++first_ == items_.size()) clear();
   }
-  // Removes the newest items, so that `size` are left.
-  void truncate(std::size_t size) noexcept { items_.resize(first_ + size); }
   void clear() noexcept {
     items_.clear();
     first_ = 0;

@@ -16,10 +16,9 @@ constexpr bool is_helper_name(std::string_view name) noexcept {
          name.ends_with(once_suffix);
 }
 
-// The name that a Client with this prefix uses for the lease at `key`. If the key lacks the prefix, as after a takeover
-// from another Client, it is the whole key.
+// The name that a Client with this prefix uses for the lease at `key`.
 constexpr std::string_view name_under(std::string_view prefix, std::string_view key) noexcept {
-  return key.starts_with(prefix) ? key.substr(prefix.size()) : key;
+  return key.substr(key.starts_with(prefix) ? prefix.size() : 0);
 }
 
 // Quotes a name for logs. Control characters appear as \xHH. Not called `quoted`: for a std::string, the compiler would

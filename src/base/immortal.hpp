@@ -5,8 +5,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The program's only T. Created on first use without the heap, since it may be needed when memory is short. Never
-// destroyed, since errors and leases in static objects still refer to it at exit.
+// The program's only T. It is created on first use without the heap, so that noexcept functions can return it. It is
+// never destroyed, since errors and leases in static objects still refer to it at exit.
 template <class T>
 const T& immortal() noexcept {
   alignas(T) static std::array<std::byte, sizeof(T)> room;

@@ -4,7 +4,6 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
-#include <new>
 
 #include "../os/fork.hpp"
 #include "server_counts.hpp"
@@ -55,8 +54,8 @@ class Histogram {
     bins_[bin].fetch_add(1, std::memory_order_release);
   }
 
-  DurationHistogram read() const {
-    DurationHistogram all;
+  MetricsSnapshot::Histogram read() const {
+    MetricsSnapshot::Histogram all;
     all.buckets.reserve(bounds.size());
     for (std::size_t i = 0; i < bounds.size(); ++i) {
       all.count += bins_[i].load(std::memory_order_acquire);
@@ -88,10 +87,10 @@ struct Tally {
   Counter orphans_withdrawn, orphans_dropped;
   Counter connected, connect_failed;
   ServerCounts servers;
-  Counter unheard;
+  Counter polling;
   Counter stalls;
   Counter stalled_time;  // ns
-  Counter missed_events;
+  Counter dropped_events;
 
   void tried(Counter& outcome, const Event& event) noexcept {
     outcome.add();
@@ -105,9 +104,10 @@ struct Tally {
     held.down();
     hold_time.add(event.held);
   }
-  void gave_back(Counter& outcome, const Event& event) noexcept {
+  void on_release(Counter& outcome, const Event& event) noexcept {
     outcome.add();
-    if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold) return;  // counted by lost()
+    if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold)
+      return;  // the event `lost` has counted it
     // An adopted lease that was never renewed was not counted as held. But if a test's clock stands still, all
     // durations are 0.
     if (event.held == 0ns && event.elapsed != 0ns) return;
@@ -123,114 +123,51 @@ struct Tally {
 using namespace detail;
 
 struct Metrics::State {
-  // Not inlined: one copy of the code for forked children is enough.
-  [[gnu::noinline]] Tally& tally() noexcept {
-    try {
-      return per_process.get();
-    } catch (const std::bad_alloc&) {
-      static constinit Tally uncounted;  // for a child's events until there is memory for its own Tally
-      return uncounted;
-    }
-  }
-
-  PerProcess<Tally> per_process{[] { return new Tally; }};
+  PerProcess<Tally> tally{[] { return new Tally; }};
 };
 
 Metrics::Metrics() : state_(std::make_unique<State>()) {
-  (void)state_->tally();  // so that no event allocates
+  (void)state_->tally.get();  // so that no event allocates
 }
 
 Metrics::~Metrics() = default;
 
-void Metrics::acquired(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.held.up();
-  tally.tried(tally.acquired, event);
-}
-
-void Metrics::busy(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.tried(tally.busy, event);
-}
-
-void Metrics::unknown(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.tried(tally.unknown, event);
-  tally.unknown_outcomes.add();
-}
-
-void Metrics::unavailable(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.tried(tally.unavailable, event);
-}
-
-void Metrics::waiting(const Event&) noexcept { state_->tally().waiting.up(); }
-
-void Metrics::waited(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.waiting.down();
-  tally.wait_time.add(event.elapsed);
-  tally.wait_attempts.add(event.attempts);
-}
-
-void Metrics::renewed(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.renewed.add();
-  if (event.slack == 0ns) {
-    tally.held.up();  // adopted: held from now on
-  } else {
-    tally.renew_slack.add(event.slack);
+void Metrics::on_event(const Event& event) noexcept {
+  using enum Event::Kind;
+  Tally& tally = state_->tally.get();
+  switch (event.kind) {
+    case acquired: tally.held.up(); return tally.tried(tally.acquired, event);
+    case busy: return tally.tried(tally.busy, event);
+    case unknown: tally.unknown_outcomes.add(); return tally.tried(tally.unknown, event);
+    case unavailable: return tally.tried(tally.unavailable, event);
+    case wait_started: return tally.waiting.up();
+    case wait_ended:
+      tally.waiting.down();
+      tally.wait_time.add(event.elapsed);
+      return tally.wait_attempts.add(event.attempts);
+    case renewed:
+      tally.renewed.add();
+      if (event.slack == 0ns) return tally.held.up();  // an adopted lease is held from its first renewal on
+      return tally.renew_slack.add(event.slack);
+    case renew_failed: tally.renew_failed.add(); return tally.doubted(event);
+    case lost: tally.lose(event.loss.value_or(LossCause::deadline)); return tally.ended(event);
+    case released: return tally.on_release(tally.released, event);
+    case release_failed: tally.on_release(tally.release_failed, event); return tally.doubted(event);
+    case abandoned: return tally.ended(event);
+    case withdrawn: return tally.orphans_withdrawn.add();
+    case withdraw_failed: return tally.orphans_dropped.add();
+    case connected: tally.connected.add(); return tally.servers.add(event.server, true);
+    case connect_failed: tally.connect_failed.add(); return tally.servers.add(event.server, false);
+    case polling: return tally.polling.add();
+    case stalled:
+      tally.stalls.add();
+      return tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));
+    case dropped: return tally.dropped_events.add(event.count);
   }
 }
 
-void Metrics::renew_failed(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.renew_failed.add();
-  tally.doubted(event);
-}
-
-void Metrics::lost(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.lose(event.loss.value_or(LossCause::deadline));
-  tally.ended(event);
-}
-
-void Metrics::released(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.gave_back(tally.released, event);
-}
-
-void Metrics::release_failed(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.gave_back(tally.release_failed, event);
-  tally.doubted(event);
-}
-
-void Metrics::abandoned(const Event& event) noexcept { state_->tally().ended(event); }
-
-void Metrics::orphan_withdrawn(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  (event.error == nullptr ? tally.orphans_withdrawn : tally.orphans_dropped).add();
-}
-
-void Metrics::connected(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  (event.error == nullptr ? tally.connected : tally.connect_failed).add();
-  tally.servers.add(event.server, event.error == nullptr);
-}
-
-void Metrics::unheard(const Event&) noexcept { state_->tally().unheard.add(); }
-
-void Metrics::stalled(const Event& event) noexcept {
-  Tally& tally = state_->tally();
-  tally.stalls.add();
-  tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));
-}
-
-void Metrics::missed(const Event& event) noexcept { state_->tally().missed_events.add(event.count); }
-
 MetricsSnapshot Metrics::snapshot() const {
-  const Tally& t = state_->tally();
+  const Tally& t = state_->tally.get();
   const auto lost = [&](LossCause cause) { return t.lost[static_cast<std::size_t>(cause)].read(); };
   MetricsSnapshot s;
   s.acquired = t.acquired.read();
@@ -258,10 +195,10 @@ MetricsSnapshot Metrics::snapshot() const {
   s.connected = t.connected.read();
   s.connect_failed = t.connect_failed.read();
   s.servers = t.servers.read();
-  s.unheard = t.unheard.read();
+  s.polling = t.polling.read();
   s.stalls = t.stalls.read();
   s.stalled_time = nanoseconds(t.stalled_time.read());
-  s.missed_events = t.missed_events.read();
+  s.dropped_events = t.dropped_events.read();
   return s;
 }
 

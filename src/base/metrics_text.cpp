@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 #include "redlease/metrics.hpp"
-#include "url.hpp"
+#include "redlease/url.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -38,17 +38,18 @@ class Exposition {
     for (const auto& [value, n] : all) sample(n, R"({}{{{}{}="{}"}})", name, first_, label, value);
   }
 
-  void connects(std::string_view name, std::string_view help, const std::vector<ServerConnects>& servers) {
+  void connects(std::string_view name, std::string_view help,
+                const std::vector<MetricsSnapshot::ServerConnects>& servers) {
     family(name, "counter", help);
-    for (const ServerConnects& each : servers) {
+    for (const MetricsSnapshot::ServerConnects& each : servers) {
       // One byte that Prometheus refuses would cost the whole text. URLs write such bytes as %XX.
-      const std::string server = percent_encoded(each.server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~");
+      const std::string server = Url::encoded(each.server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~");
       sample(each.connected, R"({}{{{}server="{}",outcome="ok"}})", name, first_, server);
       sample(each.failed, R"({}{{{}server="{}",outcome="failed"}})", name, first_, server);
     }
   }
 
-  void histogram(std::string_view name, std::string_view help, const DurationHistogram& all) {
+  void histogram(std::string_view name, std::string_view help, const MetricsSnapshot::Histogram& all) {
     family(name, "histogram", help);
     for (const auto& bucket : all.buckets)
       sample(bucket.count, R"({}_bucket{{{}le="{}"}})", name, first_, number(bucket.le));
@@ -119,14 +120,15 @@ std::string Metrics::to_prometheus(std::string_view labels) const {
                {{"ok", s.connected}, {"failed", s.connect_failed}});
   out.connects("server_connects_total", "The same by server, for the first 32 servers.", s.servers);
 
-  out.single("unheard_total", "counter", "Clients whose waiters cannot be woken by the server, and ask instead.",
-             s.unheard);
+  out.single("polling_total", "counter", "Clients whose waiters cannot be woken by the server, and ask instead.",
+             s.polling);
 
   out.single("stalls_total", "counter", "Times that this process did not run when it should have.", s.stalls);
   out.single("stalled_seconds_total", "counter", "How long this process did not run when it should have.",
              s.stalled_time);
 
-  out.single("missed_events_total", "counter", "Background events that are missing in these numbers.", s.missed_events);
+  out.single("dropped_events_total", "counter", "Background events that are missing in these numbers.",
+             s.dropped_events);
   return std::move(out).text();
 }
 

@@ -11,7 +11,6 @@ using namespace std::chrono_literals;
 // Durations are divided, never multiplied, since the caller may pass any value and a product could overflow.
 std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   if (o.ttl < 10ms || o.ttl > 24h) return "ttl must be between 10 ms and 24 h";
-  if (o.wait < 0ms) return "wait must not be negative (0 tries once, forever has no limit)";
   if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {
     return "op_timeout must be between 1 ms and a third of ttl";
   }
@@ -26,8 +25,8 @@ std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
   return std::nullopt;
 }
 
-Millis op_timeout_of(const LeaseOptions& o, bool on_disk) noexcept {
-  return o.op_timeout.value_or(std::clamp<Millis>(o.ttl / 3, 1ms, on_disk ? 3s : 1s));
+Millis LeaseOptions::op_timeout_or_default(bool on_disk) const noexcept {
+  return op_timeout.value_or(std::clamp<Millis>(ttl / 3, 1ms, on_disk ? 3s : 1s));
 }
 
 namespace {
@@ -39,7 +38,6 @@ bool asks_for_tls(const TlsOptions& o) noexcept {
 }  // namespace
 
 std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
-  if (o.max_connections < 1 || o.max_connections > 65'535) return "max_connections must be between 1 and 65,535";
   // The characters are the rule of CLIENT SETNAME; the size limit is ours.
   if (!std::ranges::all_of(o.name, [](char c) { return c > ' ' && c <= '~'; }) || o.name.size() > 256) {
     return "name must be printable ASCII without spaces, at most 256 bytes";

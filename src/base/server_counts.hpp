@@ -35,8 +35,8 @@ class ServerCounts {
     }
   }
 
-  std::vector<ServerConnects> read() const {
-    std::vector<ServerConnects> all;
+  std::vector<MetricsSnapshot::ServerConnects> read() const {
+    std::vector<MetricsSnapshot::ServerConnects> all;
     for (const Place& place : places_) {
       const std::size_t size = place.name_size.load(std::memory_order_acquire);
       if (size == 0) continue;  // free, or its name is being written

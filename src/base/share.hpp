@@ -45,11 +45,7 @@ constexpr bool has_slot(const Share& share) noexcept {
 inline void summarize_holders(LeaseInfo& info) {
   info.held = !info.holders.empty();
   info.remaining.reset();
-  for (const LeaseHolder& each : info.holders) info.remaining = std::max(info.remaining, each.remaining);
-  if (!info.held) return;
-  info.holder = info.holders.front().holder;
-  info.label = info.holders.front().label;
-  info.held_for = info.holders.front().held_for;
+  for (const LeaseInfo::Holder& each : info.holders) info.remaining = std::max(info.remaining, each.remaining);
 }
 
 }  // namespace redlease::inline v0::detail

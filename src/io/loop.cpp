@@ -3,14 +3,13 @@
 #include <algorithm>
 #include <memory>
 #include <span>
-
-#include "../base/out_of_memory.hpp"
+#include <system_error>
 
 namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis max_poll{1'000};   // poll does not count a suspend
-constexpr Millis degraded_poll{2};  // if memory or descriptors are short, and something is not polled
+constexpr Millis degraded_poll{2};  // if no descriptor is left for the waker
 
 class Readiness final : public Pollable {
  public:
@@ -67,11 +66,6 @@ Task<bool> Loop::wait_ready(const Stream& stream, short events, const Limits& li
   co_return co_await readiness.signal.wait(limits);
 }
 
-void Loop::report(EventQueue::Method method, const Event& event) noexcept {
-  // As droppable as renewals: a server may be retried for long while nobody calls.
-  events_.add(method, {}, event, event.error != nullptr ? shared_error([&] { return *event.error; }) : nullptr, true);
-}
-
 void Loop::post(Signal& signal) noexcept {
   const MutexLock lock(post_mutex_);
   signal.shared_ = true;
@@ -98,23 +92,23 @@ void Loop::run_and_flush() noexcept {
   flush_at_once_ = false;
 }
 
-// Lists the descriptors, the waker's last. False: some are missing.
+// Lists the descriptors, the waker's last. False: the waker is missing.
 bool Loop::prepare_poll() noexcept {
   descriptors_.clear();
   polled_.clear();
   poll_outdated_ = false;
+  pollables_.for_each([this](Pollable& pollable) {
+    pollable.index_ = polled_.size();
+    descriptors_.push_back(pollable.interest_);
+    polled_.push_back(&pollable);
+  });
   try {
-    pollables_.for_each([this](Pollable& pollable) {
-      pollable.index_ = polled_.size();
-      descriptors_.push_back(pollable.interest_);
-      polled_.push_back(&pollable);
-    });
     if (!waker_) waker_ = std::make_unique<Waker>();
-    descriptors_.push_back({waker_->descriptor(), POLLIN, 0});
-    return true;
-  } catch (const std::exception&) {
+  } catch (const std::system_error&) {
     return false;
   }
+  descriptors_.push_back({waker_->descriptor(), POLLIN, 0});
+  return true;
 }
 
 // Waits without the lock, then makes tasks ready. Sockets come first: a reply is worth more than a timeout.

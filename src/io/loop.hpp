@@ -139,7 +139,7 @@ class Loop {
   [[nodiscard]] CallerJob on_caller(FunctionRef<void()> job) noexcept { return {*this, job}; }
 
   // Queues an event that belongs to no single call. The next caller passes it to the observer, without the lock.
-  void report(EventQueue::Method, const Event&) noexcept;
+  void report(const Event& event) noexcept { events_.add(event); }
   // For a loop without callers.
   void take_events(EventQueue& into) noexcept {
     if (!events_.empty()) into.take(events_);

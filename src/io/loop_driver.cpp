@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <exception>
 #include <mutex>
+#include <system_error>
 #include <utility>
 
 #include "../os/thread.hpp"
@@ -141,7 +142,7 @@ void Loop::take_over() noexcept {
 bool Loop::wake_thread(bool at_once) noexcept {
   try {
     ensure_thread();
-  } catch (const std::exception&) {
+  } catch (const std::system_error&) {
     return false;
   }
   if (std::exchange(thread_parked_, false) || at_once) thread_wakeup_.notify_one();
@@ -178,7 +179,7 @@ void Loop::run_thread() noexcept {
       continue;
     }
     if (!watching && now_ >= std::max(active_at, reserved_until_) + thread_linger) break;
-    // While calls follow each other, it checks now and then, so that they need not wake it.
+    // While blocking calls arrive back to back, this thread wakes every 5 ms, which saves each call a notify.
     thread_parked_ = !watching && now_ >= reserved_until_;
     std::unique_lock held(mutex_, std::adopt_lock);
     thread_wakeup_.wait_for(held, thread_parked_ ? thread_linger : caller_precedence);

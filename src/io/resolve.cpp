@@ -7,15 +7,13 @@
 #include <cerrno>
 #include <cstring>
 #include <memory>
-#include <new>
 #include <optional>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
 #include "../base/mutex.hpp"
 #include "../base/process_wide.hpp"
-#include "../os/thread.hpp"
+#include "helper_pool.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -126,7 +124,7 @@ std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& 
   if (host->finished < host->started && (full || now - host->started_at < share_lookup_for)) return std::nullopt;
   if (full) return fmt::format("{} other lookups have had no answer yet; is the name server down?", max_lookups);
   try {
-    start_thread("redlease-dns", [this, host, number = host->started + 1] { look_up(*host, number); }).detach();
+    HelperPool::get().submit([this, host, number = host->started + 1] { look_up(*host, number); });
   } catch (const std::system_error& error) {
     return fmt::format("no thread could be started for it ({})", error.what());
   }
@@ -137,12 +135,7 @@ std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& 
 }
 
 void Resolver::look_up(Host& host, std::uint64_t number) noexcept {
-  Found found;
-  try {
-    found = host.lookup(host.name);
-  } catch (const std::bad_alloc&) {
-    found.code = EAI_MEMORY;
-  }
+  Found found = host.lookup(host.name);
   const MutexLock lock(mutex_);
   --running_;
   host.silent_since.reset();

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "../base/intrusive_list.hpp"
+#include "../base/limits.hpp"
 #include "../base/mutex.hpp"
 #include "redlease/clock.hpp"
 

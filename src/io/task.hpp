@@ -52,7 +52,10 @@ struct PromiseBase {
   static void operator delete(void* frame, std::size_t size) noexcept { FramePool::deallocate(frame, size); }
   std::suspend_always initial_suspend() const noexcept { return {}; }
   FinalAwaiter final_suspend() const noexcept { return {*this}; }
-  void unhandled_exception() noexcept { exception = std::current_exception(); }
+  void unhandled_exception() noexcept {
+    if (detached) std::terminate();  // renewals or loss signals would otherwise stop in silence
+    exception = std::current_exception();
+  }
 
   std::coroutine_handle<> continuation;
   std::exception_ptr exception;
@@ -141,7 +144,7 @@ class TaskGroup {
   ~TaskGroup() { cancel(); }
 
   bool empty() const noexcept { return first_ == nullptr; }
-  // Runs the task until it first waits. An exception ends it silently.
+  // Runs the task until it first waits. An exception that leaves the task ends the process.
   void spawn(Task<void>, Caller* = nullptr) noexcept;
   // Destroys the tasks where they wait. None of them may call this.
   void cancel() noexcept;

@@ -4,10 +4,9 @@
 #include <memory>
 #include <mutex>
 #include <stop_token>
-#include <thread>
 #include <utility>
 
-#include "guard_sequence.hpp"
+#include "guard_builder.hpp"
 #include "redlease/async.hpp"
 
 namespace redlease::inline v0::detail {
@@ -34,27 +33,17 @@ class Completion {
     const std::scoped_lock lock(mutex_);
     const std::shared_ptr<Scheduler> scheduler = std::move(continuation_.scheduler);
     if (!scheduler) return;
+    std::function<void()> function = [receiver = std::move(continuation_.receiver), call = std::move(deliver)] {
+      call(*receiver);
+    };
     try {
-      scheduler->post(
-          allocate([receiver = std::move(continuation_.receiver), call = std::move(deliver)] { call(*receiver); }));
+      scheduler->post(std::move(function));
     } catch (...) {
       // The loop takes nothing any more. Destroying the function has released its lease.
     }
   }
 
  private:
-  // Waits for memory, since the program would wait for ever for a completion that is dropped.
-  template <class Function>
-  static std::function<void()> allocate(Function&& function) {
-    for (;;) {
-      try {
-        return std::forward<Function>(function);  // it is moved only after the allocation
-      } catch (const std::bad_alloc&) {
-        std::this_thread::sleep_for(Millis(2));
-      }
-    }
-  }
-
   std::recursive_mutex mutex_;  // a handler that is destroyed in post() may own the AsyncScope
   Continuation<Outcome> continuation_;
 };

@@ -1,15 +1,13 @@
-#include <exception>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <stop_token>
+#include <system_error>
 #include <utility>
 
 #include "async.hpp"
 
-namespace redlease::inline v0 {
-using namespace detail;
-namespace {
+namespace redlease::inline v0::detail {
 
 // The completion of one release call. It is posted when the releases of all names have dropped their references.
 class ReleaseGroup {
@@ -34,61 +32,63 @@ class ReleaseGroup {
   const StopCallback on_abort_;
 };
 
+namespace {
+
 class ReleaseOperation final : public Dispatcher::Operation {
  public:
-  ReleaseOperation(LeaseGuard& guard, const LeaseMaker::State::Releasing& releasing,
+  ReleaseOperation(std::unique_ptr<GuardState> name, const LeaseState::Releasing& releasing,
                    std::shared_ptr<ReleaseGroup> group) noexcept
-      : guard_(std::move(guard)), lease_(*LeaseMaker::state(guard_)), releasing_(releasing), group_(std::move(group)) {}
+      : name_(std::move(name)), releasing_(releasing), group_(std::move(group)) {
+    releasing_.result.error = {Errc::not_ready, "no thread could be started for the release"};
+  }
 
   Task<void> run(Dispatcher& dispatcher) override {
     const std::string_view key = releasing_.request.key;
-    Dispatcher::Release in_flight(dispatcher, key, lease_.core().backend().server_of(key));
+    Dispatcher::Release in_flight(dispatcher, key, name_->lease.core().backend().server_of(key));
     co_await in_flight.turn();
-    releasing_.result = co_await lease_.send_release(releasing_);
+    releasing_.result = co_await name_->lease.send_release(releasing_);
   }
   void finish() noexcept override {
-    const ReleaseOutcome outcome = lease_.end_release(releasing_);
+    const ReleaseOutcome outcome = name_->lease.end_release(releasing_);
     if (group_) group_->add(outcome);
   }
 
  private:
-  const LeaseGuard guard_;
-  LeaseMaker::State& lease_;
-  LeaseMaker::State::Releasing releasing_;
+  const std::unique_ptr<GuardState> name_;
+  LeaseState::Releasing releasing_;
   const std::shared_ptr<ReleaseGroup> group_;  // null: nobody waits for it
 };
 
-// Without memory or a thread, end_release() leaves the lease to the background.
-void queue_release(LeaseGuard& guard, const std::shared_ptr<ReleaseGroup>& group) noexcept {
-  ReleaseOutcome outcome = ReleaseOutcome::not_held;
-  LeaseMaker::State* const lease = LeaseMaker::unregister(guard);
-  if (auto releasing = lease != nullptr ? lease->begin_release(!group) : std::nullopt) {
-    std::unique_ptr<Dispatcher::Operation> operation;
-    try {
-      operation = std::make_unique<ReleaseOperation>(guard, *releasing, group);
-      return lease->core().services.get().dispatcher.submit(operation);
-    } catch (const std::exception&) {
-      if (operation) return operation->finish();
-      outcome = lease->end_release(*releasing);
-    }
-  }
-  if (group) group->add(outcome);
-}
-
 }  // namespace
 
-AsyncGuard::~AsyncGuard() { queue_release(*this, nullptr); }
-
-AsyncGuard& AsyncGuard::operator=(AsyncGuard&& other) noexcept {
-  if (&other == this) return *this;
-  const AsyncGuard before(std::move(*this));  // released on return
-  LeaseGuard::operator=(std::move(other));
-  return *this;
+void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<ReleaseGroup>& group) noexcept {
+  std::optional<LeaseState::Releasing> releasing;
+  if (!name->released) {
+    name->unregister();
+    releasing = name->lease.begin_release(!group);
+  }
+  if (!releasing) {
+    if (group) group->add(ReleaseOutcome::not_held);
+    return;
+  }
+  // The operation owns a plain pointer. If the guard had the last handle, the end of this function waits for it.
+  const std::shared_ptr<Core> core = std::exchange(name->lease.context.core, name->lease.core().shared_from_this());
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<ReleaseOperation>(std::move(name), *releasing, group);
+  try {
+    core->services.get().dispatcher.submit(operation);
+  } catch (const std::system_error&) {
+    operation->finish();  // leaves the lease to the withdrawals
+  }
 }
 
-void AsyncScope::start_release(AnyGuard guards, Continuation<ReleaseOutcome> continuation) const {
+void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation) const {
   const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
-  for (AsyncGuard& guard : GuardAccess::list(guards)) queue_release(LeaseMaker::base(guard), group);
+  if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
+  for (std::unique_ptr<GuardState> name = GuardState::take(guard); name;) {
+    std::unique_ptr<GuardState> next = std::move(name->next);
+    queue_release(std::exchange(name, std::move(next)), group);
+  }
 }
 
-}  // namespace redlease::inline v0
+}  // namespace redlease::inline v0::detail

@@ -1,86 +1,79 @@
 #include "redlease/client.hpp"
 
 #include <stdexcept>
+#include <string>
 #include <utility>
 
-#include "../store/open_store.hpp"
-#include "core.hpp"
-#include "wait.hpp"
+#include "guard_builder.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
-
 namespace {
 
-std::shared_ptr<LeaseStore> given_store(std::shared_ptr<LeaseStore> store, const ClientOptions& options) {
-  if (!store) throw std::invalid_argument("redlease: a Client needs a LeaseStore, and this pointer is null");
-  if (options.acks != 0) {
-    throw std::invalid_argument(
-        "redlease: ClientOptions::acks must be 0 for a Client that is given a store. Give acks to the constructor "
-        "of the store");
-  }
-  if (options.fence_retention != ClientOptions{}.fence_retention) {
-    throw std::invalid_argument(
-        "redlease: ClientOptions::fence_retention has no effect on a Client that is given a store. Give it to the "
-        "constructor of the store");
-  }
-  if (options.credentials) {
-    throw std::invalid_argument(
-        "redlease: ClientOptions::credentials must be empty for a Client that is given a store. Set "
-        "Endpoint::credentials for the store");
-  }
-  return store;
+// A program that sets these options relies on them, so ignoring them could let its work run without the lease.
+void refuse_guard_options(const LeaseOptions& options) {
+  if (!options.renew.value_or(false) && !options.on_lost) return;
+  throw std::invalid_argument(
+      fmt::format("redlease: LeaseOptions::{} needs a guard, since nothing renews or watches a Lease. Use LeaseGuard, "
+                  "or Client::acquire<LeaseGuard>",
+                  options.on_lost ? "on_lost" : "renew"));
+}
+
+Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only) {
+  const std::string key = core->full_name(name.str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.break_lease(key, only, limits); });
 }
 
 }  // namespace
 
-Client::Client(std::string_view url, ClientOptions options)
-    : state_(std::make_shared<State>(State{std::make_shared<Core>(open_store(url, checked(options)), options)})) {}
+Client::Client(std::string_view url, const ClientOptions& options)
+    : Client(Core::make_client(open_store(url, checked(options)), options)) {}
 
-Client::Client(std::shared_ptr<LeaseStore> store, ClientOptions options)
-    : state_(std::make_shared<State>(
-          State{std::make_shared<Core>(given_store(std::move(store), checked(options)), options)})) {}
+Client::Client(std::shared_ptr<Core> core) noexcept : core_(std::move(core)) {}
 
-Client::~Client() {
-  try {
-    state_->core->services.get().close();  // created if necessary: leases that outlive the Client must find it closed
-  } catch (const std::bad_alloc&) {
-    // There were no services yet, and there is no memory to create them.
-  }
+AcquireResult Client::acquire_lease(TargetView target, const LeaseOptions& options, Millis limit,
+                                    const std::stop_token& stop) const {
+  check_request(*core_, target, options);
+  refuse_guard_options(options);
+  Wait wait(core_, *target.keys, target.share, options, limit, stop);
+  wait.block();
+  if (!wait.is_granted()) return wait.take_refusal();
+  // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
+  return LeaseState::make_lease(std::unique_ptr<LeaseState>(new LeaseState(wait.take_lease())));
 }
 
-AcquireResult Client::try_acquire(const LeaseKey& key, const LeaseOptions& options) {
-  const AcquireSpec spec(state_->core, key, options);
-  return LeaseMaker::acquire(spec, {deadline_in(spec.op_timeout), {}});
+BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOptions& options, Millis limit,
+                                                const std::stop_token& stop) const {
+  check_request(*core_, target, options);
+  return GuardBuilder(core_, target, options, limit, stop, GuardBuilder::Front::blocking).block();
 }
 
-AcquireResult Client::acquire(const LeaseKey& key, const LeaseOptions& options, std::stop_token stop) {
-  return Wait(AcquireSpec(state_->core, key, options), options.wait, std::move(stop)).run();
-}
-
-Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) {
+Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {
   if (token.str().empty()) throw std::invalid_argument("redlease: this OwnerToken is empty, since it was moved from");
-  return LeaseMaker::adopted(LeaseContext(state_->core, key, options), token, options.min_hold.value_or(Millis(0)));
+  refuse_guard_options(checked(options));
+  return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options.label));
 }
 
-Result<LeaseInfo> Client::inspect(const LeaseKey& key) {
-  const std::shared_ptr<Core> core = state_->core;
-  return core->store->inspect(full_name(*core, key.str()), core->call_limits());
+Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {
+  const std::shared_ptr<Core> core = core_;
+  const std::string key = core->full_name(name.str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.inspect(key, limits); });
 }
 
-Result<bool> Client::break_lease(const LeaseKey& key) {
-  const std::shared_ptr<Core> core = state_->core;
-  return core->store->break_lease(full_name(*core, key.str()), core->call_limits());
+Result<bool> Client::break_lease(const LeaseKey& key) const { return break_grant(core_, key, std::nullopt); }
+
+Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) const {
+  return break_grant(core_, key, fence);
 }
 
-Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) {
-  const std::shared_ptr<Core> core = state_->core;
-  return core->store->break_holder(full_name(*core, key.str()), fence, core->call_limits());
+Result<Unit> Client::ping() const {
+  const std::shared_ptr<Core> core = core_;
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.ping(limits); });
 }
 
-Result<Unit> Client::ping() {
-  const std::shared_ptr<Core> core = state_->core;
-  return core->store->ping(core->call_limits());
-}
+const std::string& Client::server() const noexcept { return core_->server; }
 
 }  // namespace redlease::inline v0

@@ -2,78 +2,82 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
-#include <stdexcept>
+#include <utility>
+#include <vector>
 
-#include <fmt/format.h>
 #include "../base/helper_names.hpp"
-#include "../store/custom_backend.hpp"
 
-namespace redlease::inline v0 {
-using namespace detail;
-
+namespace redlease::inline v0::detail {
 namespace {
 
 std::string* host_and_pid() {
   std::array<char, 256> host{};
   if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown-host"};
-  auto* text = new std::string(host.data());
-  for (char& c : *text) {
+  std::string text = fmt::format("{}:{}", host.data(), ::getpid());
+  for (char& c : text) {
     if (static_cast<unsigned char>(c) <= ' ') c = '_';  // a space ends the holder's name on the server
   }
-  return &text->append(":").append(std::to_string(::getpid()));
+  return new std::string(std::move(text));
 }
 
-std::stop_token stopped_token() {
-  std::stop_source source;
-  source.request_stop();
-  return source.get_token();
+class SeveralObservers final : public Observer {
+ public:
+  explicit SeveralObservers(std::vector<std::shared_ptr<Observer>> all) : all_(std::move(all)) {}
+  void on_event(const Event& event) noexcept override {
+    for (const auto& observer : all_) observer->on_event(event);
+  }
+
+ private:
+  const std::vector<std::shared_ptr<Observer>> all_;
+};
+
+std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observers) {
+  std::erase(observers, nullptr);
+  if (observers.size() > 1) return std::make_shared<SeveralObservers>(std::move(observers));
+  return observers.empty() ? nullptr : observers.front();
 }
+
+// What the handles of a Core own together.
+struct HandleOwner {
+  explicit HandleOwner(std::shared_ptr<Core> of) noexcept : core(std::move(of)) {}
+  ~HandleOwner() {
+    if (Services* const services = core->services.existing()) services->dispatcher.close();
+  }
+  const std::shared_ptr<Core> core;
+};
 
 }  // namespace
 
-Core::Core(std::shared_ptr<LeaseStore> s, const ClientOptions& options)
-    : store(std::move(s)),
-      observer(options.observer),
+Core::Core(Store store, const ClientOptions& options)
+    : server(std::move(store.server)),
+      observer(as_one(options.observer)),
       clock(options.clock != nullptr ? *options.clock : Clock::real()),
       prefix(options.key_prefix),
       drift(options.drift),
       on_disk(options.on_disk),
       call_timeout(options.call_timeout),
-      stopped(stopped_token()),
       holder(&host_and_pid),
-      custom_engine(per_process_engine(nullptr, [this](Engine& made) { set_up_custom_store(made, *store); })),
-      services([this] { return new Services(engine(), weak_from_this(), store, observer, clock, prefix, stopped); }) {}
+      engine([this, add_backends = std::move(store.add_backends)] {
+        auto made = std::make_unique<Engine>(observer);
+        add_backends(*made);
+        return made.release();
+      }),
+      services([this] {
+        return new Services(engine.get(), weak_from_this(), observer,
+                            {clock, prefix, holder.get(), observer != nullptr});
+      }) {}
 
-LeaseContext::LeaseContext(const std::shared_ptr<Core>& c, const LeaseKey& k, const LeaseOptions& options)
-    : core(c),
-      key(k),
-      ttl(static_cast<std::int32_t>(checked(options).ttl.count())),
-      op_timeout(static_cast<std::int32_t>(op_timeout_of(options, c->on_disk).count())) {
-  std::string full = full_name(*c, k.str());
-  if (full != k.str()) prefixed = std::make_shared<const std::string>(std::move(full));
+Client Core::make_client(Store store, const ClientOptions& options) {
+  const auto core = std::make_shared<Core>(std::move(store), options);
+  std::shared_ptr<Core> handle(std::make_shared<HandleOwner>(core), core.get());
+  core->handle = handle;
+  return Client(std::move(handle));
 }
 
-void LeaseContext::withdraw_later(const OwnerToken& token, Millis min_hold, const Doubt& doubt,
-                                  std::optional<Millis> release_hold) const noexcept {
-  const Deadline now = LeaseClock::now();
-  const Deadline from = doubt.refused_after == Deadline::max() ? now : std::max(now, doubt.refused_after);
-  const Deadline expires_by = deadline_after(from, std::max<Millis>(ttl, min_hold));
-  try {
-    core->services.get().withdrawals.add({full_key(), token.str(), op_timeout, doubt, expires_by, release_hold});
-  } catch (...) {
-    // Out of memory: the lease stays on the server until its ttl ends.
-  }
-}
-
-AcquireRequest AcquireSpec::request(std::string_view token) const {
-  return {full_key(), token, std::max<Millis>(ttl, min_hold), floor, core->holder.get(), label, op_timeout};
-}
-
-std::string full_name(const Core& core, std::string_view name) {
+std::string Core::full_name(std::string_view name) const {
   if (name.empty()) throw std::invalid_argument("redlease: this LeaseKey has no name, since it was moved from");
-  std::string full = core.prefix;
+  std::string full = prefix;
   full += name;
   if (full.size() > LeaseKey::max_size) {
     throw std::invalid_argument(
@@ -86,4 +90,4 @@ std::string full_name(const Core& core, std::string_view name) {
   return full;
 }
 
-}  // namespace redlease::inline v0
+}  // namespace redlease::inline v0::detail

@@ -5,18 +5,25 @@
 #include <utility>
 
 #include "../base/immortal.hpp"
-#include "core.hpp"
+#include "lease_state.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
+namespace {
 
-Lease LeaseMaker::adopted(LeaseContext context, const OwnerToken& token, Millis min_hold) {
-  auto state = std::make_unique<Lease::State>(std::move(context), token, Phase::adopted);
-  state->min_hold = min_hold;
-  return Lease(std::move(state));
-}
+// The constructors refuse an empty text, so only a move leaves one.
+template <class Text>
+struct MovedFrom {
+  MovedFrom() { [[maybe_unused]] const Text taken = std::move(value); }
+  Text value{"-"};
+};
 
-Lease::Lease(std::unique_ptr<State> state) noexcept : state_(std::move(state)) {}
+}  // namespace
+
+const LeaseKey& detail::no_key() noexcept { return immortal<MovedFrom<LeaseKey>>().value; }
+const OwnerToken& detail::no_token() noexcept { return immortal<MovedFrom<OwnerToken>>().value; }
+
+Lease::Lease(std::unique_ptr<LeaseState> state) noexcept : state_(std::move(state)) {}
 Lease::Lease(Lease&&) noexcept = default;
 
 Lease& Lease::operator=(Lease&& other) noexcept {
@@ -28,15 +35,14 @@ Lease& Lease::operator=(Lease&& other) noexcept {
 
 Lease::~Lease() {
   if (!state_) return;
-  if (state_->context.in_forked_child()) {
-    // It belongs to the parent process, whose locks may have been held during the fork: leaked.
-    (void)state_.release();
-    return;
+  if (LeaseContext& context = state_->context; context.in_forked_child()) {
+    leak_inherited(std::move(state_), context);
+  } else if (state_->phase == LeaseState::Phase::held) {
+    (void)state_->release(true);
   }
-  if (state_->phase == Phase::held) (void)state_->release(true);
 }
 
-bool Lease::held() const noexcept { return state_ && state_->held(); }
+bool Lease::held() const& noexcept { return state_ && state_->held(); }
 Deadline Lease::deadline() const noexcept { return state_ ? state_->deadline : Deadline::min(); }
 
 Millis Lease::remaining() const noexcept {
@@ -44,8 +50,8 @@ Millis Lease::remaining() const noexcept {
   return std::max(Millis(0), std::chrono::floor<Millis>(state_->deadline - state_->now()));
 }
 
-const LeaseKey& Lease::key() const noexcept { return state_->context.key; }
-const OwnerToken& Lease::token() const noexcept { return state_->token; }
+const LeaseKey& Lease::key() const noexcept { return state_ ? state_->context.key : no_key(); }
+const OwnerToken& Lease::token() const noexcept { return state_ ? state_->token : no_token(); }
 
 std::optional<FencingToken> Lease::fencing_token() const noexcept {
   return state_ && state_->fence != FencingToken{0} ? std::optional(state_->fence) : std::nullopt;
@@ -53,7 +59,7 @@ std::optional<FencingToken> Lease::fencing_token() const noexcept {
 
 std::optional<LossCause> Lease::loss() const noexcept { return state_ ? state_->loss() : std::nullopt; }
 
-const Error& Lease::last_error() const noexcept { return state_ ? state_->error() : immortal<Error>(); }
+const Error& Lease::last_error() const noexcept { return state_ ? state_->error() : no_error(); }
 
 RenewOutcome Lease::renew() noexcept { return state_ ? state_->renew() : RenewOutcome::lost; }
 ReleaseOutcome Lease::release() noexcept { return state_ ? state_->release() : ReleaseOutcome::not_held; }

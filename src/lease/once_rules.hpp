@@ -33,7 +33,7 @@ std::optional<OnceOutcome> reason_to_skip(const Period&, const std::optional<Sto
                                           const OnceOptions&);
 
 // "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
-REDLEASE_EXPORT std::string utc_text(ServerTime);
+std::string utc_text(ServerTime);
 // "period P succeeded (attempt 1, started at T by "host:pid label")"
 std::string run_text(const RunRecord&);
 

@@ -2,51 +2,64 @@
 #include <stop_token>
 
 #include "../plan/wait_plan.hpp"
-#include "core.hpp"
+#include "lease_state.hpp"
 
-namespace redlease::inline v0 {
-using namespace detail;
+namespace redlease::inline v0::detail {
 
-// One acquire() that may wait, in any topology. Carries out the steps of a WaitPlan and reports their results to it.
-// Notifies the observer when the wait begins and ends.
+// The acquire of one name, for every front and topology. It carries out the steps of a WaitPlan, and reports their
+// results to the plan. A try is a wait of zero.
+//
+// The caller runs run() on the call loop. Then it calls take_lease() or take_refusal(), without the loop's lock. If an
+// exception comes between, the destructor withdraws whatever the requests may have got.
 class Wait {
  public:
-  Wait(AcquireSpec, Millis limit, std::stop_token);
+  // The options are valid, and outlive this object. Throws as LeaseContext does.
+  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token);
   Wait(const Wait&) = delete;
   Wait& operator=(const Wait&) = delete;
   ~Wait();
 
-  const AcquireSpec& spec() const noexcept { return spec_; }
-  AcquireResult run();
+  const LeaseContext& context() const noexcept { return context_; }
 
-  // The steps of run(). Only the first needs the loop's lock. `grace`: how much later than the wait's end its last
-  // request may end, at the time of that request.
-  Task<Unit> wait(const LeaseClock::duration& grace);
-  void block();  // runs wait() without grace
-  AcquireResult result(LateGrant);
-  void on_exception() noexcept;
+  // `grace`: how much later than the wait's end its last request may end. It is read at the time of that request.
+  Task<Unit> run(const LeaseClock::duration& grace);
+  // Runs run() without grace, and blocks until it has ended.
+  void block();
+
+  bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
+  LeaseState take_lease();
+  Refusal take_refusal();
 
  private:
-  Deadline now() const noexcept { return spec_.core->clock.now(); }
+  Deadline now() const noexcept { return context_.core->clock.now(); }
   Deadline on_loop(Deadline) const noexcept;
+  Deadline deadline_of(const Granted&) const noexcept;
+  bool may_wait() const noexcept { return give_up_ > begun_; }
 
   Task<void> await_turn(Waiter&);
   Task<bool> request(Waiter&, WaitPlan&, QueueMode, LeaseClock::duration grace);
+  void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
   Task<void> leave(Waiter&, bool stopped, LeaseClock::duration grace);
+  Task<void> release_late_grant(Waiter&, LeaseClock::duration grace);
 
-  const AcquireSpec spec_;
+  const LeaseContext context_;
+  const Share share_;
+  const LeaseOptions& options_;
   const std::stop_token stop_;
   const Deadline begun_, give_up_;
   Backend& backend_;
-  OwnerToken token_{generate_token(spec_.share)};
+  OwnerToken token_;
   Doubt doubt_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   Deadline step_begun_{};
   Deadline left_at_{Deadline::min()};  // by the loop's clock
   unsigned attempts_{0};
-  bool contended_{false};
+  bool contended_{false}, is_taken_{false};
 };
 
-}  // namespace redlease::inline v0
+// Says who holds the lease, and why the request does not fit beside that holder.
+Error busy_error(const Busy&, const LeaseContext&, const Share& wanted);
+
+}  // namespace redlease::inline v0::detail

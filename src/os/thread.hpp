@@ -63,4 +63,10 @@ std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
   return thread;
 }
 
+// Waits for the end of a thread. A callback may destroy the owner of its own thread, which is then detached.
+inline void join(std::jthread& thread) noexcept {
+  if (!thread.joinable()) return;
+  thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+}
+
 }  // namespace redlease::inline v0::detail

@@ -71,12 +71,6 @@ bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
   return true;
 }
 
-void RenewalPlan::on_unsent(std::uint32_t number, Deadline now) noexcept {
-  if (ended_ || number != number_ || !in_flight()) return;
-  limit_ = Deadline::max();
-  renew_at(now);
-}
-
 bool RenewalPlan::on_not_ours(std::uint32_t number, LossCause cause, Deadline now) noexcept {
   if (ended_ || number <= answered_ || now >= deadline_) return false;
   ended_ = true;

@@ -76,8 +76,6 @@ class RenewalPlan {
   /// The outcome is unknown, or the server was unavailable: try again. Returns false if this renewal was no longer in
   /// flight.
   bool on_failed(std::uint32_t number, Deadline now) noexcept;
-  /// The renewal was not executed and may be sent again at once.
-  void on_unsent(std::uint32_t number, Deadline now) noexcept;
   /// The server no longer has the lease, or another holder has it. Returns false if the reply came too late to count.
   bool on_not_ours(std::uint32_t number, LossCause, Deadline now) noexcept;
   /// Some servers of a quorum may lack the lease, so one failure could end it. Brings the next renewal forward to 10 ms

@@ -2,17 +2,15 @@
 
 #include <chrono>
 #include <cstddef>
-#include <new>
+#include <system_error>
 #include <utility>
 
 #include "../os/thread.hpp"
-#include "waits_for.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis dispatcher_linger{1'000};
-constexpr Millis memory_retry{2};
 constexpr std::chrono::microseconds delay_per_operation{200};
 constexpr std::size_t max_releases = 2'048;  // in flight, at each server
 
@@ -36,7 +34,7 @@ void Dispatcher::submit(std::unique_ptr<Operation>& operation) {
 }
 
 void Dispatcher::close() noexcept {
-  closed_.request_stop();
+  closed_ = true;
   changed_.notify_all();
   std::jthread thread;
   {
@@ -48,11 +46,7 @@ void Dispatcher::close() noexcept {
 
 void Dispatcher::run_thread() noexcept {
   do {
-    try {
-      loop_.run([this] { return serve(); });
-    } catch (const std::bad_alloc&) {
-      std::this_thread::sleep_for(memory_retry);
-    }
+    loop_.run([this] { return serve(); });
   } while (!retire());
 }
 
@@ -62,7 +56,6 @@ bool Dispatcher::retire() noexcept {
   return !running_;
 }
 
-// Throws only before it has taken an operation.
 Task<Unit> Dispatcher::serve() {
   Broadcast::Listener progress(loop_, changed_);
   Caller* const caller = co_await CurrentCaller();
@@ -73,14 +66,9 @@ Task<Unit> Dispatcher::serve() {
       const MutexLock lock(mutex_);
       while (Operation* const operation = submitted_.front()) queued.push_back(*operation);
     }
-    Millis timeout = dispatcher_linger;
-    try {
-      while (!queued.empty()) operations.spawn(execute(*queued.front(), progress), caller);
-    } catch (const std::bad_alloc&) {
-      timeout = memory_retry;
-    }
-    if (queued.empty() && operations.empty() && (!woken || closed_.stop_requested())) co_return Unit{};
-    woken = co_await progress.wait(loop_.cached_now() + timeout);
+    while (!queued.empty()) operations.spawn(execute(*queued.front(), progress), caller);
+    if (operations.empty() && (!woken || closed_)) co_return Unit{};
+    woken = co_await progress.wait(loop_.cached_now() + dispatcher_linger);
   }
 }
 
@@ -89,8 +77,8 @@ Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
   queueing_delay_ += delay_per_operation;
   try {
     co_await operation.run(*this);
-  } catch (...) {
-    // Memory or threads are short, or a custom store has thrown. finish() finds no result.
+  } catch (const std::system_error&) {
+    // No thread could be started, or the kernel gave no randomness. finish() finds no result.
   }
   const auto finish = [&] { std::unique_ptr<Operation>(&operation)->finish(); };
   co_await loop_.on_caller(finish);

@@ -1,9 +1,9 @@
 #pragma once
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <stop_token>
 #include <string_view>
 #include <thread>
 #include <utility>
@@ -23,7 +23,7 @@ class Dispatcher {
    public:
     virtual ~Operation() = default;
     virtual Task<void> run(Dispatcher&) = 0;
-    // Follows run(), even if that threw. Like the destructor, it is called without the loop's lock.
+    // Follows run(), even if that threw std::system_error. Like the destructor, it is called without the loop's lock.
     virtual void finish() noexcept = 0;
   };
 
@@ -34,9 +34,8 @@ class Dispatcher {
   // Operations start in the order of these calls. It does not take the loop's lock. Throws std::system_error if no
   // thread can be started, and then leaves the operation to the caller.
   void submit(std::unique_ptr<Operation>&);
-  // Stops closed() and waits for the operations, unless one of them calls this. Later ones still run.
+  // Waits for the operations and for the end of the thread, unless an operation calls this. Later ones still run.
   void close() noexcept;
-  std::stop_token closed() const noexcept { return closed_.get_token(); }
 
   // The other members are for Operation::run().
 
@@ -65,7 +64,7 @@ class Dispatcher {
 
   Loop& loop_;
   const std::weak_ptr<void> owner_;
-  std::stop_source closed_;
+  std::atomic<bool> closed_{false};
   Releases releases_;
   std::map<ServerId, Window> windows_;
   std::uint64_t last_release_{0};

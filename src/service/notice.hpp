@@ -8,13 +8,11 @@
 #include <utility>
 
 #include "redlease/types.hpp"
-#include "waits_for.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Notifies the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. It is allocated in
-// advance, so that signalling a loss allocates nothing. Whoever drops the last reference destroys what on_lost
-// captured.
+// Notifies the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. Whoever drops the
+// last reference destroys what on_lost captured.
 class Notice {
  public:
   Notice() noexcept = default;
@@ -22,27 +20,27 @@ class Notice {
   explicit Notice(std::function<void(LossCause)> on_lost, std::stop_source stop = std::stop_source(std::nostopstate))
       : on_lost_(std::move(on_lost)), stop_(std::move(stop)) {}
 
-  // The next four functions need the renewal loop's lock.
-  bool has_on_lost() const noexcept { return static_cast<bool>(on_lost_); }
+  // The next three functions need the renewal loop's lock.
   bool has_stop() const noexcept { return stop_.stop_possible(); }
-  // Throws std::bad_alloc. `stopped`: the work was asked to stop before there was a token, so the first token is
-  // stopped already.
-  std::stop_token stop_token(bool stopped) {
-    if (!has_stop()) {
-      stop_ = std::stop_source();
-      if (stopped) stop_.request_stop();
-    }
-    return stop_.get_token();
+  // `stopped`: the work was asked to stop before there was a token, so the first token is stopped already.
+  void make_stop_source(bool stopped) {
+    if (has_stop()) return;
+    stop_ = std::stop_source();
+    if (stopped) stop_.request_stop();
   }
   void set_loss(LossCause cause) noexcept {
     cause_ = cause;
     stop_first_ = has_stop();
   }
 
+  bool has_on_lost() const noexcept { return static_cast<bool>(on_lost_); }
+  // Never changes after make_stop_source().
+  const std::stop_source& stop_source() const noexcept { return stop_; }
+
   // Stops the work, which calls the program's stop callbacks. Only if has_stop().
   void stop() noexcept { stop_.request_stop(); }
 
-  // Stops the work, then calls on_lost, unless the lease was given back before. Called once, after set_loss().
+  // Stops the work, then calls on_lost, unless the lease was released before. Called once, after set_loss().
   void lose() noexcept {
     if (stop_first_) stop();
     runner_ = std::this_thread::get_id();
@@ -57,20 +55,18 @@ class Notice {
     runner_.notify_all();
   }
 
-  // The lease was given back: on_lost will not be called any more. If it is running, waits for its end, unless it waits
-  // for this thread.
+  // The lease was released, so on_lost will not be called any more. If it is running on another thread, this waits for
+  // its end, as the destructor of a std::stop_callback does.
   void withdraw() noexcept {
     if (!begun_.exchange(true)) return;
     const std::thread::id runner = runner_;
-    if (runner == std::thread::id{}) return;
-    const WaitsFor wait(runner_);
-    if (!wait.would_deadlock()) runner_.wait(runner);
+    if (runner != std::thread::id{} && runner != std::this_thread::get_id()) runner_.wait(runner);
   }
 
  private:
   const std::function<void(LossCause)> on_lost_;
   std::stop_source stop_{std::nostopstate};
-  WaitsFor::Whom runner_{};  // the thread that runs on_lost
+  std::atomic<std::thread::id> runner_{};  // the thread that runs on_lost
   std::atomic<bool> begun_{false};
   bool stop_first_{false};
   LossCause cause_{};

@@ -6,6 +6,7 @@
 #include <condition_variable>
 #include <mutex>
 #include <string>
+#include <system_error>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -53,7 +54,7 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     try {
       start();
       return true;
-    } catch (...) {
+    } catch (const std::system_error&) {
       return !needed;
     }
   }
@@ -127,12 +128,12 @@ void Notifier::stand_by(bool wanted) {
   state_->standing_by = wanted;
 }
 
-bool Notifier::post(StopQueue& stops, LossQueue& losses, EventQueue& events) noexcept {
+bool Notifier::post(Calls& calls) noexcept {
   const std::scoped_lock lock(state_->mutex);
   if (state_->closing) return true;
-  state_->stops.take(stops);
-  state_->losses.take(losses);
-  state_->events.take(events);
+  state_->stops.take(calls.stops);
+  state_->losses.take(calls.losses);
+  state_->events.take(calls.events);
   return state_->ensure_worker();
 }
 

@@ -15,9 +15,16 @@ namespace redlease::inline v0::detail {
 // Thread-safe.
 class Notifier {
  public:
-  // The most stop requests that run at once, and the most on_lost. Stop requests go first. The Observer's methods are
-  // called one at a time.
+  // The most stop requests that run at once, and the most on_lost. Stop requests go first. Events are reported one at a
+  // time.
   static constexpr std::size_t max_threads = 64;
+
+  // The calls that are to be made.
+  struct Calls {
+    StopQueue stops;
+    LossQueue losses;
+    EventQueue events;
+  };
 
   // `observer` may be null if no event is posted. `server`: the name that events carry.
   Notifier(std::shared_ptr<Observer>, std::string_view server);
@@ -26,15 +33,15 @@ class Notifier {
   ~Notifier() { close(Deadline::min()); }
 
   // Whether one thread stays even if there is nothing to call. Calls are then made even if no thread can be started
-  // later. Throws std::bad_alloc, and std::system_error if no thread can be started now.
+  // later. Throws std::system_error if no thread can be started now.
   void stand_by(bool);
 
-  // Takes all entries of the queues and calls them soon. Waits neither for the program's functions nor for threads to
+  // Takes all calls and makes them soon. Waits neither for the program's functions nor for threads to
   // end. False: no thread is free for the first call and none can be started; call it again soon.
-  bool post(StopQueue&, LossQueue&, EventQueue&) noexcept;
+  bool post(Calls&) noexcept;
 
   // Waits until everything posted was called. Events that were not delivered by `events_until` are dropped. From inside
-  // one of the program's functions it does not wait for that function, nor for those that wait for it. What is posted
+  // one of the program's functions it does not wait for that function. What is posted
   // later is not called.
   void close(Deadline events_until) noexcept;
 

@@ -29,26 +29,35 @@ class AtomicLoss {
   std::atomic<std::uint8_t> value_{none};
 };
 
-// One lease that a Renewer keeps. It belongs to the holder, who must call unregister() before destroying it. Until then
-// `name` and `owner` must neither change nor move. The members that each renewal uses come first and close together:
-// with very many leases, most of the time goes into fetching memory.
+// What a Renewer must know about a lease besides its plan. The strings neither change nor move while the lease is kept.
+struct RenewedLease {
+  const std::string &key, &token;  // key: with the prefix
+  const std::string* label;        // for events; may be null
+  FencingToken fence;
+  Deadline acquired;
+  Millis min_hold;
+};
+
+// One lease that a Renewer keeps. It belongs to the holder, who must call unregister() before destroying it. The
+// members that each renewal uses come first and close together: with very many leases, most of the time goes into
+// fetching memory.
 class RenewalEntry {
  public:
   static constexpr std::uint32_t no_slot = (std::uint32_t{1} << 30) - 1;
 
-  // `name` includes the prefix. `hold_at_least` is the min_hold.
-  RenewalEntry(const std::string& name, const std::string& owner, Deadline since, const RenewalPlan& first_plan,
-               std::shared_ptr<Notice> loss_notice, Millis hold_at_least = {}) noexcept
-      : key_(name.data()),
-        token_(owner.data()),
-        key_size_(static_cast<std::uint16_t>(name.size())),
-        token_size_less_1_(static_cast<std::uint8_t>(owner.size() - 1)),
-        has_min_hold(hold_at_least > Millis(0)),
+  RenewalEntry(const RenewedLease& lease, const RenewalPlan& first_plan, std::shared_ptr<Notice> loss_notice) noexcept
+      : key_(lease.key.data()),
+        token_(lease.token.data()),
+        key_size_(static_cast<std::uint16_t>(lease.key.size())),
+        token_size_less_1_(static_cast<std::uint8_t>(lease.token.size() - 1)),
+        has_min_hold(lease.min_hold > Millis(0)),
         deadline(first_plan.deadline()),
         plan(first_plan),
-        acquired(since),
+        acquired(lease.acquired),
+        fence(lease.fence),
+        label(lease.label),
         notice(std::move(loss_notice)),
-        min_hold(hold_at_least) {
+        min_hold(lease.min_hold) {
     static_assert(LeaseKey::max_size <= 0xffff && OwnerToken::max_size <= 0x100);
   }
 
@@ -71,13 +80,16 @@ class RenewalEntry {
 
   std::atomic<Deadline> deadline;
   RenewalPlan plan;
-  TaskGroup renewals;  // those in flight, or the withdrawal of a lost lease
+  TaskGroup renewals;                          // those in flight, or the withdrawal of a lost lease
+  std::shared_ptr<const std::string> failure;  // of the latest renewal; null if that succeeded
 
   const Deadline acquired;
+  const FencingToken fence;
+  const std::string* const label;
   std::shared_ptr<Notice> notice;  // null: no on_lost, and stop_token() was not called
   const std::chrono::duration<std::int32_t, std::milli> min_hold;
-  std::atomic<bool> has_stop_token{false};  // from then on, the holder may read the notice's token at any time
-  bool use_call_loop{false};                // for the next renewal
+  std::atomic<bool> has_stop_source{false};  // from then on, the holder may read the notice's source at any time
+  bool use_call_loop{false};                 // for the next renewal
 };
 
 }  // namespace redlease::inline v0::detail

@@ -2,11 +2,10 @@
 
 #include <algorithm>
 #include <mutex>
-#include <new>
+#include <system_error>
 #include <utility>
 
 #include "../base/helper_names.hpp"
-#include "../base/out_of_memory.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -19,22 +18,16 @@ constexpr Millis stall{100};
 
 }  // namespace
 
-Renewer::Renewer(Backend& backend, CallLoop call_loop, Notifier& notifier, std::shared_ptr<LeaseStore> store,
-                 std::shared_ptr<Observer> observer, const Clock& clock, std::string prefix, std::stop_token stopped)
+Renewer::Renewer(Backend& backend, CallLoop call_loop, Notifier& notifier, Config config)
     : backend_(backend),
       loop_(backend.loop()),
       call_loop_(call_loop),
       notifier_(notifier),
-      store_(std::move(store)),
-      observer_(std::move(observer)),
-      clock_(clock),
-      real_clock_(&clock == &Clock::real()),
-      prefix_(std::move(prefix)),
-      stopped_(std::move(stopped)) {}
+      config_(std::move(config)),
+      real_clock_(&config_.clock == &Clock::real()) {}
 
 void Renewer::keep(RenewalEntry& entry) {
   const std::scoped_lock lock(loop_);
-  if (closed_) return;
   start();
   timers_.make_room(std::max(timers_.size(), entry_count_) + 1);
   take_slot(entry);
@@ -50,7 +43,7 @@ void Renewer::keep(RenewalEntry& entry) {
     timers_.sweep([this](const TimerHeap::Node& node) { return awake(node, Where::timers) == nullptr; });
   }
   max_op_timeout_ = std::max(max_op_timeout_, entry.plan.op_timeout());
-  if (slots_[entry.slot].alarm < wake_at_ || out_of_step_) wakeup_->post();
+  if (slots_[entry.slot].alarm < wake_at_) wakeup_->post();
 }
 
 // One more lease has a loss to report. A thread stands by for that, since it may be impossible to start one then.
@@ -70,50 +63,31 @@ void Renewer::unregister(RenewalEntry& entry) noexcept {
   if (entry.notice) entry.notice->withdraw();
 }
 
-std::stop_token Renewer::stop_token(RenewalEntry& entry) noexcept {
-  if (entry.has_stop_token.load(std::memory_order_acquire)) return entry.notice->stop_token(false);
+const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
+  if (entry.has_stop_source.load(std::memory_order_acquire)) return entry.notice->stop_source();
   const std::scoped_lock lock(loop_);
   const bool counted = needs_notice(entry);
-  std::stop_token token;
-  try {
-    if (!entry.notice) entry.notice = std::make_shared<Notice>();
-    token = entry.notice->stop_token(entry.stopped);
-    entry.has_stop_token.store(true, std::memory_order_release);
-  } catch (const std::bad_alloc&) {
-    return stopped_;  // better than a token that is never stopped
-  }
+  if (!entry.notice) entry.notice = std::make_shared<Notice>();
+  entry.notice->make_stop_source(entry.stopped);
+  entry.has_stop_source.store(true, std::memory_order_release);
   try {
     if (!counted && needs_notice(entry)) stand_by();
-  } catch (...) {
+  } catch (const std::system_error&) {
     // Then a thread is started when there is something to report.
   }
-  return token;
+  return entry.notice->stop_source();
 }
 
-bool Renewer::notice(RenewalEntry& entry) noexcept {
-  if (!closed_ && entry.loss.load()) return true;
-  Outbox out;
-  {
-    const std::scoped_lock lock(loop_);
-    if (!closed_) return true;
-    while (entry.plan.signal().at <= clock_.now()) signal(entry, out);  // first to stop the work, then the loss
-  }
-  call_here(out);
-  return false;
+std::shared_ptr<const std::string> Renewer::last_failure(const RenewalEntry& entry) noexcept {
+  const std::scoped_lock lock(loop_);
+  return entry.failure;
 }
 
 Deadline Renewer::close() noexcept {
-  std::unique_lock lock(loop_);
-  closed_ = true;
-  for (const Slot& slot : slots_) {
-    if (slot.entry != nullptr) free_slot(*slot.entry);
-  }
-  if (wakeup_ != nullptr) {
-    wakeup_->post();
-    lock.unlock();
-    finished_.wait();
-    lock.lock();  // now the task's frame is gone too
-  }
+  const std::scoped_lock lock(loop_);
+  task_.cancel();
+  wakeup_ = nullptr;
+  (void)notifier_.post(outbox_);
   return loop_.now() + max_op_timeout_;
 }
 
@@ -149,9 +123,7 @@ void Renewer::start() {
   busy_until_ = loop_.cached_now();
   if (wakeup_ != nullptr) return;
   loop_.ensure_thread();
-  backend_.stand_by(true);
   task_.spawn(run());
-  if (wakeup_ == nullptr) throw std::bad_alloc();
 }
 
 // The program's threads wake it with post(), because set() would make them run it.
@@ -165,46 +137,35 @@ Task<void> Renewer::run() {
     // All losses were handed to the Notifier in the last step.
     if (pending_notices_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
       notifier_.stand_by(false);
-    if (const auto late = loop_.now() - until; late > stall) notify(outbox_, &Observer::stalled, {}, {.elapsed = late});
+    if (const auto late = loop_.now() - until; late > stall && config_.is_observed)
+      outbox_.events.add({.kind = Event::Kind::stalled, .elapsed = late});
     wake_at_ = step();
 
     EventQueue unobserved;
-    loop_.take_events(observer_ ? outbox_.events : unobserved);
-    const bool served = notifier_.post(outbox_.stops, outbox_.losses, outbox_.events);
+    loop_.take_events(config_.is_observed ? outbox_.events : unobserved);
+    const bool served = notifier_.post(outbox_);
     const Deadline now = loop_.now();
     if (!served) busy_until_ = now;
     until = real_clock_ ? std::min<Deadline>(wake_at_, now + (served ? longest_wait : until_next_thread))
                         : now + fake_clock_step;
     until = std::max(now, until);
-  } while (!is_finished());
-  backend_.stand_by(false);
+  } while (!is_idle());
   wakeup_ = nullptr;
-  if (closed_) finished_.post();
 }
 
-bool Renewer::is_finished() noexcept {
+bool Renewer::is_idle() noexcept {
   const Deadline now = loop_.cached_now();
   if (entry_count_ > 0) busy_until_ = now;
-  return closed_ || now - busy_until_ >= linger;
+  return now - busy_until_ >= linger;
 }
 
-void Renewer::call_here(Outbox& out) const noexcept {
-  const std::shared_ptr<LeaseStore> store = store_;
-  const std::shared_ptr<Observer> observer = observer_;
-  while (!out.stops.empty()) out.stops.pop()->stop();
-  while (!out.losses.empty()) out.losses.pop()->lose();
-  if (observer) out.events.deliver(*observer, store->server(), Deadline::max());
-}
-
-void Renewer::notify(Outbox& out, EventQueue::Method method, std::string_view key, const Event& event,
-                     std::shared_ptr<const Error> error) noexcept {
-  if (observer_) out.events.add(method, name_under(prefix_, key), event, std::move(error));
-}
-
-void Renewer::notify_renewal(EventQueue::Method method, const RenewalEntry& entry, const Event& event) noexcept {
-  if (!observer_) return;
-  auto error = event.error != nullptr ? shared_error([&] { return *event.error; }) : nullptr;
-  outbox_.events.add(method, name_under(prefix_, entry.key()), event, std::move(error), true);
+void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
+  if (!config_.is_observed) return;
+  event.key = name_under(config_.prefix, entry.key());
+  event.fence = entry.fence;
+  event.holder = config_.holder;
+  if (entry.label != nullptr) event.label = *entry.label;
+  outbox_.events.add(event);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -17,8 +17,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Renews the leases of one Client and signals their loss. It is a task on
-// the store's renewal loop, and ends after a second without work. Thread-safe: the loop's lock guards it.
+// Renews the leases of one Client and signals their loss. It is a task on the renewal loop, and ends after a second
+// without work. Thread-safe: the loop's lock guards it.
 //
 // Renewals that are due are sent together, those with the earliest deadline first. The program's functions and its
 // Observer are called on the Notifier's threads. What the program handed in is destroyed there too.
@@ -32,15 +32,19 @@ class Renewer {
     Withdrawals& withdrawals;
   };
 
-  // All references must outlive it. `prefix`: see name_under(). `stopped`: a token that has stopped, for when there is
-  // no memory for another.
-  Renewer(Backend&, CallLoop, Notifier&, std::shared_ptr<LeaseStore>, std::shared_ptr<Observer>, const Clock&,
-          std::string prefix, std::stop_token stopped);
+  struct Config {
+    const Clock& clock;
+    std::string prefix;  // see name_under()
+    std::string holder;  // "host:pid"
+    bool is_observed;    // whether anybody wants events
+  };
+
+  // All references must outlive it.
+  Renewer(Backend&, CallLoop, Notifier&, Config);
   Renewer(const Renewer&) = delete;
   Renewer& operator=(const Renewer&) = delete;
 
-  // Renews and watches this lease from now on. Does nothing after close(). Throws std::bad_alloc, and std::system_error
-  // if no thread can be started.
+  // Renews and watches this lease from now on. Throws std::system_error if no thread can be started.
   void keep(RenewalEntry&);
 
   // Ends renewing and watching: no renewal is sent, no loss is noticed and on_lost is not called after this. A loss
@@ -48,29 +52,21 @@ class Renewer {
   // from inside it.
   void unregister(RenewalEntry&) noexcept;
 
-  // A token that is stopped when the lease is lost or about to be lost. If there is no memory for one, the token
-  // returned is stopped already. Only the first call takes the lock: work of low priority may poll it.
-  std::stop_token stop_token(RenewalEntry&) noexcept;
+  // The source that is stopped when the lease is lost or about to be lost. Only the first call takes the lock, since
+  // work of low priority may poll the token.
+  const std::stop_source& stop_source(RenewalEntry&) noexcept;
 
-  // Called by a holder that has seen the deadline pass. After this call that deadline does not change, even if a
-  // renewal was answered at the same moment. False: the Renewer is closed. Then this thread has signalled what was due,
-  // and the functions that it called may have destroyed the lease.
-  bool notice(RenewalEntry&) noexcept;
-
-  // The same for a holder that only looks: it signals nothing.
+  // For a holder that has seen the deadline pass. Waits for a renewal whose reply is being handled at this moment.
+  // After the return, a deadline that has passed never changes.
   void settle() noexcept { const std::scoped_lock lock(loop_); }
 
-  // Ends keeping all leases. Returns until when the observer should still be told of their events.
+  // The error of the lease's latest renewal; null if that succeeded.
+  std::shared_ptr<const std::string> last_failure(const RenewalEntry&) noexcept;
+
+  // Ends the task, when no lease is kept any more. Returns until when the observer should still get their events.
   Deadline close() noexcept;
-  bool is_closed() const noexcept { return closed_; }
 
  private:
-  // Calls to be made without the lock.
-  struct Outbox {
-    StopQueue stops;
-    LossQueue losses;
-    EventQueue events;
-  };
   // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or a reply (no
   // node).
   enum class Where : std::uint8_t { timers, due, in_flight };
@@ -91,14 +87,9 @@ class Renewer {
     return entry.notice && entry.slot != RenewalEntry::no_slot && !entry.loss.load();
   }
   Task<void> run();
-  bool is_finished() noexcept;
-  // Makes the calls on this thread, which must be one of the program's. They may destroy the lease, and this object
-  // with it.
-  void call_here(Outbox&) const noexcept;
-  // `key` includes the prefix.
-  void notify(Outbox&, EventQueue::Method, std::string_view key, const Event&,
-              std::shared_ptr<const Error> = {}) noexcept;
-  void notify_renewal(EventQueue::Method, const RenewalEntry&, const Event&) noexcept;
+  bool is_idle() noexcept;
+  // Adds the members that describe the lease to the event, and queues it.
+  void report(const RenewalEntry&, Event) noexcept;
   void take_slot(RenewalEntry&);
   void free_slot(RenewalEntry&);
 
@@ -108,44 +99,38 @@ class Renewer {
   void send(RenewalEntry&, Deadline now);
   Task<void> renew(RenewalEntry&, Deadline now);
   void on_renewal(RenewalEntry&, std::uint32_t number, const Renewal&) noexcept;
+  void remember_failure(RenewalEntry&, const Error&);
   void on_overdue(RenewalEntry&, std::uint32_t number) noexcept;
   void expire_in_flight(Deadline now) noexcept;
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);
   Task<void> withdraw_lost(const RenewalEntry&);
 
-  // Timers and signals: renewer_step.cpp. If memory is short for one part, the rest is done, and the next step comes
-  // soon.
+  // Timers and signals: renewer_step.cpp.
   Deadline step() noexcept;
   void fire(Deadline now);
   std::span<const TimerHeap::Node> take_turn(std::span<TimerHeap::Node> room, Deadline until);
-  void signal(RenewalEntry&, Outbox&);
-  void ask_to_stop(RenewalEntry&, Outbox&);
-  void lose(RenewalEntry&, LossCause, Outbox&);
+  void signal(RenewalEntry&);
+  void ask_to_stop(RenewalEntry&);
+  void lose(RenewalEntry&, LossCause);
   void schedule(const RenewalEntry&);
-  void push(TimerHeap&, const TimerHeap::Node&) noexcept;
-  void schedule_all();
   RenewalEntry* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
 
   Backend& backend_;
   Loop& loop_;
   const CallLoop call_loop_;
   Notifier& notifier_;
-  const std::shared_ptr<LeaseStore> store_;
-  const std::shared_ptr<Observer> observer_;
-  const Clock& clock_;
+  const Config config_;
   const bool real_clock_;
-  const std::string prefix_;
-  const std::stop_token stopped_;
 
   std::vector<Slot> slots_;
   std::uint32_t free_slot_{RenewalEntry::no_slot};
   std::size_t entry_count_{0};
-  TimerHeap timers_;         // by the time of the next step
-  TimerHeap due_;            // renewals that wait for room, by the time of their next signal
-  bool out_of_step_{false};  // memory was short: a lease may have no node
+  TimerHeap timers_;  // by the time of the next step
+  TimerHeap due_;     // renewals that wait for room, by the time of their next signal
   bool stepping_{false};
   std::size_t work_done_{0};  // in this step
-  Outbox outbox_;
+  Notifier::Calls outbox_;
+  std::shared_ptr<const std::string> latest_failure_;  // in an outage, all leases share one text
 
   IntrusiveList<InFlight> in_flight_;
   Deadline in_flight_alarm_{Deadline::max()};  // at or before their first timeout or signal
@@ -157,10 +142,8 @@ class Renewer {
   Signal* wakeup_{nullptr};            // of run(), while it runs
   Deadline wake_at_{Deadline::min()};  // when its current wait ends
   Deadline busy_until_{};              // when there was work last
-  std::atomic<bool> closed_{false};
-  Semaphore finished_;              // run() has ended, after close()
-  std::size_t pending_notices_{0};  // kept leases with a Notice that are not lost
-  bool stands_by_{false};           // the Notifier keeps a thread ready
+  std::size_t pending_notices_{0};     // kept leases with a Notice that are not lost
+  bool stands_by_{false};              // the Notifier keeps a thread ready
   TaskGroup task_;
 };
 

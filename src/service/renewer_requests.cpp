@@ -4,15 +4,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <exception>
 #include <memory>
-#include <new>
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <system_error>
 #include <utility>
 
-#include "../base/out_of_memory.hpp"
+#include "../base/helper_names.hpp"
 #include "../io/future.hpp"
 #include "renewer.hpp"
 
@@ -92,7 +91,7 @@ bool Renewer::has_room() noexcept {
     window_began_ = loop_.cached_now();
     window_used_ = 0;
   }
-  return window_used_ < window_size && !out_of_step_;
+  return window_used_ < window_size;
 }
 
 Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
@@ -101,18 +100,14 @@ Deadline Renewer::window_ends() const noexcept { return window_began_ + window_t
 void Renewer::send(RenewalEntry& entry, Deadline now) {
   Slot& slot = slots_[entry.slot];
   slot.alarm = entry.plan.signal().at;
-  try {
-    if (has_room()) {
-      slot.where = Where::in_flight;
-      entry.renewals.spawn(renew(entry, now));
-      if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
-      return;
-    }
-  } catch (const std::bad_alloc&) {
-    out_of_step_ = true;
+  if (has_room()) {
+    slot.where = Where::in_flight;
+    entry.renewals.spawn(renew(entry, now));
+    if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
+    return;
   }
   slot.where = Where::due;
-  push(due_, {slot.alarm, entry.slot, slot.generation});
+  due_.push({slot.alarm, entry.slot, slot.generation});
 }
 
 // A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
@@ -124,42 +119,48 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
     in_flight.end();
     on_renewal(entry, in_flight.number, renewal);
   };
-  // With a min_hold the key outlives its release, and this renewal may arrive after that: see Lease::State::extend.
+  // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
   const RenewRequest request{
       entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left, on_result};
-  try {
-    const bool on_call_loop = std::exchange(entry.use_call_loop, false);
-    Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
-    const Renewal renewal = co_await renewing;
-    // A server that accepts no more connections still answers on the one that the calls have.
-    if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
-    on_result(renewal);
-  } catch (const std::exception&) {  // out of memory or threads
-    entry.plan.on_unsent(in_flight.number, now);
-    out_of_step_ = true;
-    if (!stepping_) wakeup_->set();
-  }
+  const bool on_call_loop = std::exchange(entry.use_call_loop, false);
+  Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
+  const Renewal renewal = co_await renewing;
+  // A server that accepts no more connections still answers on the one that the calls have.
+  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
+  on_result(renewal);
 }
 
 // The plan ignores a result that it has had before.
 void Renewer::on_renewal(RenewalEntry& entry, std::uint32_t number, const Renewal& renewal) noexcept {
   const Deadline before = entry.plan.deadline();
   // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
-  const Deadline now = real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : clock_.now();
+  const Deadline now =
+      real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : config_.clock.now();
   if (renewal.outcome == RenewOutcome::renewed) {
     if (entry.plan.on_renewed(number, renewal.counted_from, now)) {
       entry.deadline = entry.plan.deadline();
-      notify_renewal(&Observer::renewed, entry, {.elapsed = now - renewal.counted_from, .slack = before - now});
+      entry.failure.reset();
+      report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
     }
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const LossCause cause = renewal.cause.value_or(LossCause::gone);
-    if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause, outbox_);
+    if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause);
   } else if (entry.plan.on_failed(number, now)) {
-    notify_renewal(&Observer::renew_failed, entry, {.elapsed = entry.plan.op_timeout(), .error = &renewal.error});
+    remember_failure(entry, renewal.error);
+    report(entry, {.kind = Event::Kind::renew_failed, .elapsed = entry.plan.op_timeout(), .error = &renewal.error});
   }
   schedule(entry);
   if (!stepping_) wakeup_->set();
+}
+
+// The text is kept without the key that named() has put before it, so that a million leases can share it.
+void Renewer::remember_failure(RenewalEntry& entry, const Error& error) {
+  std::string_view text = error.detail;
+  const std::string key = in_quotes(entry.key()) + ": ";
+  if (const std::size_t at = text.find(key); at != text.npos) text.remove_prefix(at + key.size());
+  if (!latest_failure_ || *latest_failure_ != text) latest_failure_ = std::make_shared<const std::string>(text);
+  entry.failure = latest_failure_;
 }
 
 void Renewer::expire_in_flight(Deadline now) noexcept {
@@ -177,11 +178,8 @@ void Renewer::expire_in_flight(Deadline now) noexcept {
 }
 
 void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
-  const auto late = [this] {
-    return Error{Errc::unknown_outcome,
-                 fmt::format("{} did not answer within the limit, and may yet", backend_.server())};
-  };
-  on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = error_or(Errc::unknown_outcome, late)});
+  Error error{Errc::unknown_outcome, fmt::format("{} did not answer within the limit, and may yet", backend_.server())};
+  on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = std::move(error)});
 }
 
 Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
@@ -192,7 +190,11 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Lim
   const auto result = std::make_shared<Future<Renewal>>();
   std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<RenewOperation>(
       call_loop_.backend, request, Limits{limits.deadline, stop.source.get_token()}, result);
-  call_loop_.dispatcher.submit(operation);
+  try {
+    call_loop_.dispatcher.submit(operation);
+  } catch (const std::system_error& error) {
+    co_return Renewal{.error = {Errc::not_ready, fmt::format("no thread could be started for it ({})", error.what())}};
+  }
   const Limits late{request.late_until, {}};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
   co_return std::move(renewal).value_or(Renewal{.outcome = RenewOutcome::unknown});
@@ -210,7 +212,11 @@ Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
                 .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(orphan));
-  call_loop_.dispatcher.submit(operation);
+  try {
+    call_loop_.dispatcher.submit(operation);
+  } catch (const std::system_error&) {
+    // Without a thread, the key ends with its ttl or with the holder's release.
+  }
 }
 
 }  // namespace redlease::inline v0::detail

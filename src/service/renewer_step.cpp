@@ -2,16 +2,15 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
-#include <new>
 #include <optional>
 #include <span>
 
+#include "../base/loss.hpp"
 #include "renewer.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis short_of_memory{2};  // until the next step
 // Signals and finished renewals in one step. Other threads must not wait for the lock while very many are due.
 constexpr std::size_t max_work_per_step = 256;
 
@@ -27,10 +26,9 @@ constexpr std::size_t max_work_per_step = 256;
 
 // Returns when the next step is due.
 Deadline Renewer::step() noexcept {
-  const Deadline now = real_clock_ ? loop_.cached_now() : clock_.now();
+  const Deadline now = real_clock_ ? loop_.cached_now() : config_.clock.now();
   stepping_ = true;
   work_done_ = 0;
-  if (out_of_step_) schedule_all();
   expire_in_flight(now);
   fire(now);
   // The remaining signals come first: a lease past its deadline must not be renewed.
@@ -42,7 +40,6 @@ Deadline Renewer::step() noexcept {
   stepping_ = false;
 
   if (work_done_ >= max_work_per_step) return Deadline::min();
-  if (out_of_step_) return deadline_after(now, short_of_memory);
   const Deadline room = due_.empty() ? Deadline::max() : window_ends();
   return std::min({timers_.next(), due_.next(), room, in_flight_alarm_});
 }
@@ -51,7 +48,7 @@ void Renewer::fire(Deadline now) {
   while (due_.next() <= now && work_done_ < max_work_per_step) {
     RenewalEntry* entry = awake(due_.top(), Where::due);
     due_.pop();
-    if (entry != nullptr) signal(*entry, outbox_);
+    if (entry != nullptr) signal(*entry);
   }
   std::array<TimerHeap::Node, 32> room;
   for (bool more = true; more && work_done_ < max_work_per_step;) {
@@ -63,7 +60,7 @@ void Renewer::fire(Deadline now) {
       slots_[entry->slot].alarm = Deadline::max();
       const RenewalPlan::Next next = entry->plan.next();
       if (entry->plan.signal().at <= now) {
-        signal(*entry, outbox_);
+        signal(*entry);
       } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, entry->plan.early()) <= now) {
         early_ = entry->plan.early();
         send(*entry, now);
@@ -95,41 +92,40 @@ std::span<const TimerHeap::Node> Renewer::take_turn(std::span<TimerHeap::Node> r
   return turn;
 }
 
-void Renewer::signal(RenewalEntry& entry, Outbox& out) {
+void Renewer::signal(RenewalEntry& entry) {
   ++work_done_;
   if (entry.plan.signal().step == RenewalPlan::Step::lose) {
     entry.renewals.cancel();  // one that is still queued must not be sent
     entry.plan.lost();
-    lose(entry, entry.plan.loss().value_or(LossCause::deadline), out);
+    lose(entry, entry.plan.loss().value_or(LossCause::deadline));
     return;
   }
-  ask_to_stop(entry, out);
+  ask_to_stop(entry);
   entry.plan.asked();
   schedule(entry);
 }
 
-void Renewer::ask_to_stop(RenewalEntry& entry, Outbox& out) {
-  if (!entry.stopped && entry.notice && entry.notice->has_stop()) out.stops.push(entry.notice);
+void Renewer::ask_to_stop(RenewalEntry& entry) {
+  if (!entry.stopped && entry.notice && entry.notice->has_stop()) outbox_.stops.push(entry.notice);
   entry.stopped = true;
 }
 
-void Renewer::lose(RenewalEntry& entry, LossCause cause, Outbox& out) {
-  const Deadline now = clock_.now();
+void Renewer::lose(RenewalEntry& entry, LossCause cause) {
+  const Deadline now = config_.clock.now();
   if (needs_notice(entry)) --pending_notices_;
-  ask_to_stop(entry, out);
+  ask_to_stop(entry);
   if (entry.notice && entry.notice->has_on_lost()) {
     entry.notice->set_loss(cause);
-    out.losses.push(entry.notice);
+    outbox_.losses.push(entry.notice);
   }
   entry.loss.store(cause);
-  notify(out, &Observer::lost, entry.key(),
-         {.held = std::min(now, entry.plan.deadline()) - entry.acquired, .loss = cause});
-  if (closed_ || cause == LossCause::gone || cause == LossCause::taken) return;
-  try {
-    entry.renewals.spawn(withdraw_lost(entry));
-  } catch (const std::bad_alloc&) {
-    // The key ends with its ttl.
+  if (config_.is_observed) {
+    const Error error = no_longer_held(name_under(config_.prefix, entry.key()), backend_.server(),
+                                       loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : ""));
+    const auto held = std::min(now, entry.plan.deadline()) - entry.acquired;
+    report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
   }
+  if (cause != LossCause::gone && cause != LossCause::taken) entry.renewals.spawn(withdraw_lost(entry));
 }
 
 // Adds a node for the next step. If there is an earlier node, that one stays, and the lease is scheduled again at its
@@ -141,27 +137,7 @@ void Renewer::schedule(const RenewalEntry& entry) {
   if (at >= slot.alarm && slot.where == Where::timers) return;
   slot.alarm = at;
   slot.where = Where::timers;
-  if (at < Deadline::max()) push(timers_, {at, entry.slot, slot.generation});
-}
-
-// If memory is short, the next step schedules all leases again.
-void Renewer::push(TimerHeap& heap, const TimerHeap::Node& node) noexcept {
-  try {
-    heap.push(node);
-  } catch (const std::bad_alloc&) {
-    out_of_step_ = true;
-  }
-}
-
-void Renewer::schedule_all() {
-  out_of_step_ = false;
-  timers_.clear();
-  due_.clear();
-  for (Slot& slot : slots_) {
-    slot.alarm = Deadline::max();
-    slot.where = Where::timers;
-    if (slot.entry != nullptr) schedule(*slot.entry);
-  }
+  if (at < Deadline::max()) timers_.push({at, entry.slot, slot.generation});
 }
 
 RenewalEntry* Renewer::awake(const TimerHeap::Node& node, Where where) {

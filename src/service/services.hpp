@@ -1,7 +1,7 @@
 #pragma once
+#include <algorithm>
 #include <memory>
-#include <stop_token>
-#include <string>
+#include <utility>
 
 #include "../store/engine.hpp"
 #include "dispatcher.hpp"
@@ -13,13 +13,20 @@ namespace redlease::inline v0::detail {
 
 // All that one Client does in the background, in one process. Each part starts its thread when it has work.
 struct Services {
-  // `owner` keeps this object alive. For the other parameters, see Renewer.
-  Services(Engine&, std::weak_ptr<void> owner, const std::shared_ptr<LeaseStore>&, const std::shared_ptr<Observer>&,
-           const Clock&, const std::string& prefix, std::stop_token stopped);
-  ~Services() { close(); }
+  // `owner` keeps this object alive while the Dispatcher's thread runs. `observer` may be null.
+  Services(Engine& engine, std::weak_ptr<void> owner, const std::shared_ptr<Observer>& observer,
+           const Renewer::Config& config)
+      : notifier(observer, engine.calls->server()),
+        withdrawals(*engine.calls, observer ? &notifier : nullptr, config.prefix),
+        dispatcher(engine.call_loop, std::move(owner)),
+        renewer(*engine.renewals, {*engine.calls, dispatcher, withdrawals}, notifier, config) {}
 
-  // For the Client's destructor. Each part ends before those that it gives work to.
-  void close() noexcept;
+  // No lease is left by now. Each part ends before those that it gives work to.
+  ~Services() {
+    const Deadline events_until = renewer.close();
+    dispatcher.close();
+    notifier.close(std::max(events_until, withdrawals.close()));
+  }
 
   Notifier notifier;
   Withdrawals withdrawals;

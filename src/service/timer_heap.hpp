@@ -95,13 +95,13 @@ class TimerHeap {
     for (;;) {
       const std::size_t first = place * 4 + 1;
       if (first >= soon_.size()) break;
-      std::size_t hold_at_least = first;
+      std::size_t smallest = first;
       for (std::size_t i = first + 1; i < std::min(first + 4, soon_.size()); ++i) {
-        if (soon_[i].at < soon_[hold_at_least].at) hold_at_least = i;
+        if (soon_[i].at < soon_[smallest].at) smallest = i;
       }
-      if (soon_[hold_at_least].at >= node.at) break;
-      soon_[place] = soon_[hold_at_least];
-      place = hold_at_least;
+      if (soon_[smallest].at >= node.at) break;
+      soon_[place] = soon_[smallest];
+      place = smallest;
     }
     soon_[place] = node;
   }

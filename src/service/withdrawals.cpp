@@ -3,12 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <exception>
 #include <mutex>
 #include <utility>
 
 #include "../base/helper_names.hpp"
-#include "../base/out_of_memory.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -17,13 +15,9 @@ Withdrawals::~Withdrawals() {
   queues_.clear();
 }
 
-void Withdrawals::add(Orphan orphan) noexcept {
-  try {
-    const std::scoped_lock lock(backend_.loop());
-    add_locked(std::move(orphan));
-  } catch (const std::exception&) {
-    // Out of memory.
-  }
+void Withdrawals::add(Orphan orphan) {
+  const std::scoped_lock lock(backend_.loop());
+  add_locked(std::move(orphan));
 }
 
 void Withdrawals::add_locked(Orphan orphan) {
@@ -48,25 +42,23 @@ Task<Released> Withdrawals::withdraw(Orphan& orphan, const Limits& limits) {
 void Withdrawals::on_end(const Orphan& orphan, const Error& why_not) noexcept {
   if (on_progress_ != nullptr) on_progress_->set();
   if (notifier_ == nullptr) return;
-  const auto explain = [&] {
-    return Error{why_not.code, fmt::format("what a lost call or a lost lease may have left of {} at {} was not "
-                                           "withdrawn: {}. It ends with its ttl at the latest",
-                                           in_quotes(orphan.key), backend_.server(), why_not.detail)};
-  };
-  EventQueue events;
-  events.add(&Observer::orphan_withdrawn, name_under(prefix_, orphan.key), {},
-             why_not.code ? shared_error(explain) : nullptr);
-  StopQueue no_stops;
-  LossQueue no_losses;
-  (void)notifier_->post(no_stops, no_losses, events);
+  Event event{.kind = Event::Kind::withdrawn, .key = name_under(prefix_, orphan.key)};
+  Error error{why_not.code, {}};
+  if (why_not.code) {
+    error.detail = fmt::format(
+        "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl at the "
+        "latest",
+        in_quotes(orphan.key), backend_.server(), why_not.detail);
+    event.kind = Event::Kind::withdraw_failed;
+    event.error = &error;
+  }
+  Notifier::Calls calls;
+  calls.events.add(event);
+  (void)notifier_->post(calls);
 }
 
 Deadline Withdrawals::close() noexcept {
-  try {
-    return backend_.loop().run([this] { return drain(); });
-  } catch (const std::exception&) {
-    return Deadline::min();  // out of memory
-  }
+  return backend_.loop().run([this] { return drain(); });
 }
 
 Task<Deadline> Withdrawals::drain() {
@@ -78,7 +70,6 @@ Task<Deadline> Withdrawals::drain() {
   const auto is_empty = [](const auto& each) { return each.second.empty(); };
   while (loop.now() < until && !std::ranges::all_of(queues_, is_empty)) co_await progress.wait(until);
   on_progress_ = nullptr;
-  closed_ = true;
   queues_.clear();
   co_return until;
 }

@@ -1,5 +1,4 @@
 #pragma once
-#include <atomic>
 #include <map>
 #include <string>
 #include <utility>
@@ -20,14 +19,12 @@ class Withdrawals final : private WithdrawalQueue::Handler {
       : backend_(backend), notifier_(notifier), prefix_(std::move(prefix)) {}
   ~Withdrawals() override;
 
-  // Call it without the lock. Without memory, the lease stays until its ttl ends.
-  void add(Orphan) noexcept;
-  // The same for a task of the loop. Throws std::bad_alloc.
+  // Call it without the lock.
+  void add(Orphan);
+  // The same for a task of the loop.
   void add_locked(Orphan);
   // Makes all withdrawals due, and waits for them for up to one op_timeout. Returns the end of that time.
   Deadline close() noexcept;
-  // After close(), nobody waits for the background, so a release must wait for its own reply.
-  bool is_closed() const noexcept { return closed_; }
 
  private:
   Task<Released> withdraw(Orphan&, const Limits&) override;
@@ -39,7 +36,6 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   const std::string prefix_;
   std::map<ServerId, WithdrawalQueue> queues_;
   Millis max_op_timeout_{0};
-  std::atomic<bool> closed_{false};
   Signal* on_progress_{nullptr};  // of drain()
 };
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* blocking_thread_name = "redlease-io";
 
-std::unique_ptr<Dialer> make_dialer(Loop& loop, const Endpoint& server) {
+std::unique_ptr<Dialer> make_dialer(Loop& loop, const ServerConfig& server) {
   if (server.sentinels.empty()) return std::make_unique<Dialer>(loop, server);
   return std::make_unique<PrimaryDialer>(loop, std::make_shared<Sentinels>(loop, server));
 }
@@ -26,7 +26,7 @@ Task<std::optional<Error>> refresh_once(Loop& loop, ClusterTopology& topology, c
 }  // namespace
 
 struct BlockingConnection::State {
-  State(const Endpoint& server, ReplySize size) : reply_size(size), dialer(make_dialer(loop, server)) {}
+  State(const ServerConfig& server, ReplySize size) : reply_size(size), dialer(make_dialer(loop, server)) {}
 
   const ReplySize reply_size;
   Loop loop{blocking_thread_name};
@@ -34,7 +34,7 @@ struct BlockingConnection::State {
   std::unique_ptr<Connection> connection;
 };
 
-BlockingConnection::BlockingConnection(const Endpoint& server, ReplySize reply_size)
+BlockingConnection::BlockingConnection(const ServerConfig& server, ReplySize reply_size)
     : state_(std::make_unique<State>(server, reply_size)) {}
 
 BlockingConnection::~BlockingConnection() {
@@ -72,16 +72,16 @@ Result<std::vector<Reply>> BlockingConnection::call(FunctionRef<void(Encoder&)> 
   return replies;
 }
 
-Result<std::vector<Endpoint>> resolve_endpoint(const Endpoint& server, const Limits& limits) {
+Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig& server, const Limits& limits) {
   Loop loop(blocking_thread_name);
   return loop.run([&] { return resolve_sentinels(loop, server, limits); });
 }
 
-Result<std::vector<Endpoint>> cluster_primaries(const Endpoint& seeds, const Limits& limits) {
+Result<std::vector<ServerConfig>> cluster_primaries(const ServerConfig& seeds, const Limits& limits) {
   ClusterTopology topology(seeds);
   Loop loop(blocking_thread_name);
   if (auto error = loop.run([&] { return refresh_once(loop, topology, limits); })) return *std::move(error);
-  std::vector<Endpoint> primaries;
+  std::vector<ServerConfig> primaries;
   for (const ClusterTopology::Member* owner : topology.owners()) {
     if (owner->endpoint.port == 0) return no_address(owner->endpoint.host);
     primaries.push_back(owner->endpoint);

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "../base/function_ref.hpp"
+#include "../base/server_config.hpp"
 #include "../wire/encoder.hpp"
 #include "redlease/clock.hpp"
-#include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
 
@@ -19,7 +19,7 @@ class REDLEASE_EXPORT BlockingConnection {
  public:
   enum class ReplySize : std::uint8_t { normal, large };  // see ReplyReader::raise_limits()
 
-  explicit BlockingConnection(const Endpoint&, ReplySize = ReplySize::normal);
+  explicit BlockingConnection(const ServerConfig&, ReplySize = ReplySize::normal);
   ~BlockingConnection();
 
   // Connects, unless it is open. Returns the name of the server that was reached.
@@ -36,9 +36,9 @@ class REDLEASE_EXPORT BlockingConnection {
 };
 
 // One endpoint for each address of the host, at least one. Errors: resolve_failed, timed_out, cancelled.
-REDLEASE_EXPORT Result<std::vector<Endpoint>> resolve_endpoint(const Endpoint&, const Limits&);
+REDLEASE_EXPORT Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig&, const Limits&);
 
 // The nodes that have slots. An error if one of them has no address.
-REDLEASE_EXPORT Result<std::vector<Endpoint>> cluster_primaries(const Endpoint& seeds, const Limits&);
+REDLEASE_EXPORT Result<std::vector<ServerConfig>> cluster_primaries(const ServerConfig& seeds, const Limits&);
 
 }  // namespace redlease::inline v0::detail

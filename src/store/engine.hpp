@@ -2,47 +2,37 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 
-#include "../os/fork.hpp"
 #include "backend.hpp"
-#include "redlease/store/server_store.hpp"
+#include "redlease/options.hpp"
 
 namespace redlease::inline v0::detail {
 
-// All that one store runs in one process. Renewals have a loop and connections of their own, so that they never wait
-// for the program's threads or traffic. A forked child leaks its parent's engine and makes another.
+// The two loops of one Client in one process, each with its Backend. Renewals have a loop and connections of their own,
+// so that they never wait for the program's threads or traffic. A forked child leaks its parent's engine and makes
+// another.
 struct Engine {
-  explicit Engine(std::shared_ptr<Observer> observer = nullptr, System& system = System::real())
-      : call_loop("redlease-io", std::move(observer), system), renewal_loop("redlease-renew", nullptr, system) {}
+  explicit Engine(std::shared_ptr<Observer> observer = nullptr)
+      : call_loop("redlease-io", std::move(observer)), renewal_loop("redlease-renew") {}
   ~Engine() {
     call_loop.stop();
     renewal_loop.stop();
   }
 
-  // Null for a store of the program's own.
-  static Engine* of(LeaseStore& store) { return store.engine(); }
-
   Loop call_loop, renewal_loop;
   std::unique_ptr<Backend> calls, renewals;
 };
 
-// Gives a new engine its backends.
-using EngineSetup = std::function<void(Engine&)>;
-
-inline PerProcess<Engine> per_process_engine(std::shared_ptr<Observer> observer, EngineSetup setup) {
-  return PerProcess<Engine>([observer = std::move(observer), setup = std::move(setup)] {
-    auto engine = std::make_unique<Engine>(observer);
-    setup(*engine);
-    return engine.release();
-  });
-}
-
-// What a ServerStore is made from. `setup` makes ServerBackends.
-struct StoreSetup {
-  std::string server;
-  std::shared_ptr<Observer> observer;
-  EngineSetup setup;
+// Where a Client's leases are.
+struct Store {
+  std::string server;                         // for messages
+  std::function<void(Engine&)> add_backends;  // is called once in each process
 };
+
+// Returns the store that a URL names. The options are valid. Throws std::invalid_argument for a URL that is not, and
+// for options that do not fit it.
+Store open_store(std::string_view url, const ClientOptions&);
 
 }  // namespace redlease::inline v0::detail

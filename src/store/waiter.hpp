@@ -3,11 +3,10 @@
 #include <memory>
 #include <optional>
 
-#include "../base/function_ref.hpp"
 #include "../io/signal.hpp"
 #include "../plan/queue_position.hpp"
 #include "../wire/round_trip.hpp"
-#include "redlease/store/lease_store.hpp"
+#include "requests.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -34,7 +33,7 @@ class Mailbox {
   virtual void on_unannounced_grant() {}
 };
 
-// One acquire that may wait, from its first request until it holds the lease or gives up.
+// One acquire, from its first request until it holds the lease or gives up.
 struct Waiter {
   // The last two belong to the caller, who withdraws what is in doubt even after an exception.
   Waiter(Loop& loop, const AcquireRequest& wanted, OwnerToken& owner, Doubt& unanswered)
@@ -45,8 +44,7 @@ struct Waiter {
   AcquireRequest request;
   OwnerToken& token;  // without a queue, each request has a new one
   Doubt& doubt;
-  FunctionRef<void()> withdraw_later;  // leaves `token` and `doubt` to the background. Call it without the lock
-  Signal wakeup;                       // the mailbox may have something
+  Signal wakeup;  // the mailbox may have something
 
   RoundTrip round_trip;
   std::int64_t arrival{0};    // in the queue, by the server's clock

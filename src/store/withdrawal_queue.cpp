@@ -1,25 +1,16 @@
 #include "withdrawal_queue.hpp"
 
 #include <algorithm>
-#include <exception>
 #include <iterator>
 #include <utility>
 
 #include "../base/error_table.hpp"
-#include "../base/out_of_memory.hpp"
 
 namespace redlease::inline v0::detail {
-namespace {
-
-Error given_up(Errc code, const char* why) noexcept {
-  return error_or(code, [&] { return Error{code, why}; });
-}
-
-}  // namespace
 
 void WithdrawalQueue::add(Orphan orphan, Deadline not_before) {
   if (waiting_.size() >= max_size)
-    return handler_.on_end(orphan, given_up(Errc::overloaded, "too many others were to be withdrawn"));
+    return handler_.on_end(orphan, {Errc::overloaded, "too many others were to be withdrawn"});
   // The window of that connection has bounded how many such orphans there are.
   const bool follows_requests = orphan.doubt.connection != 0;
   const auto added = waiting_.emplace(not_before, Entry{std::move(orphan)});
@@ -52,7 +43,7 @@ Task<void> WithdrawalQueue::run() {
     const Deadline now = loop_.now();
     if (now >= entry.orphan.expires_by) {
       const Waiting::node_type expired = waiting_.extract(waiting_.begin());
-      handler_.on_end(expired.mapped().orphan, given_up(Errc::timed_out, "the server did not answer until then"));
+      handler_.on_end(expired.mapped().orphan, {Errc::timed_out, "the server did not answer until then"});
     } else if (now >= send_at) {
       requests_.spawn(send(waiting_.extract(waiting_.begin())));
     } else {
@@ -65,13 +56,8 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
   Orphan& orphan = node.mapped().orphan;
   const Deadline sent = loop_.now();
   const Limits limits{sent + orphan.op_timeout, {}};
-  Released released{ReleaseOutcome::unknown};
   ++in_flight_;
-  try {
-    released = co_await handler_.withdraw(orphan, limits);
-  } catch (const std::exception&) {
-    // Memory or threads are short. The withdrawal is repeated like one that has failed.
-  }
+  const Released released = co_await handler_.withdraw(orphan, limits);
   --in_flight_;
   changed_.set();
 

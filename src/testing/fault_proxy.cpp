@@ -9,10 +9,10 @@
 #include <stdexcept>
 #include <system_error>
 
-#include "../base/url.hpp"
 #include "event_loop.hpp"
 #include "eventually.hpp"
 #include "fault_link.hpp"
+#include "redlease/url.hpp"
 #include "sockets.hpp"
 #include "temp_dir.hpp"
 

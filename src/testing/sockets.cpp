@@ -15,7 +15,7 @@
 #include <system_error>
 
 #include "../base/number.hpp"
-#include "../base/url.hpp"
+#include "redlease/url.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -92,7 +92,7 @@ ServerAddress::ServerAddress(const std::string& url) {
   const auto parts = Url::split(url);
   const auto scheme = parts ? parse_scheme(parts->scheme) : std::nullopt;
   if (scheme && scheme->target == Scheme::Target::unix_socket) {
-    path = percent_decoded(parts->path).value_or(parts->path);
+    path = Url::decoded(parts->path).value_or(parts->path);
     if (!path.empty() && parts->hosts.empty()) return;
   }
   if (!scheme || scheme->target != Scheme::Target::host) {
@@ -109,7 +109,7 @@ ServerAddress::ServerAddress(const std::string& url) {
 }
 
 std::string ServerAddress::text() const {
-  if (!path.empty()) return percent_encoded(path, "/-._~");
+  if (!path.empty()) return Url::encoded(path, "/-._~");
   const bool is_ipv6 = host.find(':') != std::string::npos;
   return (is_ipv6 ? '[' + host + ']' : host) + ':' + std::to_string(port);
 }

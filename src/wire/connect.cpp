@@ -13,7 +13,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-Error cancelled(const Endpoint& endpoint) {
+Error cancelled(const ServerConfig& endpoint) {
   return {Errc::cancelled, fmt::format("stopped while connecting to {}; nothing was sent", endpoint.display)};
 }
 
@@ -43,7 +43,7 @@ Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& addres
   co_return nullptr;
 }
 
-Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const Endpoint& endpoint,
+Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const ServerConfig& endpoint,
                                                      const std::vector<SocketAddress>& addresses,
                                                      const Limits& limits) {
   std::string failures;
@@ -65,13 +65,13 @@ Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const Endpoint&
 
 }  // namespace
 
-Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const Endpoint& endpoint, const Limits& limits,
+Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig& endpoint, const Limits& limits,
                                                   std::string_view* step) {
   const auto begin_step = [step](std::string_view text) {
     if (step != nullptr) *step = text;
   };
   Resolved host;
-  if (endpoint.kind == Endpoint::Kind::unix_socket) {
+  if (endpoint.kind == ServerConfig::Kind::unix_socket) {
     host.addresses.push_back(unix_address(endpoint.path));
   } else {
     begin_step("the name server has not answered");
@@ -82,7 +82,7 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const Endpoint& en
   begin_step("no address of the host has accepted a connection");
   auto stream = co_await connect_to_any(loop, endpoint, host.addresses, limits);
   if (!stream.has_value()) co_return stream.error();
-  if (endpoint.kind == Endpoint::Kind::tls) {
+  if (endpoint.kind == ServerConfig::Kind::tls) {
     begin_step(
         "the TLS handshake has not ended. If the server does not speak TLS on this port, the URL must begin with "
         "redis://");

@@ -6,10 +6,8 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <new>
 #include <utility>
 
-#include "../base/out_of_memory.hpp"
 #include "request_id.hpp"
 #include "server_errors.hpp"
 #include "tls.hpp"
@@ -60,7 +58,7 @@ void Request::fail(Delivery delivery, const Error& error) noexcept {
   leave_backlog();
   connection_ = nullptr;
   response_.delivery = delivery;
-  response_.error = error_or(error.code, [&] { return error; });
+  response_.error = error;
   done_.set();
 }
 
@@ -75,11 +73,8 @@ Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string s
 }
 
 Connection::~Connection() {
-  if (!is_idle())
-    close(error_or(Errc::connection_closed, [this] {
-      return Error{Errc::connection_closed,
-                   fmt::format("the connection to {} was replaced before it answered", server_)};
-    }));
+  if (is_idle()) return;
+  close({Errc::connection_closed, fmt::format("the connection to {} was replaced before it answered", server_)});
 }
 
 bool Connection::is_awaited() const noexcept {
@@ -136,24 +131,17 @@ void Connection::send(Request& request) noexcept {
   request.leave_backlog();
   if (!is_open()) return request.fail(Delivery::not_executed, error_);
   const bool was_idle = is_idle();
-  const std::size_t bytes_before = output_.size(), scripts_before = state_.script_ids.size();
   Encoder encoder{output_, state_};
-  try {
-    request.encode_(encoder);
-    if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
-    in_flight_.push_back({.request = &request,
-                          .end = bytes_sent_ + output_.size() - output_sent_,
-                          .sent_at = loop().cached_now(),
-                          .deadline = request.time_.deadline,
-                          .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
-                          .replies = encoder.replies,
-                          .scripts = encoder.scripts,
-                          .texts = encoder.texts});
-  } catch (const std::bad_alloc&) {
-    output_.resize(bytes_before);  // bytes without an entry would shift all later replies
-    state_.script_ids.truncate(scripts_before);
-    return request.fail(Delivery::not_executed, OutOfMemory());
-  }
+  request.encode_(encoder);
+  if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
+  in_flight_.push_back({.request = &request,
+                        .end = bytes_sent_ + output_.size() - output_sent_,
+                        .sent_at = loop().cached_now(),
+                        .deadline = request.time_.deadline,
+                        .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
+                        .replies = encoder.replies,
+                        .scripts = encoder.scripts,
+                        .texts = encoder.texts});
   state_.next_command += encoder.replies;
   texts_in_flight_ |= encoder.texts;
   request.connection_ = this;
@@ -231,11 +219,7 @@ void Connection::read() noexcept {
       return;
     }
     if (received.status != Transfer::Status::ok) return on_broken(received);
-    try {
-      parse({buffer.data(), received.bytes});
-    } catch (const std::bad_alloc&) {
-      close({Errc::connection_closed, out_of_memory});
-    }
+    parse({buffer.data(), received.bytes});
     const bool more = (abandoned || buffered || received.bytes == buffer.size()) && reads < max_reads_per_turn;
     if (is_open() && !more && !stream_->has_buffered_input()) return;
   }
@@ -314,11 +298,9 @@ void Connection::on_reply(Reply& reply) {
 
 void Connection::on_broken(const Transfer& transfer) noexcept {
   const Errc code = is_tls_error(transfer.error) ? Errc::tls_failed : Errc::connection_closed;
-  close(error_or(code, [&] {
-    if (transfer.status == Transfer::Status::closed)
-      return Error{code, fmt::format("{} closed the connection", server_)};
-    return Error{code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())};
-  }));
+  if (transfer.status == Transfer::Status::closed)
+    return close({code, fmt::format("{} closed the connection", server_)});
+  close({code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())});
 }
 
 void Connection::close(Error error) noexcept {

@@ -12,43 +12,43 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "../base/mutex.hpp"
-#include "../base/out_of_memory.hpp"
-#include "../os/thread.hpp"
+#include "../io/helper_pool.hpp"
 #include "credential_schedule.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Shared with the threads that call the provider, because a hung one outlives the cache.
+// Shared with the jobs that call the provider, because a hung one outlives the cache.
 struct CredentialCache::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::minutes max_rotation{1};
   static constexpr std::chrono::hours max_unused{1};  // addresses change, so servers must be forgotten
   static constexpr std::chrono::seconds shutdown_timeout{1};
 
   struct Server {
-    explicit Server(Endpoint at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
+    explicit Server(ServerConfig at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
     bool known() const noexcept { return login.ticket.version != 0; }
     bool refused() const noexcept { return known() && login.ticket.status->last_refused == login.ticket.version; }
     bool in_use() const noexcept { return login.ticket.status.use_count() > 1; }
 
-    Endpoint endpoint;  // never changes, so the provider reads it without the mutex
+    ServerConfig endpoint;  // never changes, so the provider reads it without the mutex
     Login login{{}, {std::make_shared<LoginStatus>()}};
     CredentialSchedule schedule;
-    std::shared_ptr<const Error> failure;  // of the last call
+    std::optional<Error> failure;  // of the last call
     bool urgent{false};
     Deadline used_at{};
     std::optional<Deadline> refused_since;
   };
   struct Call {
-    Deadline started{};
+    Deadline started;
+    HelperPool::JobId job;
     bool done{false};
-    std::jthread thread;
   };
 
   explicit State(std::shared_ptr<const Provider> given) : provider(std::move(given)) {}
 
-  Server& server_at(const Endpoint& at) REDLEASE_REQUIRES(mutex) {
+  Server& server_at(const ServerConfig& at) REDLEASE_REQUIRES(mutex) {
     Server& server = servers.try_emplace({at.host, at.port, at.path}, at).first->second;
     server.used_at = LeaseClock::now();
     return server;
@@ -71,21 +71,18 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
 
   void start_call(Server& server, Deadline now) noexcept REDLEASE_REQUIRES(mutex) {
     server.schedule.on_call(now);
+    Call& call = calls.emplace_back(Call{now, 0});
     try {
-      std::list<Call> added(1);
-      Call& call = added.front();
-      call.started = now;
-      call.thread =
-          start_thread("redlease-login", [self = shared_from_this(), &server, &call] { self->fetch(server, call); });
-      calls.splice(calls.end(), added);
-    } catch (const std::exception&) {
+      call.job = HelperPool::get().submit([self = shared_from_this(), &server, &call] { self->fetch(server, call); });
+    } catch (const std::system_error&) {
+      calls.pop_back();
       on_return(server, failure_at(server, "no thread could be started for it"));
     }
   }
 
   void fetch(Server& server, Call& call) noexcept {
     Credentials credentials;
-    std::shared_ptr<const Error> failure;
+    std::optional<Error> failure;
     try {
       credentials = (*provider)(server.endpoint);
     } catch (const std::exception& error) {
@@ -108,7 +105,7 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     on_return(server, std::move(failure));
   }
 
-  void on_return(Server& server, std::shared_ptr<const Error> failure) noexcept REDLEASE_REQUIRES(mutex) {
+  void on_return(Server& server, std::optional<Error> failure) noexcept REDLEASE_REQUIRES(mutex) {
     if (failure) server.schedule.on_failure(LeaseClock::now());
     server.failure = std::move(failure);
     server.urgent = false;
@@ -116,37 +113,34 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     changed.notify_all();
   }
 
-  static std::shared_ptr<const Error> failure_at(const Server& server, const char* why) noexcept {
-    return shared_error([&] {
-      return Error{Errc::not_ready, fmt::format("ClientOptions::credentials failed for {} ({}); nothing was executed",
-                                                server.endpoint.display, why)};
-    });
+  static Error failure_at(const Server& server, const char* why) {
+    return {Errc::not_ready, fmt::format("ClientOptions::credentials failed for {} ({}); nothing was executed",
+                                         server.endpoint.display, why)};
   }
 
-  void run() noexcept {
-    for (;;) {
-      std::list<Call> done;  // joined without the mutex: the provider's thread-local objects may be slow to destroy
-      const MutexLock lock(mutex);
-      if (closed) return;
+  // Starts each call when it is due, until close().
+  void run_schedule() noexcept {
+    const MutexLock lock(mutex);
+    while (!closed) {
       const Deadline now = LeaseClock::now();
+      // A job is destroyed shortly after its call is done, and close() waits for that too.
+      std::erase_if(calls, [&](const Call& call) { return call.done && now - call.started > shutdown_timeout; });
       const Deadline next = step(now);
-      if (const auto call = std::ranges::find_if(calls, &Call::done); call != calls.end()) {
-        done.splice(done.end(), calls, call);
-      } else {
-        changed.wait_for(mutex, next - now);
-      }
+      changed.wait_for(mutex, next - now);
     }
   }
 
   void close() noexcept {
-    const MutexLock lock(mutex);
-    closed = true;
-    changed.notify_all();
-    for (Call& call : calls) {
-      const Deadline until = deadline_after(call.started, shutdown_timeout);
-      while (!call.done && LeaseClock::now() < until) changed.wait_for(mutex, until - LeaseClock::now());
-      call.done ? call.thread.join() : call.thread.detach();
+    std::vector<std::pair<HelperPool::JobId, Deadline>> jobs;
+    {
+      const MutexLock lock(mutex);
+      closed = true;
+      changed.notify_all();
+      if (schedule_job) jobs.emplace_back(*schedule_job, Deadline::max());
+      for (const Call& call : calls)
+        jobs.emplace_back(call.job, deadline_after(call.done ? LeaseClock::now() : call.started, shutdown_timeout));
     }
+    for (const auto& [job, until] : jobs) HelperPool::get().wait(job, until);
   }
 
   const std::shared_ptr<const Provider> provider;
@@ -154,9 +148,10 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   std::condition_variable_any changed;
   std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
   std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
-  // The Endpoint::primary of each server that has accepted a login. A sentinel's consent says nothing about its
+  // The ServerConfig::primary of each server that has accepted a login. A sentinel's consent says nothing about its
   // primary.
   std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
+  std::optional<HelperPool::JobId> schedule_job REDLEASE_GUARDED_BY(mutex);
   bool closed REDLEASE_GUARDED_BY(mutex){false};
 };
 
@@ -165,7 +160,6 @@ struct CredentialCache::Scheduler {
   ~Scheduler() { state->close(); }
 
   const std::shared_ptr<State> state;
-  std::jthread thread;  // started under the state's mutex
 };
 
 CredentialCache::CredentialCache(Provider provider)
@@ -173,10 +167,9 @@ CredentialCache::CredentialCache(Provider provider)
 
 CredentialCache::~CredentialCache() = default;
 
-Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Endpoint& at, const Limits& limits,
+Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const ServerConfig& at, const Limits& limits,
                                                           bool retry) {
-  Scheduler& scheduler = scheduler_.get();
-  State& state = *scheduler.state;
+  State& state = *scheduler_.get().state;
   LoginTicket before;  // also keeps the server from being forgotten
   std::optional<Broadcast::Listener> returned;
   Deadline until{};
@@ -187,9 +180,9 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Endp
     const Deadline now = loop.now();
     if (!server.schedule.expired(now) && !server.refused()) co_return Login(server.login);
     try {
-      if (!scheduler.thread.joinable()) scheduler.thread = start_thread("redlease-login", [&state] { state.run(); });
+      if (!state.schedule_job) state.schedule_job = HelperPool::get().submit([&state] { state.run_schedule(); });
     } catch (const std::system_error&) {
-      co_return *State::failure_at(server, "no thread could be started for it");
+      co_return State::failure_at(server, "no thread could be started for it");
     }
     server.urgent = true;
     state.changed.notify_all();
@@ -221,7 +214,7 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Endp
                               at.display)};
 }
 
-void CredentialCache::on_accepted(const Endpoint& at, const LoginTicket& ticket) {
+void CredentialCache::on_accepted(const ServerConfig& at, const LoginTicket& ticket) {
   State& state = *scheduler_.get().state;
   const MutexLock lock(state.mutex);
   State::Server& server = state.server_at(at);
@@ -232,7 +225,7 @@ void CredentialCache::on_accepted(const Endpoint& at, const LoginTicket& ticket)
   ticket.status->last_refused.compare_exchange_strong(version, 0);  // the server has caught up with the provider
 }
 
-bool CredentialCache::on_refused(const Endpoint& at, const LoginTicket& ticket) {
+bool CredentialCache::on_refused(const ServerConfig& at, const LoginTicket& ticket) {
   ticket.refuse();
   State& state = *scheduler_.get().state;
   const MutexLock lock(state.mutex);
@@ -240,14 +233,6 @@ bool CredentialCache::on_refused(const Endpoint& at, const LoginTicket& ticket) 
   const Deadline now = LeaseClock::now();
   if (!server.refused_since) server.refused_since = now;
   return state.accepted_by.contains(at.primary) && now - *server.refused_since < State::max_rotation;
-}
-
-Endpoint with_credential_cache(Endpoint endpoint) {
-  for (Endpoint& sentinel : endpoint.sentinels) sentinel = with_credential_cache(std::move(sentinel));
-  if (endpoint.credentials) {
-    endpoint.credential_cache = std::make_shared<CredentialCache>(std::exchange(endpoint.credentials, nullptr));
-  }
-  return endpoint;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,16 +1,16 @@
 #pragma once
 #include <functional>
 
+#include "../base/server_config.hpp"
 #include "../io/loop.hpp"
 #include "../os/fork.hpp"
 #include "login_ticket.hpp"
-#include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "redlease/export.hpp"
 
 namespace redlease::inline v0::detail {
 
-/// Keeps the credentials of each server, and calls the program's provider on threads of its own. Thread-safe. A forked
+/// Keeps the credentials of each server, and calls the program's provider on helper threads. Thread-safe. A forked
 /// child starts with an empty cache.
 class REDLEASE_EXPORT CredentialCache {
  public:
@@ -27,20 +27,17 @@ class REDLEASE_EXPORT CredentialCache {
   /// The login to try. If the cached one has expired or was refused, waits for the provider. If that fails or is slow,
   /// returns the cached one anyway, unless this is a `retry` after its refusal. Errors: not_ready if the provider
   /// threw; timed_out; cancelled.
-  Task<Result<Login>> get(Loop&, const Endpoint& server, const Limits&, bool retry);
+  Task<Result<Login>> get(Loop&, const ServerConfig& server, const Limits&, bool retry);
 
-  void on_accepted(const Endpoint& server, const LoginTicket&);
+  void on_accepted(const ServerConfig& server, const LoginTicket&);
   /// Returns true if the refusal may be part of a rotation: the provider's logins have worked before, and this server
   /// has refused them for less than a minute.
-  bool on_refused(const Endpoint& server, const LoginTicket&);
+  bool on_refused(const ServerConfig& server, const LoginTicket&);
 
  private:
   struct State;
   struct Scheduler;
   PerProcess<Scheduler> scheduler_;
 };
-
-/// Moves Endpoint::credentials, and those of its sentinels, into a cache that all copies of the endpoint share.
-Endpoint with_credential_cache(Endpoint);
 
 }  // namespace redlease::inline v0::detail

@@ -43,9 +43,9 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
 
 }  // namespace
 
-Dialer::Dialer(Loop& loop, Endpoint endpoint) : loop_(loop), endpoint_(with_credential_cache(std::move(endpoint))) {}
+Dialer::Dialer(Loop& loop, ServerConfig endpoint) : loop_(loop), endpoint_(std::move(endpoint)) {}
 
-Task<Opened> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
+Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Limits& limits) {
   if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, limits);
   CredentialCache& cache = *endpoint.credential_cache;
   for (bool retry = false;; retry = true) {
@@ -54,7 +54,7 @@ Task<Opened> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
     if (!login.has_value()) co_return login.error();
     const Credentials& credentials = login.value().credentials;
     const LoginTicket& ticket = login.value().ticket;
-    Endpoint target = endpoint;
+    ServerConfig target = endpoint;
     if (!credentials.user.empty()) target.user = credentials.user;
     target.password = credentials.password.empty() ? std::nullopt : std::optional(credentials.password);
 
@@ -70,7 +70,7 @@ Task<Opened> Dialer::dial(const Endpoint& endpoint, const Limits& limits) {
   }
 }
 
-Task<Opened> Dialer::dial_with_login(const Endpoint& endpoint, const Limits& limits) {
+Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Limits& limits) {
   bool minimal = loop_.now() < minimal_until_;
   for (int attempt = 1;; ++attempt) {
     Opened opened = co_await connect(loop_, endpoint, limits, &step_);

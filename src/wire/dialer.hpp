@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "../base/server_config.hpp"
 #include "connection.hpp"
-#include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -15,11 +15,11 @@ using Opened = Result<std::unique_ptr<Connection>>;
 // Opens connections to one server on one loop. A topology overrides open() to find the server, or to verify it.
 class Dialer {
  public:
-  Dialer(Loop&, Endpoint);
+  Dialer(Loop&, ServerConfig);
   virtual ~Dialer() = default;
 
   Loop& loop() const noexcept { return loop_; }
-  const Endpoint& endpoint() const noexcept { return endpoint_; }
+  const ServerConfig& endpoint() const noexcept { return endpoint_; }
   // The server's name for messages, without user and password.
   const std::string& server() const noexcept { return endpoint_.display; }
 
@@ -33,15 +33,15 @@ class Dialer {
  protected:
   // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
   // SETNAME or TIME is not. If a proxy closes the connection on SETNAME or TIME, connects again without them.
-  Task<Opened> dial(const Endpoint&, const Limits&);
+  Task<Opened> dial(const ServerConfig&, const Limits&);
   // `text`: a literal.
   void begin_step(std::string_view text) noexcept { step_ = text; }
 
  private:
-  Task<Opened> dial_with_login(const Endpoint&, const Limits&);
+  Task<Opened> dial_with_login(const ServerConfig&, const Limits&);
 
   Loop& loop_;
-  const Endpoint endpoint_;
+  const ServerConfig endpoint_;
   std::string_view step_;
   Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
 };

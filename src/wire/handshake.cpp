@@ -10,19 +10,19 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-bool has_login(const Endpoint& to) noexcept { return to.password || !to.user.empty(); }
+bool has_login(const ServerConfig& to) noexcept { return to.password || !to.user.empty(); }
 
 // Advice for a connection that was closed before any reply came.
-std::string_view hint(const Endpoint& to) noexcept {
-  if (to.kind == Endpoint::Kind::tcp)
+std::string_view hint(const ServerConfig& to) noexcept {
+  if (to.kind == ServerConfig::Kind::tcp)
     return ". If it is a proxy, is its server up? If it speaks TLS on this port, the URL must begin with rediss://";
-  if (to.kind == Endpoint::Kind::unix_socket || !to.tls.cert_file.empty()) return "";
+  if (to.kind == ServerConfig::Kind::unix_socket || !to.tls.cert_file.empty()) return "";
   return ". If it wants a client certificate, TlsOptions::cert_file and TlsOptions::key_file give one";
 }
 
 }  // namespace
 
-Handshake::Handshake(const Endpoint& endpoint, bool plain, Pace pace) : to_(endpoint), pace_(pace) {
+Handshake::Handshake(const ServerConfig& endpoint, bool plain, Pace pace) : to_(endpoint), pace_(pace) {
   // A reply must have come before the first real command is sent.
   if (plain || pace == Pace::one_by_one) add(Step::ping);
   if (has_login(to_)) add(Step::auth);

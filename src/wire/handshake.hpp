@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "redlease/endpoint.hpp"
+#include "../base/server_config.hpp"
 #include "redlease/error.hpp"
 #include "resp.hpp"
 
@@ -21,7 +21,7 @@ class Handshake {
   };
 
   // `plain`: leaves out the optional commands. The endpoint must outlive this object.
-  explicit Handshake(const Endpoint&, bool plain = false, Pace = Pace::together);
+  explicit Handshake(const ServerConfig&, bool plain = false, Pace = Pace::together);
 
   // Appends the next commands to send. Returns the number of replies to expect. 0: the handshake is over, see
   // refusal().
@@ -44,7 +44,7 @@ class Handshake {
   void append(std::string& frame, Step) const;
   std::optional<Error> refusal_of(Step, const std::string& text) const;
 
-  const Endpoint& to_;
+  const ServerConfig& to_;
   const Pace pace_;
   std::array<Step, 5> steps_{};
   std::size_t count_{0}, sent_{0}, answered_{0};

@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "../base/out_of_memory.hpp"
-
 namespace redlease::inline v0::detail {
 
 Connection* Link::find(std::uint64_t id) const noexcept {
@@ -115,7 +113,7 @@ void Link::send_backlog() noexcept {
     if (loop().cached_now() < request->time_.deadline) {
       current_->send(*request);
     } else {
-      request->fail(Delivery::not_executed, error_or(Errc::overloaded, [this] { return overload(); }));
+      request->fail(Delivery::not_executed, overload());
     }
   }
 }
@@ -127,7 +125,7 @@ void Link::on_progress() noexcept {
     if (last_error_.code) last_error_ = {};
     if (has_backlog()) send_backlog();
   } else {
-    if (current_ && !last_error_.code) last_error_ = error_or(Errc::timed_out, [this] { return no_reply(server()); });
+    if (current_ && !last_error_.code) last_error_ = no_reply(server());
     if (has_backlog() && !is_connecting()) start_attempt(Deadline::min());
   }
   if (options_.on_progress) options_.on_progress();

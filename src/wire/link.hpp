@@ -27,8 +27,9 @@ class Link final : private Connection::Handler {
   };
 
   struct Options {
-    std::size_t max_connections{16};  // the current one and those that drain
-    bool repeats_requests{false};     // its users send a request again whose connection was closed
+    std::size_t max_draining{8};   // replaced connections that stay open for their replies
+    bool large_replies{false};     // see ReplyReader::raise_limits
+    bool repeats_requests{false};  // its users send a request again whose connection was closed
     // For a subscriber: a message, and the end of the connection that had the subscriptions.
     std::function<void(std::string_view channel, std::string_view message)> on_message{};
     std::function<void()> on_disconnect{};

@@ -1,15 +1,12 @@
 // How a Link opens and replaces its connections.
 #include <algorithm>
-#include <new>
 #include <utility>
 
-#include "../base/out_of_memory.hpp"
 #include "link.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr std::size_t max_draining = 8;
 // An attempt outlasts a request with a short timeout, and serves the next one. The minimum is just below the default
 // op_timeout, so that a request with that timeout gets the attempt's own error.
 constexpr Millis min_connect_timeout{900}, max_connect_timeout{60'000};
@@ -17,9 +14,7 @@ constexpr Millis relogin_interval{1'000};
 
 }  // namespace
 
-Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::move(options)) {
-  draining_.reserve(max_draining + 1);  // so that retire() never allocates
-}
+Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::move(options)) {}
 
 // An attempt may hang, for example on a lost SYN, and have a much longer timeout than this request. A second one then
 // runs beside it.
@@ -46,30 +41,22 @@ bool Link::at_connection_limit() const noexcept {
   if (options_.repeats_requests || is_usable()) return false;
   const auto awaited =
       std::ranges::count_if(draining_, &Connection::is_awaited) + (current_ && current_->is_awaited() ? 1 : 0);
-  return std::cmp_greater(awaited, std::min(options_.max_connections - 1, max_draining));
+  return std::cmp_greater(awaited, options_.max_draining);
 }
 
 void Link::start_attempt(Deadline deadline) noexcept {
   const std::size_t free = attempts_[0].empty() ? 0 : 1;
   if (!attempts_[free].empty() || at_connection_limit()) return;
-  try {
-    attempts_[free].spawn(connect(attempts_[1 - free], deadline));
-  } catch (const std::bad_alloc&) {
-    fail_backlog(Deadline::max(), OutOfMemory());
-  }
+  attempts_[free].spawn(connect(attempts_[1 - free], deadline));
 }
 
 Task<void> Link::connect(TaskGroup& rival, Deadline deadline) {
-  try {
-    do {
-      const Deadline start = attempt_starts_at_ = backoff_.schedule(loop());
-      if (start > loop().cached_now()) co_await loop().sleep_until(start);
-      if (!needs_connection()) break;
-      co_await attempt(rival, deadline);
-    } while (has_backlog() && !is_usable() && rival.empty());
-  } catch (const std::bad_alloc&) {
-    fail_backlog(Deadline::max(), OutOfMemory());
-  }
+  do {
+    const Deadline start = attempt_starts_at_ = backoff_.schedule(loop());
+    if (start > loop().cached_now()) co_await loop().sleep_until(start);
+    if (!needs_connection()) break;
+    co_await attempt(rival, deadline);
+  } while (has_backlog() && !is_usable() && rival.empty());
 }
 
 // A failure ends only the requests that allowed no more time. The others get an attempt of their own.
@@ -85,7 +72,10 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();
-  loop().report(&Observer::connected, {.server = server(), .elapsed = elapsed, .error = error});
+  loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
+                 .server = server(),
+                 .elapsed = elapsed,
+                 .error = error});
   if (error == nullptr) {
     connect_time_ = elapsed;
     rival.cancel();
@@ -100,7 +90,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 void Link::install(std::unique_ptr<Connection> connection) {
   if (!needs_connection()) return;  // the old one has recovered, and keeps the requests in order
   // A connection that still works is about to get its replies, so it may exceed the bound for that long.
-  const std::size_t room = std::clamp<std::size_t>(options_.max_connections - 1, is_usable() ? 1 : 0, max_draining);
+  const std::size_t room = std::max<std::size_t>(options_.max_draining, is_usable() ? 1 : 0);
   if (current_) retire();
   while (draining_.size() > room) {
     const auto unused = std::ranges::find_if_not(draining_, &Connection::is_awaited);
@@ -108,6 +98,7 @@ void Link::install(std::unique_ptr<Connection> connection) {
   }
   current_ = std::move(connection);
   current_->state().opened_at = loop().cached_now();
+  if (options_.large_replies) current_->reader().raise_limits();
   current_->set_handler(*this, options_.on_message != nullptr);
   on_progress();
   if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));

@@ -74,17 +74,6 @@ struct ReplyBuilder {
     return reply;
   }
 
-  template <class Fill>
-  static Reply* with_memory(const redisReadTask* task, Reply* reply, Fill fill) noexcept {
-    try {
-      fill();
-      return reply;
-    } catch (const std::bad_alloc&) {
-      static_cast<ReplyReader*>(task->privdata)->short_of_memory_ = true;
-      return nullptr;
-    }
-  }
-
   static void* string(const redisReadTask* task, char* bytes, std::size_t size) noexcept {
     Reply* reply = place(task);
     if (reply == nullptr) return nullptr;
@@ -94,7 +83,8 @@ struct ReplyBuilder {
       case REDIS_REPLY_STRING: reply->kind = Reply::Kind::text; break;
       default: return nullptr;
     }
-    return with_memory(task, reply, [&] { reply->text.assign(bytes, size); });
+    reply->text.assign(bytes, size);
+    return reply;
   }
 
   // Called with an int by hiredis 0.14 and with a size_t by 1.x.
@@ -114,9 +104,8 @@ struct ReplyBuilder {
       reply->items.swap(reader->spare_items_.back());
       reader->spare_items_.pop_back();
     }
-    return with_memory(task, reply, [&] {
-      if (reply->items.size() < elements) reply->items.resize(elements);
-    });
+    if (reply->items.size() < elements) reply->items.resize(elements);
+    return reply;
   }
 
   static void* integer(const redisReadTask* task, long long value) noexcept {
@@ -174,11 +163,7 @@ ReplyReader::~ReplyReader() = default;
 
 void ReplyReader::recycle(Reply& reply) noexcept {
   reply.elements = 0;
-  try {
-    spare_items_.emplace_back().swap(reply.items);
-  } catch (const std::bad_alloc&) {
-    // A later reply allocates its own.
-  }
+  spare_items_.emplace_back().swap(reply.items);
 }
 
 void ReplyReader::restore_limits() noexcept {
@@ -203,7 +188,6 @@ ReplyReader::State ReplyReader::next() {
   if (!last_error_.empty()) return State::broken;
   void* reply = nullptr;
   if (redisReaderGetReply(reader_.get(), &reply) != REDIS_OK) {
-    if (short_of_memory_) throw std::bad_alloc();
     last_error_ = reader_->err == REDIS_ERR_OOM ? "a reply that is too large or of an unknown type" : reader_->errstr;
     return State::broken;
   }

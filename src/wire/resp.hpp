@@ -74,8 +74,7 @@ class ReplyReader {
 
   enum class State : std::uint8_t { needs_more, ready, broken };
 
-  // Adds received bytes, in pieces of any size. The reader cannot be used again after feed() or next() has thrown
-  // std::bad_alloc.
+  // Adds received bytes, in pieces of any size.
   void feed(std::string_view bytes);
 
   // Parses the next reply if enough bytes are there. Once broken, always broken.
@@ -86,7 +85,7 @@ class ReplyReader {
   // Takes back the memory of an array that was moved from reply(), for a later one.
   void recycle(Reply&) noexcept;
 
-  // Raises the size limits to fit the slot map of any cluster.
+  // Raises the size limits to fit the slot map of any cluster, or a fenced value.
   void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
   // Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
   void restore_limits() noexcept;
@@ -107,7 +106,6 @@ class ReplyReader {
   std::vector<std::vector<Reply>> spare_items_;  // at most as many as were in use at once
   std::size_t elements_{0}, bytes_{0};
   std::size_t element_limit_{max_elements}, byte_limit_{max_bytes};
-  bool short_of_memory_{false};
   std::string last_error_;
 };
 

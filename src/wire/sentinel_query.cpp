@@ -25,17 +25,17 @@ void read_primary_state(const Reply& reply, SentinelReport& report) {
 
 }  // namespace
 
-Task<Result<std::vector<Endpoint>>> resolve_sentinels(Loop& loop, const Endpoint& name, const Limits& limits) {
-  if (name.kind == Endpoint::Kind::unix_socket) co_return std::vector(1, name);
+Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const ServerConfig& name, const Limits& limits) {
+  if (name.kind == ServerConfig::Kind::unix_socket) co_return std::vector(1, name);
   const auto resolved = co_await loop.system().resolve(loop, name.host, name.port, limits);
   if (!resolved.has_value()) co_return resolved.error();
-  std::vector<Endpoint> sentinels;
+  std::vector<ServerConfig> sentinels;
   for (const SocketAddress& address : resolved.value().addresses) {
-    Endpoint one = name;
+    ServerConfig one = name;
     one.host = numeric_host(address);
     if (one.tls.server_name.empty()) one.tls.server_name = name.host;
     if (resolved.value().addresses.size() > 1) one.display = fmt::format("{} ({})", name.display, one.host);
-    if (std::ranges::count(sentinels, one.host, &Endpoint::host) == 0) sentinels.push_back(std::move(one));
+    if (std::ranges::count(sentinels, one.host, &ServerConfig::host) == 0) sentinels.push_back(std::move(one));
   }
   co_return sentinels;
 }

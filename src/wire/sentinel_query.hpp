@@ -4,14 +4,14 @@
 #include <string_view>
 #include <vector>
 
+#include "../base/server_config.hpp"
 #include "connection.hpp"
 #include "primary_tracker.hpp"
-#include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
 
 // One endpoint for each address of the host, at least one. Errors: those of resolve().
-Task<Result<std::vector<Endpoint>>> resolve_sentinels(Loop&, const Endpoint&, const Limits&);
+Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop&, const ServerConfig&, const Limits&);
 
 // Asks a sentinel for the primary of this name, and subscribes to its failovers.
 Task<Result<SentinelReport>> query_sentinel(Connection&, std::string_view primary, const Limits&);

@@ -6,14 +6,11 @@
 #include <chrono>
 #include <cstddef>
 #include <mutex>
-#include <new>
 #include <string_view>
 #include <system_error>
 
 #include "../base/address_text.hpp"
 #include "../base/helper_names.hpp"
-#include "../base/out_of_memory.hpp"
-#include "credential_cache.hpp"
 #include "sentinel_query.hpp"
 #include "server_errors.hpp"
 
@@ -53,9 +50,9 @@ class FailoverListener final : public Connection::Handler {
 
 }  // namespace
 
-Sentinels::Sentinels(Loop& home, Endpoint group)
-    : home_(home), group_(with_credential_cache(std::move(group))), tracker_(group_.sentinels.size()) {
-  for (const Endpoint& name : group_.sentinels) watchers_.emplace_back().name = &name;
+Sentinels::Sentinels(Loop& home, ServerConfig group)
+    : home_(home), group_(std::move(group)), tracker_(group_.sentinels.size()) {
+  for (const ServerConfig& name : group_.sentinels) watchers_.emplace_back().name = &name;
 }
 
 // Needs the lock of `home_`. A task takes the mutex, so it is started without.
@@ -173,32 +170,28 @@ Error Sentinels::why_unknown() const {
 Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listener> requery) {
   for (Backoff backoff(min_query_backoff, max_query_backoff);;) {
     const Deadline begun = home_.now();
-    try {
-      // Resolved before each query: an address that has left the name may be another group's now.
-      const Limits lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
-      Result<std::vector<Endpoint>> addresses = std::vector(1, watcher.address.value_or(Endpoint()));
-      if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
-      if (addresses.has_value()) {
-        if (!assign(watcher, std::move(addresses).value())) co_return;
-        start_watchers();
-        const bool reported = co_await query(watcher, *requery);
-        if (reported) backoff.reset();
-      } else {
-        on_error(watcher, addresses.error());
-      }
-    } catch (const std::bad_alloc&) {
-      on_error(watcher, {OutOfMemory().code, out_of_memory});
+    // Resolved before each query: an address that has left the name may be another group's now.
+    const Limits lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
+    Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
+    if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
+    if (addresses.has_value()) {
+      if (!assign(watcher, std::move(addresses).value())) co_return;
+      start_watchers();
+      const bool reported = co_await query(watcher, *requery);
+      if (reported) backoff.reset();
+    } else {
+      on_error(watcher, addresses.error());
     }
     for (const Deadline next = begun + backoff.next(); home_.now() < next;) co_await requery->wait(next);
   }
 }
 
 // Gives one of the addresses to this watcher, and adds watchers for those that have none. False: it was removed.
-bool Sentinels::assign(Watcher& watcher, std::vector<Endpoint> addresses) {
+bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
   const MutexLock lock(mutex_);
   for (const Watcher& other : watchers_) {
     if (&other == &watcher || other.name != watcher.name || !other.address) continue;
-    std::erase_if(addresses, [&](const Endpoint& each) { return each.host == other.address->host; });
+    std::erase_if(addresses, [&](const ServerConfig& each) { return each.host == other.address->host; });
   }
   if (addresses.empty()) {
     watchers_.remove_if([&](const Watcher& each) { return &each == &watcher; });

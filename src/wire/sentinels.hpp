@@ -16,7 +16,7 @@ namespace redlease::inline v0::detail {
 
 // The primary that the sentinels watch.
 struct Primary {
-  Endpoint endpoint;
+  ServerConfig endpoint;
   // Stopped when another server has replaced it. All connections to it are closed then.
   std::stop_source given_up{};
 };
@@ -26,9 +26,9 @@ struct Primary {
 class Sentinels {
  public:
   // `home` runs the watchers. Its tasks must never lock another loop. `group`: the endpoint that names the sentinels.
-  Sentinels(Loop& home, Endpoint group);
+  Sentinels(Loop& home, ServerConfig group);
 
-  const Endpoint& group() const noexcept { return group_; }
+  const ServerConfig& group() const noexcept { return group_; }
 
   // The primary, as far as it is known. The first call waits until a sentinel has named it, and then until most have
   // replied, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
@@ -42,8 +42,8 @@ class Sentinels {
  private:
   // Only its own task changes it, and with the mutex.
   struct Watcher {
-    const Endpoint* name{nullptr};      // as in the URL
-    std::optional<Endpoint> address{};  // one address of that name
+    const ServerConfig* name{nullptr};      // as in the URL
+    std::optional<ServerConfig> address{};  // one address of that name
     std::optional<SentinelReport> report{};
     Error error{};              // of the last query, if there is no report
     std::string sentinel_id{};  // of the first sentinel here, or the latest that a majority agreed with
@@ -53,7 +53,7 @@ class Sentinels {
   std::optional<Result<Primary>> settled_primary(Deadline now, const Limits&, Deadline& wait_until);
   void start_watchers();
   Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
-  bool assign(Watcher&, std::vector<Endpoint> addresses);
+  bool assign(Watcher&, std::vector<ServerConfig> addresses);
   Task<bool> query(Watcher&, Signal& requery);
   void on_error(Watcher&, Error);
   void on_report(Watcher&, SentinelReport);
@@ -62,7 +62,7 @@ class Sentinels {
   Error why_unknown() const REDLEASE_REQUIRES(mutex_);
 
   Loop& home_;
-  const Endpoint group_;
+  const ServerConfig group_;
   BackgroundTimeout timeout_;
   Broadcast changed_, requery_;
   Mutex mutex_;

@@ -143,7 +143,7 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
   }
   return code == Errc::denied
              ? "The user needs +eval +evalsha +get +set +del +pttl +pexpire +time on keys that begin with the lease's "
-               "name; for the queue &redlease:inbox:* (unless it may use all channels, as on Redis 6.0) +zadd +zcard "
+               "name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) +zadd +zcard "
                "+zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
                "+ping; "
                "+hget +hset +exists for fenced_set, +ping for ping"

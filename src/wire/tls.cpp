@@ -13,30 +13,30 @@
 #include <utility>
 
 #include "../io/future.hpp"
-#include "../os/thread.hpp"
+#include "../io/helper_pool.hpp"
 #include "tls_context.hpp"
 #include "tls_stream.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-Error failure(Errc code, const Endpoint& endpoint, const std::string& why) {
+Error failure(Errc code, const ServerConfig& endpoint, const std::string& why) {
   return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
 }
 
-Error setup_failed(const Endpoint& endpoint) {
+Error setup_failed(const ServerConfig& endpoint) {
   return failure(Errc::tls_failed, endpoint,
                  fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message()));
 }
 
-std::string expected_name(const Endpoint& endpoint) {
+std::string expected_name(const ServerConfig& endpoint) {
   std::string name = endpoint.tls.server_name.empty() ? endpoint.host : endpoint.tls.server_name;
   // Certificates and SNI have no final dot. An empty name would switch the check off.
   if (name.size() > 1 && name.back() == '.') name.pop_back();
   return name;
 }
 
-Result<TlsSession> make_session(SSL_CTX* context, const Endpoint& endpoint) {
+Result<TlsSession> make_session(SSL_CTX* context, const ServerConfig& endpoint) {
   ::ERR_clear_error();
   TlsSession session(::SSL_new(context));
   std::unique_ptr<BIO, OpensslFree> in(::BIO_new(::BIO_s_mem()));
@@ -60,12 +60,12 @@ Result<TlsSession> make_session(SSL_CTX* context, const Endpoint& endpoint) {
   return session;
 }
 
-Error exiting(const Endpoint& endpoint) {
+Error exiting(const ServerConfig& endpoint) {
   return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
 }
 
 // Reads files, and may parse hundreds of certificates, so it does not run on a loop.
-Result<TlsSession> load_session(const Endpoint& endpoint) {
+Result<TlsSession> load_session(const ServerConfig& endpoint) {
   const OpensslUse use;
   if (!use) return exiting(endpoint);
   const auto context = tls_context(endpoint.tls);
@@ -74,7 +74,7 @@ Result<TlsSession> load_session(const Endpoint& endpoint) {
 }
 
 // `end`: would_block if the limits were reached.
-Error explained(const Transfer& end, const TlsStream& stream, const Endpoint& endpoint, bool stopped) {
+Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
   const OpensslUse use;
   if (!use) return exiting(endpoint);
   const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
@@ -123,13 +123,13 @@ Error explained(const Transfer& end, const TlsStream& stream, const Endpoint& en
 
 bool is_tls_error(const std::error_code& error) noexcept { return error.category() == tls_category(); }
 
-Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const Endpoint& endpoint,
+Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const ServerConfig& endpoint,
                                      const Limits& limits) {
   const auto loaded = std::make_shared<Future<Result<TlsSession>>>();
   try {
-    Endpoint target = endpoint;
+    ServerConfig target = endpoint;
     target.credential_cache.reset();  // the thread may outlive the Client, and the provider must not
-    start_thread("redlease-tls", [loaded, target] { loaded->fulfil([&] { return load_session(target); }); }).detach();
+    HelperPool::get().submit([loaded, target] { loaded->fulfil([&] { return load_session(target); }); });
   } catch (const std::system_error&) {
     loaded->fulfil([&] { return load_session(endpoint); });  // a delay is better than no connection
   }
@@ -159,8 +159,8 @@ namespace redlease::inline v0::detail {
 
 bool is_tls_error(const std::error_code&) noexcept { return false; }
 
-// Only an Endpoint that a program has filled in itself comes here: parse_endpoint refuses such a URL.
-Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const Endpoint& endpoint, const Limits&) {
+// parse_server refuses a URL with TLS in such a build, so no call comes here.
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint, const Limits&) {
   co_return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
 }
 

@@ -3,8 +3,8 @@
 #include <optional>
 #include <system_error>
 
+#include "../base/server_config.hpp"
 #include "../io/loop.hpp"
-#include "redlease/endpoint.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -13,6 +13,6 @@ bool is_tls_error(const std::error_code&) noexcept;
 
 // Does the TLS handshake, and replaces the connected stream with an encrypted one. Errors: tls_failed,
 // connection_closed, timed_out, cancelled.
-Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const Endpoint&, const Limits&);
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig&, const Limits&);
 
 }  // namespace redlease::inline v0::detail

@@ -229,7 +229,7 @@ class Round {
       while (!eventually(served)) {
         describe(arena->config.key);
         if (LeaseClock::now() > latest) throw std::runtime_error(arena->config.key + ": nobody is served any more");
-        deployment_.mend();  // a primary may have been replaced after all was well
+        deployment_.fix();  // a primary may have been replaced after all was well
       }
     }
     return watch.elapsed_ms();
@@ -248,7 +248,7 @@ class Round {
       const Standstill standstill{stopped ? contests_[lease].get() : nullptr, seat};
       fault.strike(own);
     }
-    deployment_.mend();
+    deployment_.fix();
     const Millis until_back = await_service();
     const Seen after = total();
     if (!lossy_ && after.overlaps + after.robbed > before.overlaps + before.robbed) {

@@ -37,7 +37,7 @@ bool follows_its_primary(RedisServer& server) {
 // Only with all replicas' acknowledgements does a failover keep all leases.
 ContestConfig config_with(unsigned acks) { return {.acks = acks, .ttl = Millis(1'500), .op_timeout = Millis(400)}; }
 
-// Ways to replace a primary, which then comes back. The deployment's mend() makes it a replica.
+// Ways to replace a primary, which then comes back. The deployment's fix() makes it a replica.
 struct Failovers {
   std::function<RedisServer&(Dice&)> primary;
   std::function<void(RedisServer&)> by_hand;      // makes a replica take over from this server
@@ -90,7 +90,7 @@ class Sentinels final : public Deployment {
     return {slow_network({&group_.proxy(0), &group_.proxy(1)}, Millis(60))};
   }
 
-  void mend() override {
+  void fix() override {
     group_.settle();  // else one sentinel may still name the former primary
     await("there is a primary with a replica", [&] {
       const std::size_t primary = group_.primary();
@@ -159,12 +159,12 @@ class Cluster final : public Deployment {
             {"slot migration", [this](Dice& dice, const std::function<void()>& second) {
                for (const std::string& each : keys_) begin_move(each, dice);
                second();
-               mend();
+               fix();
                finish_moves();
              }}};
   }
 
-  void mend() override {
+  void fix() override {
     for (std::size_t i = 0; i < primaries; ++i) {
       await("each primary has a replica", [&] {
         const std::size_t replica = is_primary(i) ? partner(i) : i;

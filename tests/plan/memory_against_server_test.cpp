@@ -59,7 +59,7 @@ class MemoryModel {
     }
   }
 
-  static std::vector<std::string> channels() { return {"redlease:inbox:all"}; }
+  static std::vector<std::string> channels() { return {"redlease:notify:all"}; }
 
   Compared step(StillServer& server, Dice dice) {
     pass(Millis(10 + 10 * dice.one_of(dice.chance(20) ? 60 : 4)));

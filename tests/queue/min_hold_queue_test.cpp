@@ -52,7 +52,7 @@ TEST_F(MinHoldQueue, EarlyReleaseNotifiesLiveWaitersNotDeadOnes) {
 
 TEST_F(MinHoldQueue, EarlyReleaseCostIsIndependentOfQueueLength) {
   RawClient listener(server.url());
-  listener.command({"SUBSCRIBE", "redlease:inbox:listener"});
+  listener.command({"SUBSCRIBE", "redlease:notify:listener"});
   std::vector<std::string> few, many;
   for (auto* names : {&few, &many}) {
     hold();

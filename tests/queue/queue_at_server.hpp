@@ -167,7 +167,7 @@ class QueueTest : public ::testing::Test {
     throw std::runtime_error("not in the queue");
   }
   long long listeners(const std::string& subscription) {
-    return truth.command({"PUBSUB", "NUMSUB", "redlease:inbox:" + subscription}).elements.at(1).integer;
+    return truth.command({"PUBSUB", "NUMSUB", "redlease:notify:" + subscription}).elements.at(1).integer;
   }
   // All subscriptions at the server lose their connections.
   void kill_subscriptions() { truth.command({"CLIENT", "KILL", "TYPE", "pubsub"}); }

@@ -13,7 +13,7 @@ using namespace testing_support;
 class QueueCost : public QueueTest {
  protected:
   QueueCost() {
-    listener.command({"SUBSCRIBE", "redlease:inbox:listener"});
+    listener.command({"SUBSCRIBE", "redlease:notify:listener"});
     hold();
   }
   void fill(std::size_t size) {

@@ -89,7 +89,7 @@ TEST_F(QueueDeadWaiters, WaiterWithExhaustedFenceStaysAndBlocksNobody) {
 TEST_F(QueueDeadWaiters, WaiterWithTwoSubscriptionsIsServedThroughSecond) {
   hold();
   RawClient listener(server.url());
-  listener.command({"SUBSCRIBE", "redlease:inbox:second"});
+  listener.command({"SUBSCRIBE", "redlease:notify:second"});
   const std::string arrival = seconds_ago(60);
   for (const char* subscription : {"first", "second"}) {
     plant(RawAcquire{.token = "old", .subscription = subscription, .life = "15000"}.member(), arrival);

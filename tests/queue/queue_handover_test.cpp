@@ -62,7 +62,7 @@ TEST_F(QueueHandOver, HandOverWritesFenceThenLeaseThenPublishesOnce) {
   const std::vector<std::string> in_order{"SET " + meta, "SET " + key, "PUBLISH"};
   EXPECT_EQ(writes, in_order);
   ASSERT_EQ(said.size(), 3U);
-  EXPECT_EQ(said[1], "redlease:inbox:" + subscription);
+  EXPECT_EQ(said[1], "redlease:notify:" + subscription);
   const std::string time = word(said[2], 2);
   EXPECT_EQ(said[2], a.token() + " " + std::to_string(fence()) + " " + time + " " + key);
   EXPECT_GE(std::stoll(time), before);

@@ -149,7 +149,7 @@ class QueueFaults : public ::testing::Test {
   long long kill_named(const std::string& name, const char* type) {
     return kill_clients(raw, [&](const std::string& line) { return contains(line, " name=" + name + " "); }, {type});
   }
-  std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:inbox:*"}).elements.size(); }
+  std::size_t channels() { return raw.command({"PUBSUB", "CHANNELS", "redlease:notify:*"}).elements.size(); }
   // The entries of waiters that have no subscription.
   std::ptrdiff_t polling() {
     return std::ranges::count_if(raw.command({"ZRANGE", queue_of(key), "0", "-1"}).elements,

@@ -60,7 +60,7 @@ class QuorumAcl : public ::testing::Test {
   std::size_t listening(const std::string& key) {
     std::size_t all = 0;
     for (std::size_t i = 0; i < servers.size(); ++i) {
-      const RawReply reply = raw(i).command({"PUBSUB", "NUMSUB", "redlease:inbox:free:" + key});
+      const RawReply reply = raw(i).command({"PUBSUB", "NUMSUB", "redlease:notify:free:" + key});
       all += static_cast<std::size_t>(reply.elements.at(1).integer);
     }
     return all;

@@ -151,7 +151,7 @@ class QuorumFairness : public ::testing::Test {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient raw(servers[i].unix_url());
       const auto subscribers = [&] {
-        return raw.command({"PUBSUB", "NUMSUB", "redlease:inbox:free:job"}).elements.at(1).integer;
+        return raw.command({"PUBSUB", "NUMSUB", "redlease:notify:free:job"}).elements.at(1).integer;
       };
       EXPECT_TRUE(eventually([&] { return subscribers() == count; }, 20s));
     }

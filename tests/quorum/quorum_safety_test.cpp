@@ -60,7 +60,7 @@ class QuorumContention : public ::testing::Test {
 
   // Harms one or two servers at a time, until the time is over.
   void storm(const Contest& contest, const std::function<void(RedisServer&)>& harm,
-             const std::function<void(RedisServer&)>& mend) {
+             const std::function<void(RedisServer&)>& fix) {
     std::minstd_rand random(11);
     const Deadline end = deadline_in(duration);
     while (LeaseClock::now() < end && !contest.anyone_ended()) {
@@ -69,8 +69,8 @@ class QuorumContention : public ::testing::Test {
       harm(servers[one]);
       if (other != one) harm(servers[other]);
       std::this_thread::sleep_for(interval);
-      mend(servers[one]);
-      if (other != one) mend(servers[other]);
+      fix(servers[one]);
+      if (other != one) fix(servers[other]);
       std::this_thread::sleep_for(interval / 3);
     }
   }

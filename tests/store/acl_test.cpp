@@ -17,7 +17,7 @@ using namespace testing_support;
 class Acl : public ::testing::Test {
  protected:
   // What the documentation of the errors says a user needs.
-  const std::vector<std::string> documented{"&redlease:inbox:*",
+  const std::vector<std::string> documented{"&redlease:notify:*",
                                             "+eval",
                                             "+evalsha",
                                             "+get",

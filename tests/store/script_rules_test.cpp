@@ -105,7 +105,7 @@ TEST_F(ScriptRules, ReleaseReportsFailedNotification) {
 
 TEST_F(ScriptRules, UnannouncedTurnReportsItsReservationTime) {
   RawClient listener(server.url());
-  listener.command({"SUBSCRIBE", "redlease:inbox:channel"});
+  listener.command({"SUBSCRIBE", "redlease:notify:channel"});
   plant(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
   const std::string busy = reply_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(busy.starts_with("[0, 10000, ")) << busy;
@@ -324,9 +324,9 @@ TEST_F(QuorumScripts, OnlyHolderReleases) {
 TEST_F(QuorumScripts, NotificationCarriesWaiterCount) {
   acquire("t");
   RawClient waiter(server.url());
-  waiter.command({"SUBSCRIBE", "redlease:inbox:free:" + key});
+  waiter.command({"SUBSCRIBE", "redlease:notify:free:" + key});
   EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "0", "1", retention}), "2");
-  EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:inbox:free:" + key + ", 1]");
+  EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:notify:free:" + key + ", 1]");
 }
 
 TEST_F(QuorumScripts, RenewalRestoresLostLeaseWithItsFence) {

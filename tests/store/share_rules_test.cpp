@@ -9,7 +9,7 @@ namespace {
 
 class ShareRules : public QueueTest {
  protected:
-  ShareRules() { listener.command({"SUBSCRIBE", "redlease:inbox:shares"}); }
+  ShareRules() { listener.command({"SUBSCRIBE", "redlease:notify:shares"}); }
 
   static std::string token(int number, std::string_view suffix) {
     return fmt::format("{:016}.{:032}{}", 0, number, suffix);

@@ -34,7 +34,7 @@ void expect_found(const Examined& examined, const std::string& id, const std::st
   ASSERT_FALSE(finding.is_null()) << id << " is not there: " << examined.json << examined.err;
   EXPECT_EQ(finding.at("status"), status) << finding;
   const auto text = [&](const char* field) { return finding.at(field).get<std::string>(); };
-  EXPECT_NE((text("found") + text("mend")).find(found), std::string::npos) << finding;
+  EXPECT_NE((text("found") + text("fix")).find(found), std::string::npos) << finding;
   if (status == "fail") {
     EXPECT_EQ(examined.exit, 2);
   }
@@ -43,15 +43,15 @@ void expect_found(const Examined& examined, const std::string& id, const std::st
   }
   if (status == "fail" || status == "warn") {
     EXPECT_NE(text("risk"), "");
-    EXPECT_NE(text("mend"), "");
+    EXPECT_NE(text("fix"), "");
   }
 }
 
 int apply_advice(const Examined& examined, const std::string& id, RawClient& server, const std::string& url) {
-  std::istringstream mend(examined.finding(id).at("mend").get<std::string>());
+  std::istringstream fix(examined.finding(id).at("fix").get<std::string>());
   int done = 0;
   std::string text, command;
-  while (std::getline(mend, text, '`') && std::getline(mend, command, '`')) {
+  while (std::getline(fix, text, '`') && std::getline(fix, command, '`')) {
     Words reported = words(command);
     ++done;
     if (reported.at(0) == "redlease") {
@@ -84,7 +84,8 @@ Words words(const std::string& text) {
 
 const Words& lease_rules() {
   static const Words rules = words(
-      "&redlease:inbox:* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank +zrem "
+      "&redlease:notify:* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank "
+      "+zrem "
       "+zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");
   return rules;
 }

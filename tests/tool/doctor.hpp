@@ -27,10 +27,10 @@ struct Examined {
 /// What concerns the host of the tests is left out.
 Examined examine(const std::string& url, const Words& options = {});
 
-/// The check has this status, and everything is said that is to be said. `found` is in what was found or in the mend.
+/// The check has this status, and everything is said that is to be said. `found` is in what was found or in the fix.
 void expect_found(const Examined&, const std::string& id, const std::string& status, const std::string& found);
 
-/// Runs what stands between backticks in the finding's `mend`: at the server, or in the tool if it says "redlease".
+/// Runs what stands between backticks in the finding's `fix`: at the server, or in the tool if it says "redlease".
 /// Returns how much that was. A command that the server refuses is a failure of the test.
 int apply_advice(const Examined&, const std::string& id, RawClient& server, const std::string& url);
 

@@ -27,7 +27,7 @@ std::vector<Missing> missing_rules() {
   };
   add("+eval +evalsha +get +set +del +pttl +pexpire +time", "acl.lease", "fail");
   add("+zadd +zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +ping", "acl.queue", "warn");
-  add("+publish +subscribe +unsubscribe +pubsub &redlease:inbox:*", "acl.wake", "warn");
+  add("+publish +subscribe +unsubscribe +pubsub &redlease:notify:*", "acl.wake", "warn");
   add("+info", "memory.evictions", "unknown");
   add("+scan", "keys.expiry", "unknown");
   add("+config|get", "durability.persistence", "unknown");
@@ -103,7 +103,7 @@ TEST_F(DoctorUsers, UserWithoutPermissionsFailsAndNoCheckPasses) {
   const Examined examined = examine(url_);
   EXPECT_EQ(examined.exit, 2);
   EXPECT_EQ(examined.status("acl.lease"), "fail");
-  expect_found(examined, "acl.wake", "warn", "leave out &redlease:inbox:* if this user may use all channels");
+  expect_found(examined, "acl.wake", "warn", "leave out &redlease:notify:* if this user may use all channels");
   for (const Json& check : examined.json.at("checks")) {
     const bool harmless = check.at("id") == "acl.name" || check.at("id") == "acl.fenced_set";
     if (!harmless) {

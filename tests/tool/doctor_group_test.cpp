@@ -66,7 +66,7 @@ TEST(DoctorScriptedCluster, UserUnableToFollowSlotMigrationIsReported) {
   ASSERT_NE(check, server.at("checks").end()) << server;
   EXPECT_EQ(check->at("status"), "warn") << *check;
   EXPECT_EQ(check->at("risk"), "a lease can be lost while its slot moves to another node");
-  EXPECT_NE(check->at("mend").get<std::string>().find("+asking"), std::string::npos) << *check;
+  EXPECT_NE(check->at("fix").get<std::string>().find("+asking"), std::string::npos) << *check;
 }
 
 TEST(DoctorScriptedCluster, ANodeOfTheUrlThatKnowsNoSlotsIsNamed) {

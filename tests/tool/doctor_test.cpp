@@ -103,7 +103,7 @@ TEST_F(Doctor, ReportListsWorstFirstAndQuietShortensIt) {
   EXPECT_LT(at("\nfail     durability.persistence"), at("\nwarn     durability.restart")) << whole.out;
   EXPECT_LT(at("\nwarn     durability.restart"), at("\nok       topology.product")) << whole.out;
   EXPECT_NE(at("risk: a restart"), std::string::npos);
-  EXPECT_NE(at("mend: `CONFIG SET appendonly yes`"), std::string::npos);
+  EXPECT_NE(at("fix: `CONFIG SET appendonly yes`"), std::string::npos);
   EXPECT_NE(at("\n1 failure, 1 warning, "), std::string::npos) << whole.out;
   const auto quiet = run({"--quiet"});
   EXPECT_EQ(quiet.exit, 2);

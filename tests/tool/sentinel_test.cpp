@@ -113,9 +113,9 @@ TEST(ToolSentinel, TheRuleInTheDocsIsEnoughAtASentinel) {
   for (const auto* id : {"sentinel.count", "sentinel.hosts", "sentinel.majority", "sentinel.replicas"}) {
     expect_found(examined, id, "unknown", "+sentinel|sentinels");
   }
-  const std::string mend = examined.finding("sentinel.count").at("mend");
-  Words grant = words("ACL SETUSER redlease " + mend.substr(mend.find('+')));
-  ASSERT_EQ(sentinel.command(grant).text, "OK") << mend;
+  const std::string fix = examined.finding("sentinel.count").at("fix");
+  Words grant = words("ACL SETUSER redlease " + fix.substr(fix.find('+')));
+  ASSERT_EQ(sentinel.command(grant).text, "OK") << fix;
   expect_found(examine(url), "sentinel.count", "warn", "1 sentinel");
   expect_found(examine(url), "sentinel.majority", "ok", "1 usable");
 }
@@ -195,10 +195,10 @@ TEST(DoctorSentinel, ALoneSentinelWithoutReplicasIsWarnedOf) {
 TEST(DoctorSentinel, PlainUrlToSentinelSuggestsSentinelUrl) {
   const auto& sentinel = group().sentinel(0);
   for (const std::string& url : {sentinel.url(), sentinel.unix_url()}) {
-    const std::string mend = examine(url).finding("topology.mode").at("mend");
+    const std::string fix = examine(url).finding("topology.mode").at("fix");
     const std::regex right(R"(redis\+sentinel://127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,127\.0\.0\.1:\d+/mymaster)");
     std::smatch found;
-    ASSERT_TRUE(std::regex_search(mend, found, right)) << mend;
+    ASSERT_TRUE(std::regex_search(fix, found, right)) << fix;
     EXPECT_EQ(run_tool({"show", "nightly"}, {.url = found.str()}).exit, 0);
   }
 }

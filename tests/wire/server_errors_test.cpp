@@ -53,7 +53,8 @@ TEST(ServerErrors, ARefusalInsideAScriptIsReadInEveryServersForm) {
 TEST(ServerErrors, AdviceNamesTheRulesThatADeniedUserLacks) {
   EXPECT_NE(advice(Errc::denied, "NOPERM no").find("+evalsha"), std::string_view::npos);
   // Who may use all channels gets an error for this rule.
-  EXPECT_NE(advice(Errc::denied, "NOPERM no").find("&redlease:inbox:* (unless it may use all"), std::string_view::npos);
+  EXPECT_NE(advice(Errc::denied, "NOPERM no").find("&redlease:notify:* (unless it may use all"),
+            std::string_view::npos);
   EXPECT_NE(advice(Errc::unsupported, "MOVED 1 a:1").find("redis+cluster://"), std::string_view::npos);
   EXPECT_EQ(advice(Errc::server_error, "ERR x"), "");
 }

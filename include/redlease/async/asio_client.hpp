@@ -16,30 +16,30 @@ class Initiation {
  public:
   using executor_type = net::any_io_executor;
 
-  Initiation(Client& client, executor_type executor) : scope(client), executor_(std::move(executor)) {
+  Initiation(const Client& client, executor_type executor) : scope(client), executor_(std::move(executor)) {
     if (!executor_) throw std::invalid_argument("redlease: an AsioClient needs an executor, and this one is empty");
   }
   executor_type get_executor() const noexcept { return executor_; }
 
-  template <class Handler, class Guard>
-  void operator()(Handler handler, detail::TypedRequest<Guard> request) const {
-    launch<BasicAsyncResult<Guard>>(std::move(handler), executor_, [&](const auto& pending) {
+  template <class Handler, class Kind>
+  void operator()(Handler handler, detail::TypedRequest<Kind> request) const {
+    launch<BasicAcquireResult<Kind>>(std::move(handler), executor_, [&](const auto& pending) {
       scope.acquire(std::move(request), pending->stop, {}, {pending, pending});
     });
   }
-  template <class Handler, detail::AsyncGuardType Guard>
+  template <class Handler>
   void operator()(Handler handler, Guard guard) const {
     launch<ReleaseOutcome>(std::move(handler), executor_, [&](const auto& pending) {
       scope.release(std::move(guard), {pending, pending});
     });
   }
-  template <class Handler, class Guard, class Work>
-  void operator()(Handler handler, detail::TypedRequest<Guard> request, Work work) const {
+  template <class Handler, class Kind, class Work>
+  void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
     executor_type executor = executor_;
     if constexpr (HasContext<net::associated_executor_t<Handler, executor_type>>) {
       executor = net::get_associated_executor(handler, executor_);
     }
-    std::make_shared<RunFor<Guard, Work>>(scope, executor, std::move(work))
+    std::make_shared<RunFor<Kind, Work>>(scope, executor, std::move(work))
         ->start(std::move(handler), executor_, std::move(request));
   }
 
@@ -68,30 +68,30 @@ concept MayBeMiscompiled =
 /// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
 /// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
 ///
-/// A `key` is a LeaseKey. For the other kinds of guard it is what semaphore(), shared_lease() or multi_lease() return.
+/// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
 /// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
-/// Destroying the execution context or the Client cancels all of them. A grant that a stopped context has not taken
+/// Destroying the execution context cancels all of them. A grant that a stopped context has not taken
 /// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
 class AsioClient {
  public:
   using executor_type = asio_detail::net::any_io_executor;  ///< as Asio asks of an I/O object
 
   /// `executor` runs the handlers that have none of their own. Throws std::invalid_argument if it is empty.
-  AsioClient(Client& client, executor_type executor) : initiation_(client, std::move(executor)) {}
+  AsioClient(const Client& client, executor_type executor) : initiation_(client, std::move(executor)) {}
   /// The same with the executor of an io_context or thread_pool.
   template <std::derived_from<asio_detail::net::execution_context> Context>
-  AsioClient(Client& client, Context& context) : AsioClient(client, context.get_executor()) {}
+  AsioClient(const Client& client, Context& context) : AsioClient(client, context.get_executor()) {}
 
   executor_type get_executor() const noexcept { return initiation_.get_executor(); }  ///< the constructor's
 
   /// Acquires the lease, runs `work`, waits for its end, and releases. If the lease is lost, the work gets a terminal
   /// cancellation: its current and later `co_await`s throw.
   ///
-  /// `work` takes a `const AsyncGuard&` or nothing, and returns an `awaitable<T>`. It is copied or moved, and runs on a
-  /// strand of the handler's executor. As with co_spawn, the signature is `void(std::exception_ptr, T)`, or without T
-  /// for void. The exception is:
+  /// `work` takes the guard by const reference, or nothing, and returns an `awaitable<T>`. It is copied or moved, and
+  /// runs on a strand of the handler's executor. As with co_spawn, the signature is `void(std::exception_ptr, T)`, or
+  /// without T for void. The exception is:
   /// - AcquireError if the lease was not acquired, so the work did not run;
   /// - LeaseLost if it was lost or stop_before was reached, even if the work returned. What the work threw is nested;
   /// - otherwise what the work threw.
@@ -110,15 +110,15 @@ class AsioClient {
     return run();
   }
 
-  /// As Client::acquire. The signature is `void(AsyncResult)`. After a terminal or partial cancellation the outcome is
-  /// unavailable (Errc::cancelled) or unknown, unless another one was decided before.
+  /// Acquires as Client::acquire does. The signature is `void(AsyncResult)`. After a terminal or partial cancellation
+  /// the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided before.
   template <class Key = LeaseKey, class Token>
   auto async_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 
-  /// As LeaseGuard::release. The signature is `void(ReleaseOutcome)`. It cannot be cancelled.
-  template <detail::AsyncGuardType Guard, class Token>
+  /// Releases as Guard::release does. The signature is `void(ReleaseOutcome)`. It cannot be cancelled.
+  template <class Token>
   auto async_release(Guard guard, Token&& token) const {
     return initiate<Token, void(ReleaseOutcome)>(token, std::move(guard));
   }

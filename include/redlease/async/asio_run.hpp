@@ -13,9 +13,9 @@
 
 namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
 
-template <class Guard, class Work>
-auto call_work(Work& work, const Guard& guard) {
-  if constexpr (std::invocable<Work&, const Guard&>) {
+template <class Kind, class Work>
+auto call_work(Work& work, const Kind& guard) {
+  if constexpr (std::invocable<Work&, const Kind&>) {
     return work(guard);
   } else {
     static_assert(std::invocable<Work&>,
@@ -25,8 +25,8 @@ auto call_work(Work& work, const Guard& guard) {
 }
 
 // Only Asio's handlers own it, so it ends with its context. `Value`: what the work returns, or nothing.
-template <class Guard, class Work, class... Value>
-class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
+template <class Kind, class Work, class... Value>
+class Run : public std::enable_shared_from_this<Run<Kind, Work, Value...>> {
  public:
   using Signature = void(std::exception_ptr, Value...);
 
@@ -39,24 +39,24 @@ class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
   }
 
   template <class Handler>
-  void start(Handler handler, const net::any_io_executor& io, detail::TypedRequest<Guard> request) {
-    for (const LeaseKey& key : request.wanted.keys) name_.append(name_.empty() ? "" : "\" or \"").append(key.str());
+  void start(Handler handler, const net::any_io_executor& io, detail::TypedRequest<Kind> request) {
+    for (const LeaseKey& key : request.target.keys()) name_.append(name_.empty() ? "" : "\" or \"").append(key.str());
     launch<std::exception_ptr, Value...>(std::move(handler), io, [this](const auto& pending) {
       caller_ = pending;
       receiver_ = pending;
     });
     // At a shutdown the destructor abandons the caller, after the work, which may refer to the caller's variables.
     service_of(strand_)->remove(caller_);
-    auto next = [self = this->shared_from_this()](BasicAsyncResult<Guard> result) {
+    auto next = [self = this->shared_from_this()](BasicAcquireResult<Kind> result) {
       self->on_acquire(std::move(result));
     };
-    launch<BasicAsyncResult<Guard>>(std::move(next), strand_, [&](const auto& pending) {
+    launch<BasicAcquireResult<Kind>>(std::move(next), strand_, [&](const auto& pending) {
       scope_.acquire(std::move(request), pending->stop, caller_->stop.get_token(), {pending, pending});
     });
   }
 
  private:
-  void on_acquire(BasicAsyncResult<Guard> result) {
+  void on_acquire(BasicAcquireResult<Kind> result) {
     if (result.outcome() != AcquireOutcome::acquired) {
       error_ = std::make_exception_ptr(AcquireError(result.outcome(), result.error()));
       return complete();
@@ -64,7 +64,6 @@ class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
     guard_ = std::move(result).guard();
     cancel_work_on(guard_->stop_token());
     cancel_work_on(caller_->stop.get_token());
-    cancel_work_on(scope_.client_closed());
     auto next = [self = this->shared_from_this()](std::exception_ptr error, Value... value) {
       self->error_ = std::move(error);
       self->value_ = std::make_shared<std::tuple<Value...>>(std::move(value)...);
@@ -96,7 +95,6 @@ class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
     try {
       guard_->ensure_held();
       if (guard_->stop_token().stop_requested()) report_loss("was about to end, so the work was cancelled");
-      if (scope_.client_closed().stop_requested()) report_loss("has lost its Client, so the work was cancelled");
     } catch (const LeaseLost& loss) {
       report(loss);
     }
@@ -141,7 +139,7 @@ class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
   std::shared_ptr<Pending> caller_;
   std::vector<std::shared_ptr<Pending>> interrupts_;
   std::shared_ptr<detail::Receiver<std::exception_ptr, Value...>> receiver_;
-  std::optional<Guard> guard_;
+  std::optional<Kind> guard_;
   std::optional<Work> work_;
   net::cancellation_signal cancellation_;
   std::list<std::stop_callback<std::function<void()>>> watchers_;
@@ -150,8 +148,8 @@ class Run : public std::enable_shared_from_this<Run<Guard, Work, Value...>> {
   bool lost_{false};
 };
 
-template <class Guard, class Work,
-          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<Guard&>()))::value_type>
-using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Guard, Work>, Run<Guard, Work, Value>>;
+template <class Kind, class Work,
+          class Value = typename decltype(call_work(std::declval<Work&>(), std::declval<Kind&>()))::value_type>
+using RunFor = std::conditional_t<std::is_void_v<Value>, Run<Kind, Work>, Run<Kind, Work, Value>>;
 
 }  // namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail

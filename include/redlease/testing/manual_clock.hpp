@@ -6,11 +6,11 @@
 
 namespace redlease::inline v0 {
 
-/// For tests: stands still until it is moved. Any thread may read or move it. Hand it to a MemoryStore and, as
-/// ClientOptions::clock, to the Client: then leases expire without waiting.
+/// A clock for tests, which stands still until it is moved. Any thread may read or move it. With `memory:`, leases then
+/// expire without waiting:
 ///
 ///     redlease::ManualClock clock;
-///     redlease::Client client{std::make_shared<redlease::MemoryStore>(clock), {.clock = &clock}};
+///     redlease::Client client{"memory:", {.clock = &clock}};
 class ManualClock final : public Clock {
  public:
   Deadline now() const noexcept override { return Deadline(LeaseClock::duration(ticks_.load())); }

@@ -47,8 +47,8 @@ std::string name_in(const std::vector<SlotRange>& slots, const std::string& pref
 // The rules that let the user of this cluster ask.
 Verdict refused(const Cluster& cluster, std::string_view command) {
   Verdict verdict = unknown(fmt::format("no node answers CLUSTER {}", command));
-  verdict.mend = fmt::format("`ACL SETUSER {} +cluster|info +cluster|nodes` at each node, to let this user ask",
-                             cluster.context.user());
+  verdict.fix = fmt::format("`ACL SETUSER {} +cluster|info +cluster|nodes` at each node, to let this user ask",
+                            cluster.context.user());
   return verdict;
 }
 
@@ -90,7 +90,7 @@ Verdict state(Cluster& cluster) {
   if (bad.empty()) return ok("ok at every primary that was asked");
   return fail("not ok at " + listed(bad),
               "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or given back",
-              "see cluster.slots and cluster.primaries; if those are well, mend the network between the nodes");
+              "see cluster.slots and cluster.primaries; if those are well, fix the network between the nodes");
 }
 
 Verdict slots(Cluster& cluster) {
@@ -155,7 +155,7 @@ Verdict primaries(Cluster& cluster) {
   if (!reasons.empty()) {
     return fail(fmt::format("{} of {} cannot be reached: {}", reasons.size(), all, fmt::join(reasons, "; ")),
                 "no lease in their slots is granted, renewed or given back",
-                "bring them back, or mend the network between them and this host. If they run, clients need other "
+                "bring them back, or fix the network between them and this host. If they run, clients need other "
                 "addresses for them: cluster-announce-ip and cluster-announce-port");
   }
   std::string found = fmt::format("{} can be reached", all == 1 ? "the only one" : fmt::format("all {}", all));
@@ -253,7 +253,7 @@ std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) 
 Verdict no_setting(Cluster& cluster) {
   const auto asked = std::ranges::find_if(cluster.members, [](const Member& member) { return member.exam != nullptr; });
   Verdict verdict = unknown(asked == cluster.members.end() ? "no primary can be asked" : asked->exam->last_error());
-  verdict.mend = fmt::format("`ACL SETUSER {} +config|get` at each node, to let this user ask", cluster.context.user());
+  verdict.fix = fmt::format("`ACL SETUSER {} +config|get` at each node, to let this user ask", cluster.context.user());
   return verdict;
 }
 

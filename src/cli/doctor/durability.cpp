@@ -20,18 +20,18 @@ Verdict persistence(Exam& exam) {
   if (!aof) return exam.unknown();
   const bool on = *aof == "1" || *aof == "yes";
   if (!on && *aof != "0" && *aof != "no") return unknown("the append-only file is '" + *aof + "'");
-  const auto mend = fmt::format("`CONFIG SET appendonly yes`{}", keep);
+  const auto fix = fmt::format("`CONFIG SET appendonly yes`{}", keep);
   if (!on) {
     const auto save = exam.config("save");
     if (!save) {
       return warn("no append-only file; whether snapshots are made is not known: " + exam.last_error(),
-                  std::string(forgets), mend);
+                  std::string(forgets), fix);
     }
-    if (save->empty()) return fail("none: no append-only file, no snapshots", std::string(forgets), mend);
+    if (save->empty()) return fail("none: no append-only file, no snapshots", std::string(forgets), fix);
     return warn(fmt::format("snapshots alone (save {}), no append-only file", *save),
                 "a crash forgets every lease since the last snapshot, and brings back those given up since: " +
                     std::string(forgets),
-                mend);
+                fix);
   }
   const auto fsync = exam.config("appendfsync");
   if (!fsync) return exam.unknown("an append-only file; how it is synced: ");
@@ -45,7 +45,7 @@ Verdict persistence(Exam& exam) {
   if (*fsync == "everysec") {
     Verdict verdict = ok(found + ": a crash of the server or of its machine forgets up to two seconds");
     verdict.risk = "after such a crash, the leases of the last two seconds may be granted a second time";
-    verdict.mend = "`CONFIG SET appendfsync always`, at the price of a disk write for each lease";
+    verdict.fix = "`CONFIG SET appendfsync always`, at the price of a disk write for each lease";
     return verdict;
   }
   if (*fsync != "no") return unknown(found);
@@ -59,21 +59,21 @@ Verdict disk(Exam& exam) {
   if (bad(log) && aof != "0" && aof != "no") {  // it stays bad when the append-only file is switched off
     return fail("the last write to the append-only file failed",
                 "the server refuses all writes (MISCONF): nothing is granted, and nothing renewed",
-                "make room on the disk or mend the rights on its directory (CONFIG GET dir); it goes on by itself");
+                "make room on the disk or fix the rights on its directory (CONFIG GET dir); it goes on by itself");
   }
   if (bad(snapshot)) {
     const auto stops = exam.config("stop-writes-on-bgsave-error"), save = exam.config("save");
     const bool refuses = stops == "yes" && save && !save->empty();
     const bool goes_on = stops == "no" || (save && save->empty());
-    const std::string mend = "make room on the disk or mend its directory (CONFIG GET dir), then `BGSAVE`";
+    const std::string fix = "make room on the disk or fix its directory (CONFIG GET dir), then `BGSAVE`";
     if (refuses) {
       return fail("the last snapshot failed, and stop-writes-on-bgsave-error is yes",
-                  "the server refuses all writes (MISCONF): nothing is granted, and nothing renewed", mend);
+                  "the server refuses all writes (MISCONF): nothing is granted, and nothing renewed", fix);
     }
     return warn(fmt::format("the last snapshot failed{}", goes_on ? ", and writes go on" : ""),
                 goes_on ? "what was not written will be forgotten by a restart"
                         : "unless stop-writes-on-bgsave-error is no, the server refuses all writes (MISCONF)",
-                mend);
+                fix);
   }
   if (!snapshot) return exam.unknown();
   return ok("no failed write to the disk stops the server");

@@ -64,9 +64,9 @@ Verdict Exam::unknown(const std::string& before) const {
   Verdict verdict = doctor::unknown(before + last_error_.why);
   verdict.rule = last_error_.rule;
   if (!last_error_.rule.empty()) {
-    verdict.mend = fmt::format("`ACL SETUSER {} {}`, to let this user ask", context_.user(), last_error_.rule);
+    verdict.fix = fmt::format("`ACL SETUSER {} {}`, to let this user ask", context_.user(), last_error_.rule);
   } else if (last_error_.hung_up) {
-    verdict.mend = "examine the server itself, not a proxy in front of it that passes only some commands";
+    verdict.fix = "examine the server itself, not a proxy in front of it that passes only some commands";
   }
   return verdict;
 }

@@ -21,23 +21,23 @@ inline std::string listed(const Names& names) {
 /// From the best to the worst.
 enum class Status : std::uint8_t { ok, unknown, warn, fail };
 
-/// What one check came to. Commands in `mend` stand between backticks: for a shell if they begin with "redlease", else
+/// What one check came to. Commands in `fix` stand between backticks: for a shell if they begin with "redlease", else
 /// for the server.
 struct Verdict {
   Status status;
-  std::string found;       ///< the figure
-  std::string risk, mend;  ///< what can go wrong, in plain words, and what mends it
-  std::string rule{};      ///< unknown: the ACL rule that would let this user ask, if that is what is missing
+  std::string found;      ///< the figure
+  std::string risk, fix;  ///< what can go wrong, in plain words, and what mends it
+  std::string rule{};     ///< unknown: the ACL rule that would let this user ask, if that is what is missing
   bool operator==(const Verdict&) const = default;
 };
 
 inline Verdict ok(std::string found) { return {Status::ok, std::move(found), {}, {}}; }
 inline Verdict unknown(std::string why) { return {Status::unknown, std::move(why), {}, {}}; }
-inline Verdict warn(std::string found, std::string risk, std::string mend) {
-  return {Status::warn, std::move(found), std::move(risk), std::move(mend)};
+inline Verdict warn(std::string found, std::string risk, std::string fix) {
+  return {Status::warn, std::move(found), std::move(risk), std::move(fix)};
 }
-inline Verdict fail(std::string found, std::string risk, std::string mend) {
-  return {Status::fail, std::move(found), std::move(risk), std::move(mend)};
+inline Verdict fail(std::string found, std::string risk, std::string fix) {
+  return {Status::fail, std::move(found), std::move(risk), std::move(fix)};
 }
 
 /// One row of the table. The id is "group.what" and never changes: programs know it. `Subject` is what is looked at: an

@@ -48,7 +48,7 @@ Verdict silent(Exam& exam) {
   if (!exam.time()) return exam.unknown();
   Verdict verdict = unknown("the server answers TIME, but no script: writes seem to be paused (CLIENT PAUSE)");
   verdict.risk = "nothing is granted, renewed or given back, and leases run out meanwhile";
-  verdict.mend = "`CLIENT UNPAUSE`, unless a failover is under way, which ends the pause";
+  verdict.fix = "`CLIENT UNPAUSE`, unless a failover is under way, which ends the pause";
   return verdict;
 }
 
@@ -150,14 +150,14 @@ Verdict latency(Exam& exam) {
                   show(Micros(p99)), show(limit), show(exam.options().ttl));
   if (p99 * 2 < limit) return ok(found);
   const Millis needed = std::chrono::ceil<Millis>(p99 * 4);
-  const std::string mend = fmt::format(
+  const std::string fix = fmt::format(
       "an op_timeout of at least {}, so a ttl of at least {}; or a server that is nearer or less busy (SLOWLOG GET)",
       show(needed), show(needed * 3));
   if (p99 < limit) {
-    return warn(found, "a little more load and calls end without an answer: unknown outcomes, late renewals", mend);
+    return warn(found, "a little more load and calls end without an answer: unknown outcomes, late renewals", fix);
   }
   return fail(found, "calls end before the answer is there: unknown outcomes, and leases lost for want of renewals",
-              mend);
+              fix);
 }
 
 Verdict scratch(Exam& exam) {

@@ -78,7 +78,7 @@ Words words_of(const Exam& exam, std::string_view command) {
                        : word == "M" ? names.meta()
                        : word == "Q" ? names.queue()
                        : word == "W" ? names.seen()
-                       : word == "C" ? "redlease:inbox:doctor"
+                       : word == "C" ? "redlease:notify:doctor"
                                      : word);
   }
   return words;
@@ -156,7 +156,7 @@ Verdict judged(const Exam& exam, const Asked& asked, Status worst, std::string_v
   if (!asked.hung_up.empty()) {
     Verdict verdict =
         unknown(fmt::format("the connection was closed instead of an answer: {}", fmt::join(asked.hung_up, " ")));
-    verdict.mend = "examine the server itself, not a proxy in front of it that passes only some commands";
+    verdict.fix = "examine the server itself, not a proxy in front of it that passes only some commands";
     return verdict;
   }
   return unknown(fmt::format("no answer that tells: {}", fmt::join(asked.unknown, " ")));
@@ -174,10 +174,10 @@ Verdict lease(Exam& exam) {
   if (keys.refused == std::vector<std::string>{std::string(keys_rule.rule)}) {
     exam.keys_refused = true;
     const std::string& prefix = exam.context().prefix();
-    std::string mend = grant(exam, {"~" + glob_escaped(prefix) + "*"}) + ", and examine it again";
-    if (prefix.empty()) mend += "; or say --prefix, if this user may touch only keys with a certain beginning";
+    std::string fix = grant(exam, {"~" + glob_escaped(prefix) + "*"}) + ", and examine it again";
+    if (prefix.empty()) fix += "; or say --prefix, if this user may touch only keys with a certain beginning";
     return fail(prefix.empty() ? "refused: keys of any name" : "refused: keys that begin with " + prefix,
-                std::string(risk), std::move(mend));
+                std::string(risk), std::move(fix));
   }
   const Asked asked = ask(exam, lease_rules);
   exam.may_lease = !asked.short_of_some() && asked.unknown.empty();
@@ -214,11 +214,11 @@ Verdict wake(Exam& exam) {
   const auto version = exam.info("redis_version");
   const bool has_channels = !version.value_or("").starts_with("6.0.");
   const bool channel = has_channels && contains(asked.refused, "+publish") && contains(asked.refused, "+subscribe");
-  if (channel) asked.refused.emplace_back("&redlease:inbox:*");
+  if (channel) asked.refused.emplace_back("&redlease:notify:*");
   Verdict verdict =
       judged(exam, asked, Status::warn,
              "waiters are not told when it is their turn: it is kept until they ask, up to several seconds");
-  if (channel) verdict.mend += "; leave out &redlease:inbox:* if this user may use all channels, as on Redis 6.0";
+  if (channel) verdict.fix += "; leave out &redlease:notify:* if this user may use all channels, as on Redis 6.0";
   return verdict;
 }
 

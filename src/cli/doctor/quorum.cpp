@@ -43,7 +43,7 @@ Verdict servers(Quorum& quorum) {
               up < quorum.majority()    ? "without a majority no lease is granted or renewed"
               : up == quorum.majority() ? "if one more fails, no lease is granted or renewed"
                                         : fmt::format("only {} more may fail", up - quorum.majority()),
-              "bring them back, or mend the network between them and this host");
+              "bring them back, or fix the network between them and this host");
 }
 
 Verdict info(Quorum& quorum) {
@@ -121,7 +121,7 @@ Verdict persistence(Quorum& quorum) {
   if (quarantine == 0ms) {
     if (forget.empty()) {
       why.found = fmt::format("whether a restart forgets leases at {}: {}", which_servers(silent, quorum), why.found);
-      why.rule.clear();  // the mend names it
+      why.rule.clear();  // the fix names it
       return why;
     }
     return fail(

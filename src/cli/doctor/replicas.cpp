@@ -66,7 +66,7 @@ Verdict replicas(Exam& exam) {
                          ", and writes need some of them (min-replicas-to-write); a failover may still forget the "
                          "newest leases");
     verdict.risk = "replication is asynchronous: if a failover forgets a lease, there are two holders";
-    verdict.mend = acks;
+    verdict.fix = acks;
     return verdict;
   }
   return warn(replicas + (*wanted > 0 ? ", and min-replicas-max-lag is 0, which switches min-replicas-to-write off"

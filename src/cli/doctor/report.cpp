@@ -48,14 +48,14 @@ std::string line(std::string_view name, std::string_view text) {
 }
 
 std::string described(const Finding& finding, const Screen& screen) {
-  const auto& [status, found, risk, mend, rule] = finding.verdict;
+  const auto& [status, found, risk, fix, rule] = finding.verdict;
   std::string out =
       fmt::format("{}  {:<24} {}{}\n", screen.tinted(tint_of(finding), fmt::format("{:<7}", name_of(status))),
                   finding.id, printable(found), finding.accepted && status != Status::ok ? " (accepted)" : "");
   // What is well enough has its risk in the JSON alone.
   if (status == Status::ok || (status == Status::unknown && !finding.essential)) return out;
   out += line("risk", risk);
-  if (rule.empty()) out += line("mend", mend);  // missing rules are told of together
+  if (rule.empty()) out += line("fix", fix);  // missing rules are told of together
   return status == Status::unknown ? out : out + "\n";
 }
 
@@ -96,8 +96,8 @@ std::string missing_rules(const Shown& shown, const Exams& exams) {
   std::set<std::string> rules;
   for (const Exam* exam : exams) rules.insert(exam->missing_rules().begin(), exam->missing_rules().end());
   if (rules.contains("+info")) rules.erase("+role");  // INFO reports the role as well
-  return line("mend", fmt::format("`ACL SETUSER {} {}`, to let this user ask; or examine it as another user",
-                                  exams.front()->context().user(), fmt::join(rules, " ")));
+  return line("fix", fmt::format("`ACL SETUSER {} {}`, to let this user ask; or examine it as another user",
+                                 exams.front()->context().user(), fmt::join(rules, " ")));
 }
 
 // How to go without them.
@@ -111,7 +111,7 @@ std::string how_to_accept(const Shown& shown, const Context& context, const Doct
   if (open.empty()) return "";
   std::vector<std::string> words = options.given;
   words.insert(words.end(), {"--accept", fmt::format("{}", fmt::join(open, ","))});
-  return line("mend", fmt::format("once you know from elsewhere that it is well: `{}`", context.command_line(words)));
+  return line("fix", fmt::format("once you know from elsewhere that it is well: `{}`", context.command_line(words)));
 }
 
 void add_paragraph(std::string& out, std::string_view text) {
@@ -122,10 +122,10 @@ void add_paragraph(std::string& out, std::string_view text) {
 
 bool suggests_server_commands(const Shown& shown) {
   return std::ranges::any_of(shown, [](const Finding* finding) {
-    const std::string& mend = finding->verdict.mend;
-    const auto command = mend.find('`');
-    return finding->verdict.status != Status::ok && command != mend.npos &&
-           !mend.substr(command).starts_with("`redlease");
+    const std::string& fix = finding->verdict.fix;
+    const auto command = fix.find('`');
+    return finding->verdict.status != Status::ok && command != fix.npos &&
+           !fix.substr(command).starts_with("`redlease");
   });
 }
 
@@ -211,7 +211,7 @@ Json checks_json(const Report& report) {
                       {"status", name_of(verdict.status)},
                       {"found", verdict.found},
                       {"risk", verdict.risk},
-                      {"mend", verdict.mend},
+                      {"fix", verdict.fix},
                       {"essential", essential},
                       {"accepted", accepted}});
   }

@@ -89,7 +89,7 @@ Verdict servers(Exam& exam) {
   if (errors.empty()) return coverage(exam.sentinels);
   return warn(fmt::format("{} of {} in the URL cannot be asked: {}", errors.size(), all, fmt::join(errors, "; ")),
               "clients that reach no sentinel do not learn which server is the primary",
-              "start these sentinels, mend the network between them and this host, or correct the URL");
+              "start these sentinels, fix the network between them and this host, or correct the URL");
 }
 
 Verdict primary(Exam& exam) {
@@ -116,7 +116,7 @@ const Sentinel* first_to_reply(const Exam& exam, Reply Sentinel::*what) {
 
 Verdict refused(std::string_view command) {
   Verdict verdict = unknown(fmt::format("no sentinel answers SENTINEL {}", command));
-  verdict.mend = "give the user at the sentinels +sentinel|sentinels +sentinel|replicas +sentinel|ckquorum";
+  verdict.fix = "give the user at the sentinels +sentinel|sentinels +sentinel|replicas +sentinel|ckquorum";
   return verdict;
 }
 
@@ -147,7 +147,7 @@ Verdict majority(Exam& exam) {
   }
   if (without.empty()) return reachable.empty() ? refused("CKQUORUM") : ok(reachable);
   const std::string cure =
-      "start the missing sentinels, or mend the network between them; SENTINEL RESET at each, one after another, "
+      "start the missing sentinels, or fix the network between them; SENTINEL RESET at each, one after another, "
       "makes them forget those that are gone for good";
   if (!reachable.empty()) {
     return warn(fmt::format("not at {}: {}", listed(without), missing), "these sentinels cannot start a failover",

@@ -91,13 +91,13 @@ std::vector<std::string> watched(Exam& exam) {
 
 Verdict sentinel(Exam& exam) {
   const auto urls = watched(exam);
-  std::string mend = urls.empty()
-                         ? "use redis+sentinel://host,host,host/name, with the name of a primary that it watches"
-                         : fmt::format("use {}", fmt::join(urls, " or "));
+  std::string fix = urls.empty()
+                        ? "use redis+sentinel://host,host,host/name, with the name of a primary that it watches"
+                        : fmt::format("use {}", fmt::join(urls, " or "));
   if (exam.endpoint().password || exam.endpoint().credential_cache) {
-    mend += ". The password of this URL is the sentinels', which then comes from REDLEASE_SENTINEL_PASSWORD";
+    fix += ". The password of this URL is the sentinels', which then comes from REDLEASE_SENTINEL_PASSWORD";
   }
-  return fail("a sentinel, which keeps no data", "no lease can be acquired here", std::move(mend));
+  return fail("a sentinel, which keeps no data", "no lease can be acquired here", std::move(fix));
 }
 
 Verdict mode(Exam& exam) {

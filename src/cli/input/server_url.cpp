@@ -6,14 +6,12 @@
 #include <algorithm>
 
 #include "base/address_text.hpp"
-#include "base/url.hpp"
 #include "cli/input/exit_code.hpp"
 #include "redlease/endpoint.hpp"
+#include "redlease/url.hpp"
 
 namespace redlease::cli {
 namespace {
-
-using detail::Url;
 
 bool names_password(const std::string& text) {
   const auto url = Url::split(text);
@@ -42,7 +40,7 @@ std::vector<std::string> server_urls(const std::string& url) {
   std::vector<std::string> urls;
   std::string_view list = url;
   list.remove_prefix(list.find(':') + 1);
-  while (!list.empty()) urls.emplace_back(detail::take_url(list));
+  while (!list.empty()) urls.emplace_back(Url::take_first(list));
   return urls;
 }
 
@@ -59,7 +57,7 @@ std::string with_password(const std::string& url, std::string_view password) {
     throw Failure(Exit::usage, "usage", "a password is given twice: in the URL, and in a file or REDLEASE_PASSWORD");
   }
   return each_changed(url, [&](Url& one) {
-    if (!one.password) one.password = detail::percent_encoded(password);
+    if (!one.password) one.password = Url::encoded(password);
   });
 }
 
@@ -70,7 +68,7 @@ std::string with_sentinel_password(const std::string& url, std::string_view pass
     throw Failure(Exit::usage, "usage",
                   "the sentinels' password is given twice: in the URL, and in REDLEASE_SENTINEL_PASSWORD");
   }
-  parts.query.push_back({"sentinel_password", detail::percent_encoded(password)});
+  parts.query.push_back({"sentinel_password", Url::encoded(password)});
   return parts.str();
 }
 

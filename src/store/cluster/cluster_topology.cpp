@@ -11,8 +11,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-Endpoint node_endpoint(const Endpoint& seeds, std::string host, std::uint16_t port) {
-  Endpoint endpoint = seeds;
+ServerConfig node_endpoint(const ServerConfig& seeds, std::string host, std::uint16_t port) {
+  ServerConfig endpoint = seeds;
   endpoint.cluster.clear();
   endpoint.host = std::move(host);
   endpoint.port = port;
@@ -26,7 +26,7 @@ bool is_among(std::span<const std::uint16_t> owners, const ClusterTopology::Memb
 
 }  // namespace
 
-ClusterTopology::ClusterTopology(Endpoint seeds) : seeds_(std::move(seeds)) {
+ClusterTopology::ClusterTopology(ServerConfig seeds) : seeds_(std::move(seeds)) {
   owners_.fill(nobody);
   listed_owners_ = owners_;
 }
@@ -61,7 +61,7 @@ std::stop_source ClusterTopology::primary_of(Member& member) {
   return member.primary;
 }
 
-ClusterTopology::Member& ClusterTopology::member_at(const NodeAddress& address, const Endpoint& from) {
+ClusterTopology::Member& ClusterTopology::member_at(const NodeAddress& address, const ServerConfig& from) {
   const std::string& host = address.host.empty() ? from.host : address.host;
   for (Member& member : members_) {
     if (member.endpoint.host == host && member.endpoint.port == address.port) return member;
@@ -69,7 +69,7 @@ ClusterTopology::Member& ClusterTopology::member_at(const NodeAddress& address, 
   return members_.emplace_back(static_cast<std::uint16_t>(members_.size()), node_endpoint(seeds_, host, address.port));
 }
 
-std::pair<ClusterTopology::Member&, bool> ClusterTopology::on_redirection(const Endpoint& from,
+std::pair<ClusterTopology::Member&, bool> ClusterTopology::on_redirection(const ServerConfig& from,
                                                                           const Redirection& redirection) {
   const MutexLock lock(mutex_);
   Member& target = member_at(redirection.to, from);
@@ -83,12 +83,12 @@ void ClusterTopology::on_failure(const Member& member) noexcept {
   if (map_.ranges.empty()) std::ranges::replace(owners_, member.number, nobody);
 }
 
-std::optional<Error> ClusterTopology::check_member(const Endpoint& server, const SlotMap& map) {
+std::optional<Error> ClusterTopology::check_member(const ServerConfig& server, const SlotMap& map) {
   const MutexLock lock(mutex_);
   return membership_error(server, map);
 }
 
-std::optional<Error> ClusterTopology::membership_error(const Endpoint& server, const SlotMap& map) const {
+std::optional<Error> ClusterTopology::membership_error(const ServerConfig& server, const SlotMap& map) const {
   if (map_.nodes.empty() || same_cluster(map_, map)) return std::nullopt;
   return Error{
       Errc::connect_failed,
@@ -100,10 +100,10 @@ std::optional<Error> ClusterTopology::membership_error(const Endpoint& server, c
 
 // The nodes that are known to have slots, then those of the URL, then replicas. Each time another one comes first,
 // because a node that is cut off from the others may have an outdated map.
-std::vector<Endpoint> ClusterTopology::sources() {
-  std::vector<Endpoint> nodes;
+std::vector<ServerConfig> ClusterTopology::sources() {
+  std::vector<ServerConfig> nodes;
   const auto add = [&](const NodeAddress& address) {
-    const auto same = [&](const Endpoint& other) { return same_address(other, address); };
+    const auto same = [&](const ServerConfig& other) { return same_address(other, address); };
     if (address.usable() && std::ranges::none_of(nodes, same))
       nodes.push_back(node_endpoint(seeds_, address.host, address.port));
   };
@@ -111,12 +111,12 @@ std::vector<Endpoint> ClusterTopology::sources() {
   const MutexLock lock(mutex_);
   if (!nodes.empty())
     std::rotate(nodes.begin(), nodes.begin() + static_cast<std::ptrdiff_t>(++refreshes_ % nodes.size()), nodes.end());
-  for (const Endpoint& seed : seeds_.cluster) add({seed.host, seed.port});
+  for (const ServerConfig& seed : seeds_.cluster) add({seed.host, seed.port});
   for (const auto& [id, address] : map_.nodes) add(address);
   return nodes;
 }
 
-std::optional<Error> ClusterTopology::on_map(const Endpoint& from, SlotMap map, SeedVote& vote) {
+std::optional<Error> ClusterTopology::on_map(const ServerConfig& from, SlotMap map, SeedVote& vote) {
   vote.add(from, map);
   {
     const MutexLock lock(mutex_);
@@ -132,7 +132,7 @@ std::optional<Error> ClusterTopology::on_map(const Endpoint& from, SlotMap map, 
   return std::nullopt;
 }
 
-void ClusterTopology::adopt(const Endpoint& from, SlotMap map) {
+void ClusterTopology::adopt(const ServerConfig& from, SlotMap map) {
   const MutexLock lock(mutex_);
   const bool listed = !map.ranges.empty();
   const bool rebuilt = listed && membership_error(from, map).has_value();

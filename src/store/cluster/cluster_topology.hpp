@@ -19,17 +19,17 @@ class ClusterTopology {
  public:
   // One address. It exists as long as the topology, even if its node leaves the cluster.
   struct Member {
-    Member(std::uint16_t index, Endpoint at) : number(index), endpoint(std::move(at)) {}
+    Member(std::uint16_t index, ServerConfig at) : number(index), endpoint(std::move(at)) {}
     const std::uint16_t number;
-    const Endpoint endpoint;            // without a usable address, the port is 0 and the host is the node ID
+    const ServerConfig endpoint;        // without a usable address, the port is 0 and the host is the node ID
     std::atomic<bool> verified{false};  // at least one connection was
     std::stop_source primary;           // needs the mutex: see primary_of()
   };
 
-  // `seeds`: see Endpoint::cluster.
-  explicit ClusterTopology(Endpoint seeds);
+  // `seeds`: see ServerConfig::cluster.
+  explicit ClusterTopology(ServerConfig seeds);
 
-  const Endpoint& seeds() const noexcept { return seeds_; }
+  const ServerConfig& seeds() const noexcept { return seeds_; }
   // Null before the first map.
   Member* owner(std::uint16_t slot);
   bool is_known() { return owner(0) != nullptr; }
@@ -38,27 +38,27 @@ class ClusterTopology {
   // Stopped when the node is no longer a primary, which closes all connections to it.
   std::stop_source primary_of(Member&);
   // An error unless the server that sent this map is in our cluster.
-  std::optional<Error> check_member(const Endpoint& server, const SlotMap&);
+  std::optional<Error> check_member(const ServerConfig& server, const SlotMap&);
 
   // Of MOVED or ASK. Returns the node that it names, and whether the slot has a new owner.
-  std::pair<Member&, bool> on_redirection(const Endpoint& from, const Redirection&);
+  std::pair<Member&, bool> on_redirection(const ServerConfig& from, const Redirection&);
   void on_failure(const Member&) noexcept;
 
   // Whom to ask for the map, in this order.
-  std::vector<Endpoint> sources();
+  std::vector<ServerConfig> sources();
   // Takes the map if it is our cluster's, or returns why not.
-  std::optional<Error> on_map(const Endpoint& from, SlotMap, SeedVote&);
+  std::optional<Error> on_map(const ServerConfig& from, SlotMap, SeedVote&);
   // Takes it in any case.
-  void adopt(const Endpoint& from, SlotMap);
+  void adopt(const ServerConfig& from, SlotMap);
 
  private:
   static constexpr std::uint16_t nobody = 0xffff;
   using Owners = std::array<std::uint16_t, slot_count>;
 
-  std::optional<Error> membership_error(const Endpoint& server, const SlotMap&) const REDLEASE_REQUIRES(mutex_);
-  Member& member_at(const NodeAddress&, const Endpoint& from) REDLEASE_REQUIRES(mutex_);
+  std::optional<Error> membership_error(const ServerConfig& server, const SlotMap&) const REDLEASE_REQUIRES(mutex_);
+  Member& member_at(const NodeAddress&, const ServerConfig& from) REDLEASE_REQUIRES(mutex_);
 
-  const Endpoint seeds_;
+  const ServerConfig seeds_;
   Mutex mutex_;
   SlotMap map_ REDLEASE_GUARDED_BY(mutex_);  // the latest. Empty: slots are learned from redirections only
   Owners owners_ REDLEASE_GUARDED_BY(mutex_);

@@ -10,13 +10,13 @@ bool same_cluster(const SlotMap& one, const SlotMap& other) {
   return std::ranges::any_of(one.nodes, [&](const auto& node) { return other.nodes.contains(node.first); });
 }
 
-void SeedVote::add(const Endpoint& from, SlotMap map) {
-  if (std::ranges::none_of(seeds_, [&](const Endpoint& seed) { return same_address(seed, from); })) return;
+void SeedVote::add(const ServerConfig& from, SlotMap map) {
+  if (std::ranges::none_of(seeds_, [&](const ServerConfig& seed) { return same_address(seed, from); })) return;
   ballots_.push_back({from, std::move(map)});
 }
 
 std::size_t SeedVote::votes_for(const SlotMap& map) const {
-  return static_cast<std::size_t>(std::ranges::count_if(seeds_, [&](const Endpoint& seed) {
+  return static_cast<std::size_t>(std::ranges::count_if(seeds_, [&](const ServerConfig& seed) {
     for (const Ballot& ballot : ballots_) {
       if (same_address(ballot.seed, seed)) return same_cluster(ballot.map, map);
     }

@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "redlease/endpoint.hpp"
+#include "../../base/server_config.hpp"
 #include "slots.hpp"
 
 namespace redlease::inline v0::detail {
@@ -16,15 +16,15 @@ bool same_cluster(const SlotMap&, const SlotMap&);
 class SeedVote {
  public:
   struct Ballot {
-    Endpoint seed;
+    ServerConfig seed;
     SlotMap map;
   };
 
   // The seeds must outlive this object.
-  explicit SeedVote(std::span<const Endpoint> seeds) : seeds_(seeds) {}
+  explicit SeedVote(std::span<const ServerConfig> seeds) : seeds_(seeds) {}
 
   // Ignores a server that is not a seed. Invalidates the pointers returned below.
-  void add(const Endpoint& from, SlotMap);
+  void add(const ServerConfig& from, SlotMap);
   // The cluster that more than half of the seeds belong to, or null. A seed that has not replied counts for a cluster
   // that lists its address, so one reply usually decides.
   const Ballot* majority() const;
@@ -34,7 +34,7 @@ class SeedVote {
  private:
   std::size_t votes_for(const SlotMap&) const;
 
-  std::span<const Endpoint> seeds_;
+  std::span<const ServerConfig> seeds_;
   std::vector<Ballot> ballots_;
 };
 

@@ -5,13 +5,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
-#include <new>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "../../base/out_of_memory.hpp"
 #include "../../wire/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -40,7 +38,7 @@ Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Limits& l
                               connection.server())};
 }
 
-Task<Result<SlotMap>> fetch_map(Loop& loop, const Endpoint& node, Deadline deadline) {
+Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline deadline) {
   const Limits limits{deadline, {}};
   Dialer dialer(loop, node);
   const Opened opened = co_await dialer.open(limits);
@@ -106,19 +104,15 @@ Task<std::optional<Error>> SlotRefresher::refresh(const Limits& limits) {
 }
 
 Task<void> SlotRefresher::run() {
-  try {
-    const Deadline start = backoff_.schedule(loop_);
-    co_await loop_.sleep_until(start);
-    std::optional<Error> error = co_await fetch_from_any();
-    error_ = std::move(error).value_or(Error{});
-  } catch (const std::bad_alloc&) {
-    error_ = {OutOfMemory().code, out_of_memory};
-  }
+  const Deadline start = backoff_.schedule(loop_);
+  co_await loop_.sleep_until(start);
+  std::optional<Error> error = co_await fetch_from_any();
+  error_ = std::move(error).value_or(Error{});
   finished_.notify_all();
 }
 
 Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
-  const std::vector<Endpoint> nodes = topology_.sources();
+  const std::vector<ServerConfig> nodes = topology_.sources();
   const bool first_map = !topology_.is_known();
   const auto max_timeout = [this] { return std::max(max_fetch_timeout, max_timeout_.get()); };
   // Callers wait for the first map, so their time is not spent on more than one short pass.
@@ -126,7 +120,7 @@ Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
     SeedVote vote(topology_.seeds().cluster);
     std::optional<Error> all;
     bool slow = false;
-    for (const Endpoint& node : nodes) {
+    for (const ServerConfig& node : nodes) {
       const Deadline begun = loop_.now();
       Result<SlotMap> map = co_await fetch_map(loop_, node, begun + timeout);
       std::optional<Error> error = map.has_value() ? topology_.on_map(node, std::move(map).value(), vote) : map.error();

@@ -31,7 +31,7 @@ struct NodeAddress {
   bool usable() const noexcept { return port != 0 && host != "?"; }
 };
 
-// For NodeAddress and Endpoint.
+// For NodeAddress and ServerConfig.
 bool same_address(const auto& one, const auto& other) noexcept {
   return one.host == other.host && one.port == other.port;
 }

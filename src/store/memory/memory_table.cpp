@@ -5,6 +5,7 @@
 #include <chrono>
 #include <map>
 #include <span>
+#include <stdexcept>
 
 #include "../../base/process_wide.hpp"
 #include "../../base/share.hpp"
@@ -56,7 +57,7 @@ bool Entry::held(Deadline now) const noexcept {
 
 MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
   const auto found = std::ranges::find(holders, token, &MemoryHolder::token);
-  return found != holders.end() && now < found->expires && !found->given_back ? &*found : nullptr;
+  return found != holders.end() && now < found->expires && !found->released ? &*found : nullptr;
 }
 
 bool Entry::fits(const Share& share, Deadline at) const noexcept {
@@ -73,7 +74,7 @@ bool Entry::fits(const Share& share, Deadline at) const noexcept {
 Busy Entry::busy_for(std::string_view token, Deadline now) const {
   const MemoryHolder& binding =
       *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
-  Busy busy{binding.remaining(now), shown(binding.holder, binding.label), binding.given_back};
+  Busy busy{binding.remaining(now), shown(binding.holder, binding.label), binding.released};
   if (binding.share.kind == Share::Kind::exclusive) return busy;
 
   // As on a server, the first waiter counts only while a permit is free.
@@ -159,7 +160,7 @@ std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token,
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
   if (entry->held_by(token, now)) return std::nullopt;
   const MemoryHolder& first = entry->holders.front();
-  return first.given_back && first.token == token ? LossCause::gone : LossCause::taken;
+  return first.released && first.token == token ? LossCause::gone : LossCause::taken;
 }
 
 Released MemoryTable::release(std::string_view key, std::string_view token, Deadline now, Millis min_hold) {
@@ -175,7 +176,7 @@ Released MemoryTable::release(std::string_view key, std::string_view token, Dead
     free(*entry, holder.fence, now);
   } else {
     holder.expires = soonest;
-    holder.given_back = true;
+    holder.released = true;
     for (MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
       waiter->hinted = true;
       waiter->wakeup.post();
@@ -206,10 +207,10 @@ std::size_t MemoryTable::ahead_of(const MemoryWaiter& waiter, const Entry& entry
 // Removes free names, so that memory does not grow with every name ever used. A name stays if a floor raised its fence
 // above the clock: in `forgotten_`, that fence would raise the fences of all new names.
 void MemoryTable::sweep(Deadline now) {
-  const std::uint64_t clock = clock_fence();
+  const std::uint64_t current = clock_fence();
   for (auto it = entries_.begin(); it != entries_.end();) {
     const Entry& entry = it->second;
-    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > clock ||
+    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > current ||
         now < entry.record_expires) {
       ++it;
     } else {
@@ -229,14 +230,20 @@ struct Registry {
 
 }  // namespace
 
-std::shared_ptr<MemoryTable> table_called(const std::string& name) {
+std::shared_ptr<MemoryTable> table_called(const std::string& name, const Clock& clock) {
+  if (name.empty()) return std::make_shared<MemoryTable>(clock);
   auto& known = process_wide<Registry>();
   const MutexLock lock(known.mutex);
   if (const auto it = known.tables.find(name); it != known.tables.end()) {
-    if (auto table = it->second.lock()) return table;
+    std::shared_ptr<MemoryTable> table = it->second.lock();
+    if (table && &table->clock != &clock) {
+      throw std::invalid_argument("redlease: another Client uses memory:" + name +
+                                  " with another clock. Give all of them the same ClientOptions::clock");
+    }
+    if (table) return table;
   }
   std::erase_if(known.tables, [](const auto& named) { return named.second.expired(); });
-  auto table = std::make_shared<MemoryTable>();
+  auto table = std::make_shared<MemoryTable>(clock);
   known.tables.emplace(name, table);
   return table;
 }

@@ -1,5 +1,5 @@
 #pragma once
-// The data of a MemoryStore: leases and their waiters.
+// The data of `memory:`: leases and their waiters.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "../../io/signal.hpp"
-#include "redlease/store/lease_store.hpp"
+#include "../requests.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -48,14 +48,13 @@ struct MemoryHolder {
   std::optional<std::uint8_t> slot;
   FencingToken fence;
   Deadline since, expires;
-  bool given_back{false};  // released, but busy until its min_hold is over
+  bool released{false};  // released, but busy until its min_hold is over
 };
 
 // "host:pid label"
 std::string shown(std::string_view holder, std::string_view label);
 
-// What is stored under one name: holders and waiters, the fence of a former lease, or the fence of a fenced value.
-// The value itself is not stored, since no function reads it.
+// What is stored under one name: holders and waiters, the fence of a former lease, or a fenced value.
 struct Entry {
   bool held(Deadline now) const noexcept;
   // Null if the token holds nothing.
@@ -69,11 +68,12 @@ struct Entry {
   // later.
   bool expired(Deadline now, Millis retention) const noexcept;
 
-  std::vector<MemoryHolder> holders{};  // oldest first. Those that have expired stay until the queue is served
-  Deadline freed{Deadline::min()};      // the latest end of a holder that was removed
-  std::uint64_t fence{0};               // of the last grant
-  std::optional<FencingToken> resource{};
-  std::vector<MemoryWaiter*> queue{};  // by arrival; empty if `resource` is set
+  std::vector<MemoryHolder> holders{};     // oldest first. Those that have expired stay until the queue is served
+  Deadline freed{Deadline::min()};         // the latest end of a holder that was removed
+  std::uint64_t fence{0};                  // of the last grant
+  std::optional<FencingToken> resource{};  // the fence of a fenced value
+  std::string value{};                     // that value
+  std::vector<MemoryWaiter*> queue{};      // by arrival; empty if `resource` is set
 
   std::string record{};  // see store/record.hpp
   Deadline record_expires{Deadline::min()};
@@ -82,6 +82,9 @@ struct Entry {
 // Leases and waiters by name. There is no timer for the end of a lease: the next request serves the queue.
 class MemoryTable {
  public:
+  explicit MemoryTable(const Clock& of) noexcept : clock(of) {}
+
+  const Clock& clock;
   Mutex mutex;
 
   Entry* find(std::string_view key) REDLEASE_REQUIRES(mutex);
@@ -121,7 +124,8 @@ class MemoryTable {
   std::uint64_t arrivals_ REDLEASE_GUARDED_BY(mutex){0};
 };
 
-// The table of this name in this process. It lives as long as somebody has a pointer to it.
-std::shared_ptr<MemoryTable> table_called(const std::string& name);
+// Returns the table of this name in this process, or a new one for an empty name. It lives as long as somebody has a
+// pointer to it. Throws std::invalid_argument if it has another clock.
+std::shared_ptr<MemoryTable> table_called(const std::string& name, const Clock&);
 
 }  // namespace redlease::inline v0::detail

@@ -3,10 +3,8 @@
 #include <bit>
 
 #include <algorithm>
-#include <new>
 #include <utility>
 
-#include "../../base/out_of_memory.hpp"
 #include "quorum_dialer.hpp"
 
 namespace redlease::inline v0::detail {
@@ -101,17 +99,11 @@ Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priorit
   results_[server].index = server;
   Execution& result = results_[server];
   running_ |= only(server);
-  try {
-    if (servers_.is_skipped(server)) {
-      result = {};
-      result.error = servers_[server].node.commands.last_error();
-    } else {
-      result = co_await execute(servers_[server], command, limits_);
-    }
-  } catch (const std::bad_alloc&) {
+  if (servers_.is_skipped(server)) {
     result = {};
-    result.delivery = Delivery::in_doubt;
-    result.error = {OutOfMemory().code, out_of_memory};
+    result.error = servers_[server].node.commands.last_error();
+  } else {
+    result = co_await execute(servers_[server], command, limits_);
   }
   running_ &= ~only(server);
 

@@ -12,9 +12,9 @@ namespace redlease::inline v0::detail {
 // answers name the same holder.
 template <class Held, class Same>
 Held main_holder(std::vector<const Held*> held, std::size_t needed, Same same) {
-  // A lease that was given back may still stand at some, though the next holder has a majority already.
+  // A released lease may linger on a minority for its min_hold. It must not be reported as the holder.
   const auto named_by = [&](const Held* one) {
-    return one->given_back ? 0 : std::ranges::count_if(held, [&](const Held* other) { return same(*one, *other); });
+    return one->released ? 0 : std::ranges::count_if(held, [&](const Held* other) { return same(*one, *other); });
   };
   Held main = **std::ranges::max_element(held, {}, named_by);
   // A key without an expiry comes last.

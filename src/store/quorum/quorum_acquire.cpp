@@ -144,9 +144,30 @@ class AcquireAttempt {
 
 }  // namespace
 
-// While several clients contend for a free lease and nobody gets a majority, it gives back what it has and tries again
-// after a random backoff.
-Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
+Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Limits& limits) {
+  if (waiter.in_doubt) {
+    const ReleaseRequest withdrawal{.key = waiter.request.key,
+                                    .token = waiter.request.token,
+                                    .kind = ReleaseKind::withdraw,
+                                    .doubt = &waiter.doubt};
+    Released withdrawn = co_await release(withdrawal, limits);
+    if (!nothing_left(withdrawn.outcome)) co_return WaitReply{InDoubt{std::move(withdrawn.error)}};
+    waiter.doubt = {};
+  }
+  // A release of the former token may still be on its way, and would end the next grant.
+  if (std::exchange(waiter.has_requested, true)) waiter.token = OwnerToken::generate();
+  waiter.request.token = waiter.token.str();
+
+  const Deadline begun = loop().now();
+  Acquisition outcome = co_await win_majority(waiter.request, waiter.doubt, limits);
+  if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.record(loop().now() - begun);
+  waiter.in_doubt = std::holds_alternative<InDoubt>(outcome);
+  co_return WaitReply{std::move(outcome)};
+}
+
+// While several clients contend for a free lease and nobody gets a majority, each releases what it has got, and tries
+// again after a random backoff.
+Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
   using Outcome = AcquireRound::Outcome;
   if (auto error = refusal(limits, request.ttl)) co_return named("acquire", request.key, *std::move(error));
   std::optional<Error> overload = co_await servers_.admit(limits);
@@ -189,9 +210,7 @@ Task<Acquisition> QuorumBackend::acquire(const AcquireRequest& request, Doubt& d
                    .servers = attempt.round.maybe_granted(),
                    .unanswered = unanswered},
                   now);
-      co_return Doubtful{doubt,
-                         {Errc::unknown_outcome,
-                          attempt.error().detail + ". A majority may have granted the lease: retry or withdraw"}};
+      co_return InDoubt{{Errc::unknown_outcome, attempt.error().detail + ". A majority may have granted the lease"}};
     }
 
     if (!over && (outcome == Outcome::contested || outcome == Outcome::unknown)) {

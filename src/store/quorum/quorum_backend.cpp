@@ -36,7 +36,8 @@ LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
   const std::size_t free = known.size() - held.size();
   if (free < majority) {
     const auto same = [](const LeaseInfo& one, const LeaseInfo& other) {
-      return one.holder == other.holder && one.label == other.label;
+      const LeaseInfo::Holder &first = one.holders.front(), &second = other.holders.front();
+      return first.holder == second.holder && first.label == second.label;
     };
     info = main_holder(held, majority - free, same);
     // Renewals may have put the lease back at a few servers with a higher fence, since others had asked for it there.
@@ -47,12 +48,12 @@ LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
     const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
     fence = std::ranges::max_element(fences, fewer)->first;  // of several, the lowest
     // A server that got the lease late, or had it put back, counts from then.
+    LeaseInfo::Holder& holder = info.holders.front();
     for (const LeaseInfo* one : held) {
-      if (same(*one, info) && one->fence == fence) info.held_for = std::max(info.held_for, one->held_for);
+      if (same(*one, info) && one->fence == fence)
+        holder.held_for = std::max(holder.held_for, one->holders.front().held_for);
     }
-    LeaseHolder& holder = info.holders.front();
     holder.remaining = info.remaining;
-    holder.held_for = info.held_for;
     if (holder.held_for) holder.fence = fence;
   }
   info.fence = fence;
@@ -63,7 +64,7 @@ LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
 
 QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const NodeConfig& config,
                              std::string_view name)
-    : ServerBackend(loop, name),
+    : Backend(loop, name),
       quorum_(std::move(quorum)),
       nodes_(quorum_->nodes),
       grants_(quorum_->grants),
@@ -167,6 +168,16 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
   if (votes.ballot().has_majority()) co_return Fenced{true, fence};
   if (votes.ballot().refused()) co_return Fenced{false, highest};
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
+}
+
+Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, const Limits&) {
+  const Error error{Errc::unsupported,
+                    "a quorum's servers may have different values that were written with one fence; nothing was sent"};
+  co_return named("fenced_get", key, error);
+}
+
+Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const Limits&) {
+  co_return Error{Errc::unsupported, std::string(refusal_of_records())};
 }
 
 Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {

@@ -15,19 +15,19 @@
 
 namespace redlease::inline v0::detail {
 
-// What both loops of a QuorumStore share.
+// What both loops of a quorum's Client share.
 struct Quorum {
-  Quorum(std::vector<Endpoint> servers, Millis quarantine) : nodes(std::move(servers), quarantine) {}
+  Quorum(std::vector<ServerConfig> servers, Millis quarantine) : nodes(std::move(servers), quarantine) {}
   QuorumNodes nodes;
   QuorumGrants grants;
 };
 
 // Leases that a majority of independent servers grants. Acquire, renew and release each have a source file.
-class QuorumBackend final : public ServerBackend {
+class QuorumBackend final : public Backend {
  public:
   QuorumBackend(Loop&, std::shared_ptr<Quorum>, const NodeConfig&, std::string_view name);
 
-  Task<Acquisition> acquire(const AcquireRequest&, Doubt&, const Limits&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
   Task<Renewal> renew(const RenewRequest&, const Limits&) override;
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
@@ -38,14 +38,21 @@ class QuorumBackend final : public ServerBackend {
   Task<Inspection> inspect_each(std::string_view key, const Limits&, VoteCount::Until);
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
   std::string_view refusal_of_records() const noexcept override {
     return "if one server of a quorum restarts empty, a majority may not know of a run and repeat it. Use one server, "
            "Sentinel or Cluster";
   }
   std::string_view refusal_of(Share::Kind) const noexcept override;
 
-  bool attach(Waiter& waiter) override { return queues_.attach(waiter), false; }
+  // The servers keep no queue. The waiters for a name queue in this process, and the first of them polls.
+  bool has_queue() const noexcept override { return false; }
+  bool attach(Waiter& waiter) override {
+    queues_.attach(waiter);
+    return false;
+  }
   Deadline turn_of(const Waiter& waiter) override { return queues_.turn_of(waiter); }
 
  private:
@@ -68,6 +75,7 @@ class QuorumBackend final : public ServerBackend {
   // Sends one request to all servers, and counts the votes.
   Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Limits&);
 
+  Task<Acquisition> win_majority(const AcquireRequest&, Doubt&, const Limits&);
   Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Limits&);
   Task<Renewal> adopt(const RenewRequest&, const Limits&);
   // `expires_by`: when the lease ends at the latest.

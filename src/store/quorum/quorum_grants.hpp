@@ -37,7 +37,7 @@ class QuorumGrants {
     Unanswered unanswered{};
   };
 
-  // Adds a token or replaces what is known of it. Throws std::bad_alloc.
+  // Adds a token or replaces what is known of it.
   void put(std::string_view token, Grant, Deadline now);
   // A renewal is about to be sent. Returns the grant as it was; without a fence if the lease is unknown or has ended.
   Grant renewing(std::string_view token, Millis ttl, Deadline now);

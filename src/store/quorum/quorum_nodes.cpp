@@ -21,8 +21,8 @@ NodeIdentity NodeIdentity::read(std::string_view info) {
   return who;
 }
 
-QuorumNodes::QuorumNodes(std::vector<Endpoint> endpoints, Millis quarantine) : quarantine_(quarantine) {
-  for (Endpoint& endpoint : endpoints) nodes_.emplace_back(std::move(endpoint)).same_as = endpoints.size();
+QuorumNodes::QuorumNodes(std::vector<ServerConfig> endpoints, Millis quarantine) : quarantine_(quarantine) {
+  for (ServerConfig& endpoint : endpoints) nodes_.emplace_back(std::move(endpoint)).same_as = endpoints.size();
 }
 
 Result<std::stop_token> QuorumNodes::admit(std::size_t node, const NodeIdentity& who, Deadline now) {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "../../base/mutex.hpp"
+#include "../../base/server_config.hpp"
 #include "redlease/clock.hpp"
-#include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 
 namespace redlease::inline v0::detail {
@@ -33,11 +33,11 @@ struct NodeIdentity {
 class QuorumNodes {
  public:
   // `quarantine`: how long a server that has restarted grants nothing. 0: off, and INFO is not needed.
-  QuorumNodes(std::vector<Endpoint>, Millis quarantine);
+  QuorumNodes(std::vector<ServerConfig>, Millis quarantine);
 
   std::size_t size() const noexcept { return nodes_.size(); }
   Millis quarantine() const noexcept { return quarantine_; }
-  const Endpoint& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
+  const ServerConfig& endpoint(std::size_t node) const noexcept { return nodes_[node].endpoint; }
   const std::string& server(std::size_t node) const noexcept { return endpoint(node).display; }
 
   // A new connection has reached this server. A replica is refused. Two URLs that lead to one server (twins) have no
@@ -57,8 +57,8 @@ class QuorumNodes {
 
  private:
   struct Node {
-    explicit Node(Endpoint at) : endpoint(std::move(at)) {}
-    const Endpoint endpoint;
+    explicit Node(ServerConfig at) : endpoint(std::move(at)) {}
+    const ServerConfig endpoint;
     std::string run_id{};
     bool forgets{false};             // whether a restart after this run may lose leases
     std::atomic<Deadline> seen{};    // when this run was last connected to, or replied

@@ -135,12 +135,14 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
   repair();
   if (!request.on_majority) co_return std::move(renewal);
 
-  for (request.on_majority(renewal);; repair()) {
+  request.on_majority(renewal);
+  for (;;) {
     FanOut::Result* const result = co_await requests.next(limits.deadline);
     if (result == nullptr) break;
     Error ignored;
     if (replies.vote(*result, ignored) == Ballot::Vote::no && !std::exchange(renewal.partial, true))
       request.on_majority(renewal);
+    repair();
   }
   renewal.partial = false;  // it was reported
   co_return std::move(renewal);

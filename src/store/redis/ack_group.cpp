@@ -67,7 +67,7 @@ void AckGroup::start_channel() {
   if (collecting_) return;
   auto idle = std::ranges::find_if(channels_, [](const Channel& each) { return each.task.empty(); });
   if (idle == channels_.end()) {
-    if (channels_.size() >= std::min(max_connections_, max_ack_connections)) return;
+    if (channels_.size() >= max_ack_connections) return;
     idle = channels_.emplace(idle, dialer_);
   }
   idle->task.spawn(serve(idle->link));

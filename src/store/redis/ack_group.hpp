@@ -13,8 +13,7 @@ namespace redlease::inline v0::detail {
 class AckGroup {
  public:
   // `clock`: of AckedLease::counted_from. Both references must outlive it.
-  AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks, std::size_t max_connections)
-      : dialer_(dialer), clock_(clock), acks_(acks), max_connections_(max_connections) {}
+  AckGroup(Dialer& dialer, const Clock& clock, const Acks& acks) : dialer_(dialer), clock_(clock), acks_(acks) {}
 
   // Empty: they have the lease, with the ttl that it was given. Leaves some of the time for giving it back.
   // Corrects AckedLease::counted_from to what the acknowledged expiry proves.
@@ -24,7 +23,7 @@ class AckGroup {
   struct Member;
   using Members = IntrusiveList<Member>;
   struct Channel {
-    explicit Channel(Dialer& dialer) : link(dialer, {.max_connections = 1}) {}
+    explicit Channel(Dialer& dialer) : link(dialer, {.max_draining = 0}) {}
     Link link;
     TaskGroup task;
   };
@@ -37,7 +36,6 @@ class AckGroup {
   Dialer& dialer_;
   const Clock& clock_;
   const Acks acks_;
-  const std::size_t max_connections_;
   Members pending_;
   bool collecting_{false};  // a channel will take them in the next turn
   std::list<Channel> channels_;

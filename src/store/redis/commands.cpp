@@ -69,4 +69,6 @@ void encode_fenced_set(Encoder& out, std::string_view key, std::string_view valu
   out.script(Scripts::fenced_set, 1, {key, Decimal(fence), value});
 }
 
+void encode_fenced_get(Encoder& out, std::string_view key) { out.script(Scripts::fenced_get, 1, {key}); }
+
 }  // namespace redlease::inline v0::detail

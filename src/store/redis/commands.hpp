@@ -26,5 +26,6 @@ void encode_release(Encoder&, Millis retention, const ReleaseRequest&);
 void encode_break(Encoder&, Millis retention, std::string_view key, std::optional<FencingToken> only = {});
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
+void encode_fenced_get(Encoder&, std::string_view key);
 
 }  // namespace redlease::inline v0::detail

@@ -212,7 +212,7 @@ local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
 entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+channel=channel_id~='-' and 'redlease:notify:'..channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -364,9 +364,9 @@ return type(ahead)=='number' and ahead or 0,arrival
 end
 local function subscription_state(waiter)
 if waiter.channel_id=='-' then return 1 end
-local numsub=call('PUBSUB','NUMSUB','redlease:inbox:'..waiter.channel_id)
+local numsub=call('PUBSUB','NUMSUB','redlease:notify:'..waiter.channel_id)
 local state=numsub.err and -1 or numsub[2]>0 and 1 or 0
-if waiter.how=='p' and state~=0 and type(call('PUBLISH','redlease:inbox:probe',''))=='table' then return -2 end
+if waiter.how=='p' and state~=0 and type(call('PUBLISH','redlease:notify:probe',''))=='table' then return -2 end
 return state
 end
 local ahead,arrival=join_queue(request,retention,now,now_text)
@@ -380,7 +380,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "56a19a2f019dca9f26eae7655b3faf74417d9f7b";
+inline constexpr std::string_view acquire_sha = "b159189bc2f60a5f46d5ea733a245ad3132a0102";
 
 inline constexpr std::string_view adopt_script = R"lua(local request_id=table.remove(ARGV)
 local call=redis.pcall
@@ -642,7 +642,7 @@ local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
 entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+channel=channel_id~='-' and 'redlease:notify:'..channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -763,7 +763,31 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "9fe0681b96a19d480bde80d05c56afda150b9289";
+inline constexpr std::string_view break_sha = "0271c0d6216491991300d4ddeb8c8dfe96dd05b0";
+
+inline constexpr std::string_view fenced_get_script = R"lua(local request_id=table.remove(ARGV)
+local call=redis.pcall
+local function must(command,...)
+local reply=call(command,...)
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+return reply
+end
+local finished,script_reply=pcall(function()
+local FOUND,MISSING,OTHER=1,0,-4
+local key=KEYS[1]
+local value=must('HGET',key,'fence') and must('HGET',key,'value')
+if value then return {FOUND,value} end
+return {must('EXISTS',key)==1 and OTHER or MISSING}
+end)
+local reply_type=type(script_reply)
+if reply_type=='table' then
+script_reply[#script_reply+1]=request_id
+return script_reply
+end
+if not finished then error(script_reply,0) end
+return request_id..(reply_type=='number' and ':' or ' ')..script_reply
+)lua";
+inline constexpr std::string_view fenced_get_sha = "55827a660354801c4e20c79928a5aa9f670abba2";
 
 inline constexpr std::string_view fenced_set_script = R"lua(local request_id=table.remove(ARGV)
 local call=redis.pcall
@@ -1071,7 +1095,7 @@ call('SET',meta_key,spent,'PX',retention)
 end
 end
 local function announce_free()
-local channel='redlease:inbox:free:'..key
+local channel='redlease:notify:free:'..key
 local numsub=call('PUBSUB','NUMSUB',channel)
 if numsub.err or numsub[2]==0 then return false end
 call('PUBLISH',channel,numsub[2])
@@ -1108,7 +1132,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_break_sha = "929dc5d3ae1355a5985a3d90bf83e963ebbf7ca5";
+inline constexpr std::string_view quorum_break_sha = "71b537aea6afda73098d597c3311bd6208ce113f";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local request_id=table.remove(ARGV)
 local call=redis.pcall
@@ -1211,7 +1235,7 @@ if ends_in then return 1 end
 must('DEL',key)
 if not announces then return 1 end
 local function announce_free()
-local channel='redlease:inbox:free:'..key
+local channel='redlease:notify:free:'..key
 local numsub=call('PUBSUB','NUMSUB',channel)
 if numsub.err or numsub[2]==0 then return false end
 call('PUBLISH',channel,numsub[2])
@@ -1227,7 +1251,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_release_sha = "241024ec27611586d22fabd1c3da69df60ea3084";
+inline constexpr std::string_view quorum_release_sha = "d1535a411a408ce3b42303ab18ec8e5a0360766f";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(local request_id=table.remove(ARGV)
 local call=redis.pcall
@@ -1481,7 +1505,7 @@ local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
 entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:inbox:'..channel_id}
+channel=channel_id~='-' and 'redlease:notify:'..channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -1603,7 +1627,7 @@ local function hint_waiters()
 local notified=0
 for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
 local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
-local receivers=waiter and channel_id~='-' and call('PUBLISH','redlease:inbox:'..channel_id,waiter) or 0
+local receivers=waiter and channel_id~='-' and call('PUBLISH','redlease:notify:'..channel_id,waiter) or 0
 if type(receivers)=='table' then return false end
 notified=notified+receivers
 if notified>2 then break end
@@ -1680,7 +1704,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "b242fd8b6fcafdead88354b6555d0d3581a2f4bc";
+inline constexpr std::string_view release_sha = "46f2a36b5f50171f216914273f4d4bf218a62f38";
 
 inline constexpr std::string_view renew_script = R"lua(local request_id=table.remove(ARGV)
 local call=redis.pcall

@@ -31,9 +31,9 @@ struct Node {
   Node(std::unique_ptr<Dialer> to, const NodeConfig& config)
       : dialer(std::move(to)),
         commands(*dialer, config.link),
-        bulk(*dialer, config.link),
+        bulk(*dialer, {.large_replies = true}),
         subscriber(*dialer),
-        acks(*dialer, *config.clock, config.acks, config.link.max_connections) {}
+        acks(*dialer, *config.clock, config.acks) {}
 
   // The response's reply has told the server's time.
   void on_server_time(const Response& response, std::int64_t micros) const noexcept {

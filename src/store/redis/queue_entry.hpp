@@ -9,7 +9,7 @@
 
 #include "../../base/number.hpp"
 #include "../../wire/decimal.hpp"
-#include "redlease/store/lease_store.hpp"
+#include "../requests.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -33,9 +33,9 @@ inline std::string who_asks(const AcquireRequest& request) {
 struct HolderText {
   explicit HolderText(std::string_view encoded) noexcept
       : who(shown_holder(encoded.substr(std::min<std::size_t>(1, encoded.size())))),
-        given_back(encoded.starts_with('-')) {}
+        released(encoded.starts_with('-')) {}
   std::string_view who;
-  bool given_back;  // released, but busy until its min_hold is over
+  bool released;  // released, but busy until its min_hold is over
 };
 
 // "token ttl lifetime floor channel_id host:pid label". `channel_id`: "-" for none.

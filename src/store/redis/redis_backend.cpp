@@ -48,13 +48,11 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 }  // namespace
 
 // One request for the lease, by a waiter or not. A grant counts once enough replicas have it.
-Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& request, const WaiterWords* waiter,
-                                                      Doubt& doubt, std::uint64_t behind, Link::Priority priority,
-                                                      const Limits& limits) {
+Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& request, const WaiterWords* waiter,
+                                                       Doubt& doubt, std::uint64_t behind, Link::Priority priority,
+                                                       const Limits& limits) {
   const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
   const Command command{.key = request.key, .encode = encode, .priority = priority, .expires = true, .behind = behind};
-  // Whatever becomes of this request, a withdrawal that finds the lease cannot tell which one has got it.
-  if (doubt.refused_after != Deadline::min() || !doubt.queue_entry.empty()) doubt.several = true;
   for (int count = 1;; ++count) {
     Execution execution = co_await execute(*router_, command, limits);
     Attempt attempt{decode_acquire(execution), execution.node};
@@ -76,31 +74,6 @@ Task<RedisBackend::Attempt> RedisBackend::try_acquire(const AcquireRequest& requ
   }
 }
 
-Task<Acquisition> RedisBackend::acquire(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
-  const bool is_retry = doubt.connection != 0;
-  const WaiterWords leaving{"l", doubt.queue_entry};  // the retry of a waiter also leaves the queue
-  const WaiterWords* const waiter = doubt.queue_entry.empty() ? nullptr : &leaving;
-  Attempt attempt = co_await try_acquire(request, waiter, doubt, doubt.connection, Link::Priority::acquire, limits);
-  Acquisition& outcome = attempt.reply.outcome;
-  Error* const error = error_in(outcome);
-  if (error == nullptr) co_return std::move(outcome);
-
-  if (attempt.unacknowledged) {
-    const Released withdrawn = co_await withdraw(request.key, request.token, doubt, limits);
-    if (nothing_left(withdrawn.outcome)) {
-      error->detail += "; the lease was given back";
-      if (!is_final(error->code) && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
-      co_return std::move(outcome);
-    }
-    error->detail += fmt::format("; and giving the lease back failed: {}", withdrawn.error.detail);
-  } else if (is_retry) {
-    error->detail += ". This was a retry, and the first request may have been executed";
-  } else if (std::holds_alternative<Error>(outcome)) {
-    co_return std::move(outcome);
-  }
-  co_return Doubtful{doubt, {Errc::unknown_outcome, std::move(error->detail)}};
-}
-
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& limits) {
   const auto encode = [&](Encoder& out) {
     if (request.adopt) return encode_adopt(out, config_.retention, request);
@@ -117,7 +90,7 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   recycle_reply(execution);
 
-  // Without acknowledgements it is unknown, and the old deadline still holds.
+  // If too few replicas confirm the renewal, its outcome is unknown, and the old deadline still holds.
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
     std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
@@ -153,7 +126,7 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
   if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
   if (released.error.code)
     released.error = named(withdrawal ? "withdraw" : "release", request.key, std::move(released.error));
-  if (released.unheard) {
+  if (released.notify_failed) {
     report_polling(
         *execution.node,
         named("release", request.key,
@@ -162,14 +135,6 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
                                          execution.server)}));
   }
   co_return std::move(released);
-}
-
-bool RedisBackend::can_follow(std::string_view key, const Doubt& doubt) {
-  Node* const node = router_->node_for(key);
-  Connection* const connection = node != nullptr ? node->commands.find(doubt.connection) : nullptr;
-  if (connection == nullptr) return false;
-  connection->catch_up();
-  return connection->is_open();
 }
 
 bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
@@ -203,6 +168,19 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
                         .is_bulk = value.size() >= min_bulk_size};
   Execution execution = co_await execute(*router_, command, limits);
   co_return named_result("fenced_set", key, decode_fenced_set(execution));
+}
+
+Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_view key, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_fenced_get(out, key); };
+  const Command command{.key = key,
+                        .encode = encode,
+                        .priority = Link::Priority::acquire,
+                        .idempotent = true,
+                        .is_lease = false,
+                        .single_key_from = Deadline::min(),
+                        .is_bulk = true};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("fenced_get", key, decode_fenced_get(execution));
 }
 
 Task<Result<Unit>> RedisBackend::ping(const Limits& limits) {

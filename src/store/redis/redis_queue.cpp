@@ -96,7 +96,7 @@ Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
   co_return result;
 }
 
-Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
+Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
   if (waiter.queue_refused) how = QueueMode::once;
   Doubt& doubt = waiter.doubt;
   const std::string_view channel = waiter.mailbox ? std::string_view(channel_of(waiter)->subscription.name()) : "-";
@@ -117,7 +117,7 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis life
   // A lease that was handed over is idle until this request has fetched it.
   const Link::Priority priority =
       std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
-  Attempt attempt = co_await try_acquire(waiter.request, as_waiter, doubt, behind, priority, limits);
+  Attempt attempt = co_await send_acquire(waiter.request, as_waiter, doubt, behind, priority, limits);
   Acquisition& outcome = attempt.reply.outcome;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
@@ -126,7 +126,7 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis life
     report_polling(*attempt.node, *error);
     waiter.in_queue = false;
     doubt.queue_entry.clear();
-    co_return co_await request(waiter, how, lifetime, limits);
+    co_return co_await acquire(waiter, how, lifetime, limits);
   }
   if (attempt.unacknowledged) {
     // The lease stays on the server, and the next request waits for the replicas again. If it were given back here and
@@ -135,8 +135,8 @@ Task<WaitReply> RedisBackend::request(Waiter& waiter, QueueMode how, Millis life
     doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
   } else if (error != nullptr) {
     // Whatever happened to this request, an earlier one may have been executed.
-    waiter.in_doubt = waiter.in_doubt || std::holds_alternative<Doubtful>(outcome);
-    if (waiter.in_doubt) co_return WaitReply{Doubtful{doubt, {Errc::unknown_outcome, std::move(error->detail)}}};
+    waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);
+    if (waiter.in_doubt) co_return WaitReply{InDoubt{{Errc::unknown_outcome, std::move(error->detail)}}};
     co_return WaitReply{std::move(outcome)};
   }
   waiter.in_doubt = false;
@@ -167,7 +167,7 @@ void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt, bool probed
 
 void RedisBackend::report_polling(const Node& node, const Error& error) noexcept {
   if (!std::exchange(polling_reported_, true))
-    loop().report(&Observer::unheard, {.server = node.commands.server(), .error = &error});
+    loop().report({.kind = Event::Kind::polling, .server = node.commands.server(), .error = &error});
 }
 
 }  // namespace redlease::inline v0::detail

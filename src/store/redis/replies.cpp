@@ -37,8 +37,8 @@ void read_usage(Busy& busy, const Reply& usage) {
 }
 
 // A line of lua/lib/share_list.lua.
-LeaseHolder read_share(std::string_view line, std::int64_t now) {
-  LeaseHolder holder{.share = share_of(take_word(line))};
+LeaseInfo::Holder read_share(std::string_view line, std::int64_t now) {
+  LeaseInfo::Holder holder{.share = share_of(take_word(line))};
   holder.remaining = std::max(Millis(0), Millis(to_number(take_word(line)) - now / 1'000));
   const FenceText granted(take_word(line));
   holder.fence = granted.fence;
@@ -58,16 +58,20 @@ bool is_acquire_reply(const Reply& reply) noexcept {
       forms, [&](const Form& form) { return has_shape(reply, form.second) && reply.items[0].integer == form.first; });
 }
 
+Error no_fenced_value(std::string_view server) {
+  return {Errc::not_a_lease,
+          fmt::format("the key at {} holds something that fenced_set did not write; it was left alone", server)};
+}
+
 AcquireReply not_acquired(const Response& response) {
   if (response.delivery == Delivery::not_executed) {
     const bool lasting = response.error.code != Errc::not_ready && response.error.code != Errc::connection_closed;
     return {.outcome = response.error, .queue_refused = lasting && refused_command(response.reply) == "ZADD"};
   }
   return {
-      Doubtful{{},
-               {Errc::unknown_outcome,
-                fmt::format("{}. {} lease may be ours on the server: retry or withdraw", response.error.detail,
-                            response.was_received() ? "The" : "The whole request left and no answer came, so the")}}};
+      InDoubt{{Errc::unknown_outcome,
+               fmt::format("{}. {} lease may be ours on the server", response.error.detail,
+                           response.was_received() ? "The" : "The whole request left and no answer came, so the")}}};
 }
 
 // 1 renewed, 0 gone, -1 taken.
@@ -107,7 +111,7 @@ Busy busy_of(const Reply& reply) {
   if (reply.items[1].integer >= 0) busy.remaining = Millis(reply.items[1].integer);
   const HolderText holder(reply.items[2].text);
   busy.holder = holder.who;
-  busy.given_back = holder.given_back;
+  busy.released = holder.released;
   return busy;
 }
 
@@ -180,10 +184,10 @@ Released decode_release(Response& response, ReleaseKind kind) {
     return {doubt ? ReleaseOutcome::unknown : ReleaseOutcome::unavailable, {}, failure_of(response)};
   }
   const long long code = response.reply.integer;
-  const bool given_back_before = code == 3;
+  const bool released_before = code == 3;
   // If the lease was given back before, an earlier attempt or another withdrawal did it.
   const bool by_us = response.resent || kind == ReleaseKind::withdraw;
-  if (code >= 1 && (!given_back_before || by_us)) return {ReleaseOutcome::released, {}, {}, code == 2};
+  if (code >= 1 && (!released_before || by_us)) return {ReleaseOutcome::released, {}, {}, code == 2};
   if (response.resent && kind != ReleaseKind::withdraw) return gone_after_doubt(response.server);
   return {ReleaseOutcome::not_held, code == -1 ? LossCause::taken : LossCause::gone, {}};
 }
@@ -209,7 +213,6 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   const Reply& entries = items[7];  // each entry is followed by its arrival
   for (std::size_t i = 0; i + 1 < entries.elements; i += 2) {
     std::string_view entry = entries.items[i].text, who = QueueEntry::holder(entry);
-    info.queue.emplace_back(who);
     const std::string_view holder = take_word(who);
     const auto arrival = score_to_number(entries.items[i + 1].text);
     info.waiting.push_back({std::string(holder), std::string(who), elapsed(arrival, now), share_of(take_word(entry))});
@@ -217,11 +220,11 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   if (response.reply.elements == 9) {
     for (std::size_t i = 0; i < items[8].elements; ++i) info.holders.push_back(read_share(items[8].items[i].text, now));
   } else if (items[0].integer == 1) {
-    LeaseHolder& holder = info.holders.emplace_back(LeaseHolder{.remaining = info.remaining});
+    LeaseInfo::Holder& holder = info.holders.emplace_back(LeaseInfo::Holder{.remaining = info.remaining});
     HolderText text(items[5].text);
     holder.holder = take_word(text.who);
     holder.label = text.who;
-    info.given_back = text.given_back;
+    info.released = text.released;
     if (!items[3].text.empty()) {  // else the server knows nothing about the holder
       holder.fence = info.fence;
       holder.held_for = elapsed(to_number(items[3].text), now);
@@ -240,9 +243,16 @@ Result<Fenced> decode_fenced_set(Response& response) {
   if (response.reply.elements == 2) {
     return Fenced{items[0].integer == 1, static_cast<FencingToken>(to_number(items[1].text))};
   }
-  return Error{
-      Errc::not_a_lease,
-      fmt::format("the key at {} holds something that fenced_set did not write; it was left alone", response.server)};
+  return no_fenced_value(response.server);
+}
+
+Result<std::optional<std::string>> decode_fenced_get(Response& response) {
+  const auto fits = [](const Reply& reply) { return has_shape(reply, "it") || has_shape(reply, "i"); };
+  if (!understood(response, fits)) return response.error;  // a read leaves nothing in doubt
+  auto& items = response.reply.items;
+  if (response.reply.elements == 2) return std::optional(std::move(items[1].text));
+  if (items[0].integer == 0) return std::optional<std::string>();
+  return no_fenced_value(response.server);
 }
 
 }  // namespace redlease::inline v0::detail

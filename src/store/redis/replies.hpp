@@ -10,7 +10,7 @@
 namespace redlease::inline v0::detail {
 
 struct AcquireReply {
-  Acquisition outcome;          // a Doubtful's `doubt` is not filled in
+  Acquisition outcome;          // a InDoubt's `doubt` is not filled in
   std::int64_t server_time{0};  // in microseconds; 0: the server did not say
   // If a waiter finds the lease busy: its position, and its arrival by the server's clock.
   std::optional<QueuePosition> position{};
@@ -27,6 +27,7 @@ Released decode_release(Response&, ReleaseKind);
 Result<bool> decode_break(Response&);
 REDLEASE_EXPORT Result<LeaseInfo> decode_inspect(Response&);
 Result<Fenced> decode_fenced_set(Response&);
+Result<std::optional<std::string>> decode_fenced_get(Response&);
 
 // What a reply {0, remaining ms, holder, ...} says.
 Busy busy_of(const Reply&);

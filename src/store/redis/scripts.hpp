@@ -22,6 +22,7 @@ struct Scripts {
   static constexpr Script quorum_release{13, lua::quorum_release_script, lua::quorum_release_sha};
   static constexpr Script quorum_break{14, lua::quorum_break_script, lua::quorum_break_sha};
   static constexpr Script record{15, lua::record_script, lua::record_sha};
+  static constexpr Script fenced_get{16, lua::fenced_get_script, lua::fenced_get_sha};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <new>
 #include <vector>
 
 #include "../../wire/server_errors.hpp"
@@ -10,7 +9,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr std::string_view channel_prefix = "redlease:inbox:";
+constexpr std::string_view channel_prefix = "redlease:notify:";
 constexpr Millis channel_linger{500};
 constexpr Millis min_check_interval{1'000};
 
@@ -71,7 +70,7 @@ void Subscription::check_health(Millis timeout) {
 
 Subscriber::Subscriber(Dialer& dialer)
     : link_(dialer,
-            {.max_connections = 1,
+            {.max_draining = 0,
              .repeats_requests = true,
              .on_message = [this](std::string_view channel, std::string_view text) { on_message(channel, text); },
              .on_disconnect = [this] { on_disconnect(); }}) {}
@@ -95,16 +94,12 @@ void Subscriber::on_disconnect() noexcept {
 
 void Subscriber::release(const Subscription& subscription, bool reusable) noexcept {
   subscriptions_.erase(subscription.name_);
-  try {
-    if (subscription.active_ && reusable) {
-      idle_.push_back({subscription.name_, link_.loop().cached_now() + channel_linger});
-    } else if (subscription.active_) {
-      unsubscribes_.spawn(unsubscribe(subscription.name_, false));
-    }
-    if (expiry_.empty()) expiry_.spawn(expire_idle());
-  } catch (const std::bad_alloc&) {
-    disconnect();
+  if (subscription.active_ && reusable) {
+    idle_.push_back({subscription.name_, link_.loop().cached_now() + channel_linger});
+  } else if (subscription.active_) {
+    unsubscribes_.spawn(unsubscribe(subscription.name_, false));
   }
+  if (expiry_.empty()) expiry_.spawn(expire_idle());
 }
 
 // It has no timeout: a stalled connection may recover, and other waiters depend on it.
@@ -112,19 +107,15 @@ Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
-  try {
-    const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, name)}); };
-    const Limits unlimited{};
-    const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
-    if (id != connection_ || (replies.has_value() && !replies.value().front().is_error())) co_return;
-    if (reusable) {
-      unsubscribe_refused_ = true;
-      idle_.push_front({std::move(name), Deadline::min()});
-    } else {
-      disconnect();  // or the server would grant the lease to a waiter that is gone
-    }
-  } catch (const std::bad_alloc&) {
-    disconnect();
+  const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, name)}); };
+  const Limits unlimited{};
+  const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
+  if (id != connection_ || (replies.has_value() && !replies.value().front().is_error())) co_return;
+  if (reusable) {
+    unsubscribe_refused_ = true;
+    idle_.push_front({std::move(name), Deadline::min()});
+  } else {
+    disconnect();  // or the server would grant the lease to a waiter that is gone
   }
 }
 

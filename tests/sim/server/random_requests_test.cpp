@@ -60,7 +60,7 @@ class RedisModel {
   }
 
   static std::vector<std::string> channels() {
-    return {"redlease:inbox:0", "redlease:inbox:1", "redlease:inbox:2", "redlease:inbox:free:lease"};
+    return {"redlease:notify:0", "redlease:notify:1", "redlease:notify:2", "redlease:notify:free:lease"};
   }
 
   Compared step(StillServer& server, Dice dice) {

@@ -8,7 +8,7 @@ local function parse_entry(entry, arrival)
   return {
     token = token, permits = permits, limit = limit, kind = kind, remaining = ttl + 0, floor = floor, who = who,
     entry = entry, arrival = arrival, lifetime = lifetime + 0,
-    channel = channel_id ~= '-' and 'redlease:inbox:' .. channel_id}
+    channel = channel_id ~= '-' and 'redlease:notify:' .. channel_id}
 end
 
 -- Whether the waiter can be notified, or will ask soon. Sets waiter.subscribed, and adds its token to the set

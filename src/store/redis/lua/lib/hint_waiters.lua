@@ -4,7 +4,7 @@ local function hint_waiters()
   local notified = 0
   for _, entry in ipairs(call('ZRANGE', queue_key, 0, 15)) do
     local waiter, channel_id = string.match(entry, '^(%S+) %d+ %d+ %d+ (%S+)')
-    local receivers = waiter and channel_id ~= '-' and call('PUBLISH', 'redlease:inbox:' .. channel_id, waiter) or 0
+    local receivers = waiter and channel_id ~= '-' and call('PUBLISH', 'redlease:notify:' .. channel_id, waiter) or 0
     if type(receivers) == 'table' then return false end
     notified = notified + receivers
     if notified > 2 then break end

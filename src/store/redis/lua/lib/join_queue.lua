@@ -38,8 +38,8 @@ end
 -- 1 the waiter's channel has a subscriber, or it needs none; 0 it has none; -1 unknown; -2 PUBLISH is refused.
 local function subscription_state(waiter)
   if waiter.channel_id == '-' then return 1 end
-  local numsub = call('PUBSUB', 'NUMSUB', 'redlease:inbox:' .. waiter.channel_id)
+  local numsub = call('PUBSUB', 'NUMSUB', 'redlease:notify:' .. waiter.channel_id)
   local state = numsub.err and -1 or numsub[2] > 0 and 1 or 0
-  if waiter.how == 'p' and state ~= 0 and type(call('PUBLISH', 'redlease:inbox:probe', '')) == 'table' then return -2 end
+  if waiter.how == 'p' and state ~= 0 and type(call('PUBLISH', 'redlease:notify:probe', '')) == 'table' then return -2 end
   return state
 end

@@ -1,0 +1,147 @@
+#pragma once
+#include <concepts>
+#include <optional>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "redlease/error.hpp"
+#include "redlease/lease_info.hpp"
+#include "redlease/types.hpp"
+
+namespace redlease::inline v0 {
+
+class Lease;
+
+/// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. The Client
+/// withdraws the request in the background, until the server has replied or the ttl has passed.
+struct Unknown {
+  Error error;  ///< what happened; its code is Errc::unknown_outcome
+};
+
+/// Nothing of ours is on the server: the request was not executed, or its grant was released.
+struct Unavailable {
+  Error error;  ///< why, and what to do
+};
+
+namespace detail {
+
+// The three outcomes of an acquire that give no lease.
+struct Refusal {
+  AcquireOutcome outcome{AcquireOutcome::unavailable};
+  Unavailable reason{};  // holds the error of all three
+  Busy busy{};
+};
+
+// Selects the constructors that give a Guard the type of its kind. The caller has checked the kind.
+struct OfKind {};
+
+}  // namespace detail
+
+/// The result of every acquire, blocking or asynchronous: exactly one of four outcomes. `Holder` is Lease or a guard.
+/// The result owns the holder, so destroying the result releases the lease:
+///
+///     if (auto result = client.try_acquire("invoices")) send_invoices(*result);
+///
+/// Move-only, and not thread-safe.
+template <class Holder>
+class [[nodiscard]] BasicAcquireResult {
+ public:
+  /// Makes an unavailable result. Asio needs a default constructor.
+  BasicAcquireResult() : BasicAcquireResult(Unavailable{{Errc::cancelled, "no result"}}) {}
+  BasicAcquireResult(Holder holder) noexcept : value_(std::move(holder)) {}  ///< makes an acquired result
+  /// Makes a busy result.
+  BasicAcquireResult(Busy busy, Error why = {Errc::busy, "another holds the lease"}) noexcept
+      : value_(detail::Refusal{AcquireOutcome::busy, {std::move(why)}, std::move(busy)}) {}
+  /// Makes an unknown result.
+  BasicAcquireResult(Unknown unknown) noexcept
+      : value_(detail::Refusal{AcquireOutcome::unknown, {std::move(unknown.error)}}) {}
+  /// Makes an unavailable result.
+  BasicAcquireResult(Unavailable unavailable) noexcept
+      : value_(detail::Refusal{AcquireOutcome::unavailable, std::move(unavailable)}) {}
+
+  /// Which of the four outcomes it is. Moving the holder out does not change that.
+  AcquireOutcome outcome() const& noexcept {
+    return refusal() != nullptr ? refusal()->outcome : AcquireOutcome::acquired;
+  }
+  /// The same for a temporary, with a warning.
+  [[deprecated(
+      "this result is a temporary, so its lease is released before the work begins. Keep it in a variable: "
+      "if (auto result = client.try_acquire(name)) work();")]] AcquireOutcome
+  outcome() const&& noexcept {
+    return outcome();
+  }
+  /// Whether the outcome is acquired.
+  explicit operator bool() const& noexcept { return refusal() == nullptr; }
+  explicit operator bool() const&& = delete;  // a temporary releases its lease before the work begins
+
+  /// The lease or guard. Throws AcquireError, with error(), if the outcome is not acquired.
+  Holder& operator*() & { return check(), std::get<Holder>(value_); }
+  const Holder& operator*() const& { return check(), std::get<Holder>(value_); }  ///< the same
+  Holder operator*() && { return std::move(**this); }                             ///< the same, moved out
+  Holder* operator->() & { return &**this; }                                      ///< the same
+  const Holder* operator->() const& { return &**this; }                           ///< the same
+  void operator->() const&& = delete;  // a temporary releases its lease before the work begins
+
+  /// Moves the lease or guard out. Returns nothing if the outcome is not acquired.
+  std::optional<Holder> lease() && noexcept {
+    Holder* const holder = std::get_if<Holder>(&value_);
+    return holder != nullptr ? std::optional<Holder>(std::move(*holder)) : std::nullopt;
+  }
+  /// The same under the name that suits a guard.
+  std::optional<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) { return std::move(*this).lease(); }
+
+  /// Calls the one handler that fits, with the holder, Busy, Unknown or Unavailable moved in, and returns its result.
+  /// It does not compile if a handler is missing, or if their results have different types.
+  template <class OnAcquired, class OnBusy, class OnUnknown, class OnUnavailable>
+  auto match(OnAcquired&& on_acquired, OnBusy&& on_busy, OnUnknown&& on_unknown,
+             OnUnavailable&& on_unavailable) && -> std::invoke_result_t<OnAcquired, Holder> {
+    static_assert(std::is_invocable_v<OnBusy, Busy>, "match: the second handler takes a Busy");
+    static_assert(std::is_invocable_v<OnUnknown, Unknown>, "match: the third handler takes an Unknown");
+    static_assert(std::is_invocable_v<OnUnavailable, Unavailable>, "match: the fourth handler takes an Unavailable");
+    using Returned = std::invoke_result_t<OnAcquired, Holder>;
+    static_assert(std::same_as<Returned, std::invoke_result_t<OnBusy, Busy>> &&
+                      std::same_as<Returned, std::invoke_result_t<OnUnknown, Unknown>> &&
+                      std::same_as<Returned, std::invoke_result_t<OnUnavailable, Unavailable>>,
+                  "match: all four handlers return the same type");
+    auto* const refused = std::get_if<detail::Refusal>(&value_);
+    if (refused == nullptr) return std::forward<OnAcquired>(on_acquired)(std::get<Holder>(std::move(value_)));
+    if (refused->outcome == AcquireOutcome::busy) return std::forward<OnBusy>(on_busy)(std::move(refused->busy));
+    if (refused->outcome == AcquireOutcome::unknown)
+      return std::forward<OnUnknown>(on_unknown)(Unknown{std::move(refused->reason.error)});
+    return std::forward<OnUnavailable>(on_unavailable)(std::move(refused->reason));
+  }
+
+  /// Who holds the lease if the outcome is busy, else null. The pointer lives as long as this result.
+  const Busy* busy() const noexcept { return outcome() == AcquireOutcome::busy ? &refusal()->busy : nullptr; }
+  /// Why the lease is unavailable if that is the outcome, else null. The pointer lives as long as this result.
+  const Unavailable* unavailable() const noexcept {
+    return outcome() == AcquireOutcome::unavailable ? &refusal()->reason : nullptr;
+  }
+  /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
+  const Error& error() const noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
+
+  // The library makes its results with these.
+  BasicAcquireResult(detail::Refusal refusal) noexcept : value_(std::move(refusal)) {}
+  template <class Other>
+  BasicAcquireResult(detail::OfKind kind, BasicAcquireResult<Other>&& other) noexcept
+      : value_(other ? Value(Holder(kind, std::get<Other>(std::move(other.value_))))
+                     : Value(std::get<detail::Refusal>(std::move(other.value_)))) {}
+
+ private:
+  template <class>
+  friend class BasicAcquireResult;
+  using Value = std::variant<Holder, detail::Refusal>;
+
+  const detail::Refusal* refusal() const noexcept { return std::get_if<detail::Refusal>(&value_); }
+  void check() const {
+    if (refusal() != nullptr) throw AcquireError(outcome(), error());
+  }
+
+  Value value_;
+};
+
+/// The result of Client::acquire and Client::try_acquire for a name.
+using AcquireResult = BasicAcquireResult<Lease>;
+
+}  // namespace redlease::inline v0

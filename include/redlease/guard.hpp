@@ -1,0 +1,142 @@
+#pragma once
+#include <concepts>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <vector>
+
+#include "redlease/acquire_result.hpp"
+#include "redlease/export.hpp"
+#include "redlease/options.hpp"
+#include "redlease/target.hpp"
+
+namespace redlease::inline v0 {
+
+class Client;
+namespace detail {
+struct GuardState;
+}
+
+/// Leases that are tied to a scope: the constructor acquires them, the Client renews them, and the destructor releases
+/// them. LeaseGuard, SemaphoreGuard, SharedLeaseGuard and MultiLeaseGuard add the fence of their kind to this class.
+/// Work that needs no fence can take a `const Guard&`, of any kind and from a blocking or an asynchronous call.
+///
+/// **Renewal.** One thread renews all guards of a Client: each a third of its ttl after the last renewal, and if that
+/// fails, again and again before the deadline. A guard keeps its Client alive.
+///
+/// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
+/// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
+///
+/// **Callbacks.** on_lost and stop callbacks run on threads that renew nothing, with no lock held and all signals
+/// blocked. They may take long, acquire leases, and release or destroy guards and Clients. No other lease is delayed as
+/// long as fewer than 64 of each run in one Client. A fork() inside one must end in exec or _exit.
+///
+/// Releasing or destroying a guard follows the rule of std::stop_callback: it waits for an on_lost that is running on
+/// another thread. So that on_lost must not wait for the releasing thread. For example, the on_lost of two guards must
+/// not destroy each other's guard.
+///
+/// **Threads.** All const members may be called from several threads at once. Moving, releasing and destroying must not
+/// overlap with any other call. In a forked child nothing is held.
+class [[nodiscard]] REDLEASE_EXPORT Guard {
+ public:
+  /// Acquires the target, and waits for up to LeaseOptions::wait or until `stop`.
+  ///
+  /// Throws AcquireError if the target was not acquired. Throws std::invalid_argument as Client::acquire does, and
+  /// std::system_error if no thread can be started for the renewals; the lease is then released.
+  [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, const LeaseOptions& options = {},
+                      const std::stop_token& stop = {})
+      : Guard(client, target.view(), options, stop) {}
+  /// Tries once. If the target is busy, nothing is thrown: owns() is false, and busy() says who holds it. The tag's
+  /// type is deduced, so that `{}` as the third argument means the options.
+  template <std::same_as<std::try_to_lock_t> Tag>
+  [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, Tag tag, const LeaseOptions& options = {})
+      : Guard(client, target.view(), tag, options) {}
+
+  Guard(Guard&&) noexcept;  ///< leaves the other guard without leases; renewals go on
+  /// Releases what was held before. `guard = LeaseGuard(client, key)` acquires the new lease before it releases the old
+  /// one, so call release() first if both have the same name.
+  Guard& operator=(Guard&&) noexcept;
+  /// Releases the leases. That takes at most one op_timeout for each name. The guard of an asynchronous call does not
+  /// wait for the server: see Async.
+  ~Guard();
+
+  /// Whether the leases were acquired and not released. It stays true when a lease is lost; held() tells that.
+  bool owns() const& noexcept;
+  /// The same as owns(), for `if (LeaseGuard lease{client, "job", std::try_to_lock}) work();`.
+  explicit operator bool() const& noexcept { return owns(); }
+  /// Whether each lease is owned, not lost and before its deadline. It does not ask the server.
+  bool held() const& noexcept;
+
+  // A temporary guard releases its lease before the work begins. Give the guard a name.
+  bool owns() const&& = delete;
+  explicit operator bool() const&& = delete;
+  bool held() const&& = delete;
+
+  /// Throws LeaseLost unless held(). The message names the lease, the server, the ttl and the last renewal's error.
+  /// Call it between the steps of the work.
+  void ensure_held() const;
+
+  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. It never stops if the guard never
+  /// owned a lease, or released it in time. In a forked child this returns a token that has stopped; a token that was
+  /// taken before the fork never stops there.
+  std::stop_token stop_token() const noexcept;
+
+  /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard
+  /// never owned a lease.
+  Deadline deadline() const noexcept;
+  /// How a lease was lost, if one was.
+  std::optional<LossCause> loss() const noexcept;
+
+  /// The name: of several the first, and after a failed try the one that was busy. It is empty after a move.
+  const LeaseKey& key() const noexcept;
+  /// The owner token of key(), or an empty one if this guard never owned a lease. Do not hand it on, since this guard
+  /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
+  const OwnerToken& token() const noexcept;
+  /// Who holds the lease if the try of the constructor has failed, else null. The pointer lives as long as this guard.
+  const Busy* busy() const noexcept;
+
+  /// The state of one name at one moment.
+  struct Grant {
+    LeaseKey key;                       ///< the name
+    OwnerToken token;                   ///< see token()
+    std::uint64_t fence{};              ///< a FencingToken if the lease is exclusive, else a SharedFence
+    std::optional<std::uint32_t> slot;  ///< of a semaphore's single permit
+    Deadline deadline;                  ///< see deadline()
+    std::optional<LossCause> loss;      ///< see loss()
+  };
+  /// The state of each name, sorted by name. The list is empty if this guard never owned a lease.
+  std::vector<Grant> grants() const;
+
+  /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. held() and owns() are
+  /// false before the first byte leaves, and on_lost is not called after the return. If the server does not confirm a
+  /// release, the Client repeats it in the background.
+  ///
+  /// Returns released if all leases were, and not_held if any was not held, as after a loss or a second release.
+  ReleaseOutcome release() noexcept;
+  /// The same for work that has not begun: LeaseOptions::min_hold does not apply, so another process can do the work.
+  ReleaseOutcome cancel() noexcept;
+  /// Why the release, or the try of the constructor, did not succeed. The error has no code if it did.
+  const Error& last_error() const noexcept;
+
+  // For BasicAcquireResult.
+  Guard(detail::OfKind, Guard&& other) noexcept : Guard(static_cast<Guard&&>(other)) {}
+
+ protected:
+  Guard(const Client&, detail::TargetView, const LeaseOptions&, const std::stop_token&);
+  Guard(const Client&, detail::TargetView, std::try_to_lock_t, const LeaseOptions&);
+  // The fence of this name, or of key() for null. Throws LeaseLost if this guard never owned a lease, and
+  // std::invalid_argument for a name that it does not have.
+  std::uint64_t fence_of(const LeaseKey*) const;
+
+ private:
+  friend struct detail::GuardState;
+  struct FailedTry;
+  explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;
+
+  std::unique_ptr<detail::GuardState> first_;  // a list, with one state for each name
+  std::unique_ptr<const FailedTry> failed_try_;
+};
+
+}  // namespace redlease::inline v0

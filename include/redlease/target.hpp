@@ -1,0 +1,67 @@
+#pragma once
+#include <concepts>
+#include <cstddef>
+#include <utility>
+#include <vector>
+
+#include "redlease/lease_info.hpp"
+#include "redlease/types.hpp"
+
+namespace redlease::inline v0 {
+
+class Guard;
+class Lease;
+class LeaseGuard;
+class MultiLeaseGuard;
+
+namespace detail {
+
+// A target without its type. It refers to the names, so that a call for one name allocates nothing for it.
+struct TargetView {
+  const LeaseKey* keys;  // sorted
+  std::size_t size{1};
+  Share share{};
+};
+
+// A Guard can hold every kind of target, and a Lease each that has one name.
+template <class Holder, class Kind>
+concept CanHold = std::same_as<Holder, Kind> || std::same_as<Holder, Guard> ||
+    (std::same_as<Holder, Lease> && !std::same_as<Kind, MultiLeaseGuard> && !std::same_as<Kind, Guard>);
+
+}  // namespace detail
+
+/// What an acquire asks for. Blocking and asynchronous calls take the same targets:
+///
+/// | target                           | is                        | and is held by a         |
+/// |----------------------------------|---------------------------|--------------------------|
+/// | `"invoices"`                     | an exclusive lease        | Lease or LeaseGuard      |
+/// | `semaphore("gpu", {.limit = 4})` | permits of a semaphore    | SemaphoreGuard           |
+/// | `shared_lease("catalog")`        | a reader's lease          | SharedLeaseGuard         |
+/// | `multi_lease("a", "b")`          | several exclusive leases  | MultiLeaseGuard          |
+///
+/// `Holder` is what the acquire returns. Each target converts to a `Target<Guard>`, for code that decides on the kind
+/// at run time. Each with one name converts to a `Target<Lease>`, which is renewed only on request.
+template <class Holder>
+class Target {
+ public:
+  /// The exclusive lease of a name.
+  template <std::convertible_to<LeaseKey> Name>
+  requires detail::CanHold<Holder, LeaseGuard> Target(const Name& name) : keys_{LeaseKey(name)} {}
+  /// The same target for another type of holder.
+  template <class Kind>
+  requires detail::CanHold<Holder, Kind> Target(const Target<Kind>& other)
+      : keys_(other.keys()), share_(other.share()) {}
+
+  const std::vector<LeaseKey>& keys() const noexcept { return keys_; }  ///< the names, sorted
+  const Share& share() const noexcept { return share_; }                ///< how much of each name it asks for
+
+  // For the functions in the table, and for the calls that take their results.
+  Target(std::vector<LeaseKey> sorted_keys, Share share) noexcept : keys_(std::move(sorted_keys)), share_(share) {}
+  detail::TargetView view() const noexcept { return {keys_.data(), keys_.size(), share_}; }
+
+ private:
+  std::vector<LeaseKey> keys_;
+  Share share_;
+};
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,147 @@
+#pragma once
+// The syntax of server URLs. All of it is inline and without fmt, because the test kit links nothing of the library.
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace redlease::inline v0 {
+namespace detail {
+
+struct Scheme {
+  enum class Target : std::uint8_t { host, unix_socket, sentinels, cluster };
+  Target target;
+  bool tls;
+};
+
+// Empty for an unknown scheme.
+inline std::optional<Scheme> parse_scheme(std::string_view text) noexcept {
+  if (text == "unix") return Scheme{Scheme::Target::unix_socket, false};
+  const std::string_view product = text.substr(0, text.find('+'));
+  const std::string_view suffix = text.substr(product.size());
+  const bool tls = product == "rediss" || product == "valkeys";
+  if (!tls && product != "redis" && product != "valkey") return std::nullopt;
+  if (suffix.empty()) return Scheme{Scheme::Target::host, tls};
+  if (suffix == "+sentinel") return Scheme{Scheme::Target::sentinels, tls};
+  if (suffix == "+cluster") return Scheme{Scheme::Target::cluster, tls};
+  return std::nullopt;
+}
+
+struct HostAndPort {
+  std::string_view host;  // an IPv6 address keeps its brackets
+  std::optional<std::string_view> port;
+};
+
+inline HostAndPort split_host(std::string_view text) noexcept {
+  const auto colon = text.find(':', text.starts_with('[') ? text.find(']') : 0);
+  if (colon == text.npos) return {text, std::nullopt};
+  return {text.substr(0, colon), text.substr(colon + 1)};
+}
+
+}  // namespace detail
+
+/// The parts of `scheme://[user[:password]@]hosts[/path][?key=value&key=value]`, for programs that add a password to a
+/// URL or hide it. Each part is as written, still percent-encoded. parse_endpoint() gives the parts their meaning.
+struct Url {
+  /// One `key=value` of the query.
+  struct Parameter {
+    std::string key;                   ///< before the `=`
+    std::optional<std::string> value;  ///< none: there is no `=`
+  };
+  std::string scheme;                   ///< "redis", "rediss+sentinel"
+  std::string user;                     ///< empty: none
+  std::optional<std::string> password;  ///< none: there is no `:` before the `@`
+  std::string hosts;                    ///< "a:1,b:2"; empty for a unix socket
+  std::string path;                     ///< with its leading '/'
+  std::vector<Parameter> query;         ///< in the order of the URL
+
+  /// Splits a URL. Returns nothing if the text has no "://", and checks nothing else.
+  static std::optional<Url> split(std::string_view text) {
+    const auto take = [&text](std::size_t size, std::size_t separator) {
+      std::string part(text.substr(0, size));
+      text.remove_prefix(std::min(part.size() + separator, text.size()));
+      return part;
+    };
+    const auto after = [](const std::string& part, char separator) {
+      const auto at = part.find(separator);
+      return at == part.npos ? std::nullopt : std::optional(part.substr(at + 1));
+    };
+    if (text.find("://") == text.npos) return std::nullopt;
+    Url url;
+    url.scheme = take(text.find("://"), 3);
+    if (const auto at = text.rfind('@', text.find('/')); at != text.npos) {
+      const std::string login = take(at, 1);
+      url.user = login.substr(0, login.find(':'));
+      url.password = after(login, ':');
+    }
+    url.hosts = take(text.find_first_of("/?"), 0);
+    url.path = take(text.find('?'), 0);
+    while (!text.empty()) {
+      text.remove_prefix(1);
+      const std::string item = take(text.find('&'), 0);
+      url.query.push_back({item.substr(0, item.find('=')), after(item, '=')});
+    }
+    return url;
+  }
+
+  /// Whether there is a user or a password.
+  bool has_login() const noexcept { return password || !user.empty(); }
+
+  /// Joins the parts.
+  std::string str() const {
+    std::string text = scheme + "://" + user;
+    if (password) text.append(":").append(*password);
+    text.append(has_login() ? "@" : "").append(hosts).append(path);
+    for (const Parameter& parameter : query) {
+      text.append(&parameter == query.data() ? "?" : "&").append(parameter.key);
+      if (parameter.value) text.append("=").append(*parameter.value);
+    }
+    return text;
+  }
+
+  /// Decodes the %xx of a part. Returns nothing if a '%' is not followed by two hexadecimal digits.
+  static std::optional<std::string> decoded(std::string_view text) {
+    std::string out;
+    for (; !text.empty(); text.remove_prefix(text.front() == '%' ? 3 : 1)) {
+      auto byte = static_cast<unsigned char>(text.front());
+      const char* const at = text.data();
+      if (byte == '%' && (text.size() < 3 || std::from_chars(at + 1, at + 3, byte, 16).ptr != at + 3)) return {};
+      out += static_cast<char>(byte);
+    }
+    return out;
+  }
+
+  /// Percent-encodes all but letters, digits and the characters in `keep`.
+  static std::string encoded(std::string_view text, std::string_view keep = "-._~") {
+    constexpr std::string_view digits = "0123456789ABCDEF";
+    std::string out;
+    for (const char c : text) {
+      const auto byte = static_cast<unsigned char>(c);
+      if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || keep.find(c) != keep.npos) {
+        out += c;
+      } else {
+        out.append({'%', digits[byte / 16U], digits[byte % 16U]});
+      }
+    }
+    return out;
+  }
+
+  /// Removes the first URL from a list with commas between them, and returns it. A comma may also stand in a password.
+  /// The one that ends a URL has the next URL behind it.
+  static std::string_view take_first(std::string_view& list) noexcept {
+    const auto begins_url = [](std::string_view text) {
+      const auto end = text.find("://");
+      return end != text.npos && detail::parse_scheme(text.substr(0, end));
+    };
+    auto end = list.find(',');
+    while (end != list.npos && !begins_url(list.substr(end + 1))) end = list.find(',', end + 1);
+    const std::string_view url = list.substr(0, end);
+    list.remove_prefix(end == list.npos ? list.size() : end + 1);
+    return url;
+  }
+};
+
+}  // namespace redlease::inline v0
