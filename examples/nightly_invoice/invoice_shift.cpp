@@ -20,7 +20,7 @@ ExitCode try_to_work(redlease::Client& redis, const Shift& shift) {
             return short_job ? mail_summary(shift, std::move(guard)) : post_invoices(shift, std::move(guard));
           },
           [&](redlease::Busy busy) {
-            shift.log((busy.given_back ? "skips the night: done by " : "skips the night: held by ") + busy.holder);
+            shift.log((busy.released ? "skips the night: done by " : "skips the night: held by ") + busy.holder);
             return skipped;
           },
           [&](redlease::Claim doubtful) {  // dropping it withdraws it

@@ -12,7 +12,7 @@ int main() try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   const redlease::SemaphoreGuard permit{redis, "gpu", {.limit = 2}, {.wait = 1min}};
-  const redlease::SemaphoreSlot gpu = permit.slot().value();
+  const redlease::SemaphoreGuard::Slot gpu = permit.slot().value();
   for (std::string frame; std::getline(std::cin, frame);) {
     permit.ensure_held();
     std::cout << frame << " on GPU " << gpu.index << " with fence " << gpu.fence << std::endl;

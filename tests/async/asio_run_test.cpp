@@ -56,13 +56,13 @@ TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
 TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
   spawn([&]() -> asio::awaitable<void> {
     const auto first = co_await leases.async_acquire(semaphore(key + "1", {.limit = 2}), no_wait, asio::use_awaitable);
-    const auto slot_of = [](const AsyncSemaphoreGuard& permit) -> asio::awaitable<unsigned> {
+    const auto slot_of = [](const Async<SemaphoreGuard>& permit) -> asio::awaitable<unsigned> {
       co_return permit.slot()->index;
     };
     const unsigned slot =
         co_await leases.async_run(semaphore(key + "1", {.limit = 2}), no_wait, slot_of, asio::use_awaitable);
     EXPECT_EQ(slot, 1U);
-    const auto work = [&](const AsyncMultiGuard& both) {
+    const auto work = [&](const Async<MultiLeaseGuard>& both) {
       (void)other.break_lease(both.guards().back().key());
       return await_cancellation();
     };

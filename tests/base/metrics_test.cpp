@@ -17,7 +17,7 @@ namespace {
 
 using namespace testing_support;
 
-std::uint64_t up_to(const DurationHistogram& all, std::chrono::nanoseconds le) {
+std::uint64_t up_to(const MetricsSnapshot::Histogram& all, std::chrono::nanoseconds le) {
   for (const auto& bucket : all.buckets) {
     if (bucket.le == le) return bucket.count;
   }
@@ -171,7 +171,7 @@ TEST_F(MetricsEndToEnd, AForkedChildStartsFromZero) {
 
 TEST(MetricsEvents, ABoundBelongsToItsBucket) {
   Metrics metrics;
-  const DurationHistogram none = metrics.snapshot().acquire_time;
+  const MetricsSnapshot::Histogram none = metrics.snapshot().acquire_time;
   ASSERT_EQ(none.buckets.front().le, 100us);
   ASSERT_GE(none.buckets.back().le, 60s);
   for (const auto& bucket : none.buckets) {
@@ -222,7 +222,7 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
   EXPECT_EQ(s.unheard, 1U);
   EXPECT_EQ(s.stalls, 2U);
   EXPECT_EQ(s.stalled_time, 4500ms);
-  EXPECT_EQ(s.missed_events, 7U);
+  EXPECT_EQ(s.dropped_events, 7U);
 }
 
 TEST(MetricsEvents, ConnectsAreCountedByServer) {
@@ -248,7 +248,7 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
   EXPECT_EQ(s.connect_failed, 4 * 20 * rounds);
   ASSERT_EQ(s.servers.size(), 32U) << "no more have a place";
   std::set<std::string> names;
-  for (const ServerConnects& each : s.servers) {
+  for (const MetricsSnapshot::ServerConnects& each : s.servers) {
     names.insert(each.server);
     const bool even = std::stoi(each.server.substr(std::string("redis://server-").size())) % 2 == 0;
     EXPECT_EQ(each.connected, even ? 4 * rounds : 0) << each.server;

@@ -54,7 +54,7 @@ void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_rep
     check(granted->fence > FencingToken{0} && granted->counted_from == sent, "a grant has a fence and a beginning");
   } else if (const auto* busy = std::get_if<Busy>(&outcome)) {
     check(!busy->remaining || *busy->remaining >= Millis(0), "no time is left, or some");
-  } else if (const auto* doubtful = std::get_if<Doubtful>(&outcome)) {
+  } else if (const auto* doubtful = std::get_if<InDoubt>(&outcome)) {
     check(doubtful->error.code == Errc::unknown_outcome, "a doubt is called one");
     check_failure(doubtful->error);
   } else {

@@ -13,12 +13,12 @@ template <class Guard>
 concept CanBlock = std::constructible_from<Guard, Client&, LeaseKey> || requires(Guard guard) {
   guard.release();
 };
-static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<AsyncSharedGuard>);
+static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<Async<SharedLeaseGuard>>);
 
 struct AsyncKinds : EachStore {
   template <class Guard>
-  BasicAsyncResult<Guard> acquire(const AsyncTarget<Guard>& target, const AsyncOptions& options = {}) {
-    std::optional<BasicAsyncResult<Guard>> result;
+  BasicAcquireResult<Guard> acquire(const AsyncTarget<Guard>& target, const AsyncOptions& options = {}) {
+    std::optional<BasicAcquireResult<Guard>> result;
     leases.acquire(target, options, into(result));
     return loop.await(result);
   }
@@ -40,7 +40,7 @@ TEST_P(AsyncKinds, DroppedPermitIsFreeForTheNextAcquire) {
 }
 
 TEST_P(AsyncKinds, ReaderDoesNotWaitForLaterReleases) {
-  std::vector<AsyncSharedGuard> readers;
+  std::vector<Async<SharedLeaseGuard>> readers;
   while (readers.size() < 30) readers.push_back(acquire(shared_lease("catalog")).guard().value());
   for (sim::Node& node : servers.nodes()) node.host().latency = 10ms;
   const auto releases = start([&] {
@@ -63,7 +63,7 @@ TEST_P(AsyncKinds, OneReleaseReportsAllNames) {
 TEST_P(AsyncKinds, NamesThatTheProgramNeverGetsAreFreedDespiteMinHold) {
   const LeaseGuard holder{other, "c"};
   const AsyncOptions options{.ttl = 3s, .wait = forever, .min_hold = 1h};
-  std::optional<BasicAsyncResult<AsyncMultiGuard>> result;
+  std::optional<BasicAcquireResult<Async<MultiLeaseGuard>>> result;
   for (const Errc end : {Errc::cancelled, Errc::lost}) {
     std::stop_source stop;
     leases.acquire(multi_lease("a", "b", "c"), options, stop.get_token(), into(result));

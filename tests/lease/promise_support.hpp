@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "redlease/redlease.hpp"
-#include "redlease/store/lease_store.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "support/outcome.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 
@@ -47,7 +47,7 @@ inline LeaseOptions limited(Millis op_timeout, Millis ttl = 30s) { return {.ttl 
 
 inline std::string describe(const AcquireResult& result) {
   std::string text(to_string(result.outcome()));
-  if (const auto* unavailable = result.unavailable()) text += ": " + unavailable->error.detail;
+  if (!result) text += ": " + result.error().detail;
   return text;
 }
 
@@ -57,10 +57,9 @@ inline Lease lease_of(AcquireResult result) {
   if (auto lease = std::move(result).lease()) return *std::move(lease);
   throw std::runtime_error("not acquired but " + text);
 }
-inline Claim claim_of(AcquireResult result) {
-  const std::string text = describe(result);
-  if (auto claim = std::move(result).claim()) return *std::move(claim);
-  throw std::runtime_error("not unknown but " + text);
+inline Error unknown_of(const AcquireResult& result) {
+  if (result.outcome() == AcquireOutcome::unknown) return result.error();
+  throw std::runtime_error("not unknown but " + describe(result));
 }
 inline Error error_of(const AcquireResult& result) {
   if (const auto* unavailable = result.unavailable()) return unavailable->error;
@@ -71,7 +70,7 @@ inline Busy busy_of(const AcquireResult& result) {
   throw std::runtime_error("not busy but " + describe(result));
 }
 // A lease to begin with, and a connection, however many tries the machine needs.
-inline Lease taken(Client& client, const LeaseKey& key, const LeaseOptions& options = {}) {
+inline Lease taken(const Client& client, const LeaseKey& key, const LeaseOptions& options = {}) {
   AcquireResult result = client.try_acquire(key, options);
   for (int i = 0; i < 20 && result.outcome() != AcquireOutcome::acquired; ++i) {
     std::this_thread::sleep_for(50ms);  // an earlier request may still have to be withdrawn
@@ -79,16 +78,16 @@ inline Lease taken(Client& client, const LeaseKey& key, const LeaseOptions& opti
   }
   return lease_of(std::move(result));
 }
-inline bool reachable(Client& client) {
+inline bool reachable(const Client& client) {
   return eventually([&] { return client.ping().has_value(); }, 20s);
 }
 
-// The claim of a request that the server carried out and whose reply the proxy withholds, until it is healed. Comes
+// The error of a request that the server carried out and whose reply the proxy withholds, until it is healed. Comes
 // over the connection that `client` has already.
-inline Claim unanswered(Client& client, FaultProxy& proxy, const std::string& key) {
+inline Error unanswered(const Client& client, FaultProxy& proxy, const std::string& key) {
   EXPECT_TRUE(reachable(client));
   proxy.withhold_replies();
-  return claim_of(client.try_acquire(key, limited(1s)));
+  return unknown_of(client.try_acquire(key, limited(1s)));
 }
 
 // `next` takes over with a copy of all data, `key` included, and `former` becomes its replica. In between, `lead` leads
@@ -136,48 +135,6 @@ class Stopped {
 
  private:
   RedisServer* server_;
-};
-
-// A store that calls back before and behind each acquire, renew and release.
-class SpyStore : public LeaseStore {
- public:
-  explicit SpyStore(std::shared_ptr<LeaseStore> store) : store_(std::move(store)) {}
-  std::function<void(std::string_view verb)> before{[](std::string_view) {}}, behind{[](std::string_view) {}};
-
-  Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
-    return spied("acquire", [&] { return store_->acquire(request, limits); });
-  }
-  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-    return spied("renew", [&] { return store_->renew(key, token, ttl, limits); });
-  }
-  Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-    return store_->adopt(key, token, ttl, limits);
-  }
-  Released release(std::string_view key, std::string_view token, const Limits& limits) override {
-    return spied("release", [&] { return store_->release(key, token, limits); });
-  }
-  Result<LeaseInfo> inspect(std::string_view key, const Limits& limits) override {
-    return store_->inspect(key, limits);
-  }
-  Result<bool> break_lease(std::string_view key, const Limits& limits) override {
-    return store_->break_lease(key, limits);
-  }
-  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                            const Limits& limits) override {
-    return store_->fenced_set(key, value, fence, limits);
-  }
-  Result<Unit> ping(const Limits& limits) override { return store_->ping(limits); }
-  std::string_view server() const noexcept override { return store_->server(); }
-
- private:
-  template <class Call>
-  std::invoke_result_t<Call> spied(std::string_view verb, Call call) {
-    before(verb);
-    auto reply = call();
-    behind(verb);
-    return reply;
-  }
-  std::shared_ptr<LeaseStore> store_;
 };
 
 enum class Way { tcp, unix_socket };

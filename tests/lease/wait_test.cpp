@@ -194,7 +194,7 @@ class StoreWithOneLostRequest final : public SpyStore {
   Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
     if (!lost_token.empty()) return SpyStore::acquire(request, limits);
     lost_token = request.token;
-    return Doubtful{{Deadline::max()}, {Errc::unknown_outcome, "no reply"}};
+    return InDoubt{{Deadline::max()}, {Errc::unknown_outcome, "no reply"}};
   }
   std::string lost_token;
 };

@@ -108,7 +108,7 @@ class MemoryModel {
   static bool first_waiter_fits(const LeaseInfo& info) {
     if (info.waiting.empty()) return false;
     Share all = info.waiting.front().share;
-    for (const LeaseHolder& each : info.holders) {
+    for (const LeaseInfo::Holder& each : info.holders) {
       all.permits += each.share.permits;
       all.limit = std::min(all.limit, each.share.limit);
     }
@@ -239,15 +239,15 @@ class MemoryModel {
     if (!reply.has_value()) return "\n    no lease";
     const LeaseInfo& info = reply.value();
     std::string text = info.held ? "\n    held by " + info.label + " for " + ms(info.remaining) + ", since " +
-                                       ms(info.held_for) + (info.given_back ? ", given back" : "")
+                                       ms(info.held_for) + (info.released ? ", given back" : "")
                                  : "\n    free";
-    for (const LeaseHolder& each : info.holders) {
+    for (const LeaseInfo::Holder& each : info.holders) {
       text += fmt::format(" [{}: {} of {}, slot {}, for {}, since {}{}]", each.label, each.share.permits,
                           each.share.limit, each.slot ? std::to_string(*each.slot) : "none", ms(each.remaining),
                           ms(each.held_for), each.fence == info.fence ? ", last grant" : "");
     }
     text += ", " + fences.text_of(info.fence) + ", waiting:";
-    for (const QueuedWaiter& waiter : info.waiting) text += " " + waiter.label + " for " + ms(waiter.waited);
+    for (const LeaseInfo::Waiter& waiter : info.waiting) text += " " + waiter.label + " for " + ms(waiter.waited);
     return text;
   }
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {

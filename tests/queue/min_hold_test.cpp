@@ -21,10 +21,10 @@ class MinHold : public OnItsOwnServer {
     EXPECT_LE(truth.pttl(key), min_hold.count());
     const LeaseInfo info = client.inspect(key).value();
     EXPECT_TRUE(info.held);
-    EXPECT_TRUE(info.given_back);
-    EXPECT_TRUE(busy_of(client.try_acquire(key)).given_back);
+    EXPECT_TRUE(info.released);
+    EXPECT_TRUE(busy_of(client.try_acquire(key)).released);
   }
-  bool given_back() { return client.inspect(key).value().given_back; }
+  bool given_back() { return client.inspect(key).value().released; }
 
   Client client{server.url(), {.observer = events}};
 };

@@ -30,7 +30,7 @@ inline Limits ample() { return {deadline_in(10s), {}}; }
 inline std::string describe(const WaitReply& reply) {
   if (std::holds_alternative<Granted>(reply.outcome)) return "granted";
   if (std::holds_alternative<Busy>(reply.outcome)) return reply.position ? "queued" : "busy";
-  if (const auto* doubt = std::get_if<Doubtful>(&reply.outcome)) return "in doubt: " + doubt->error.detail;
+  if (const auto* doubt = std::get_if<InDoubt>(&reply.outcome)) return "in doubt: " + doubt->error.detail;
   return "error: " + std::get<Error>(reply.outcome).detail;
 }
 

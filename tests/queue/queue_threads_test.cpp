@@ -21,7 +21,7 @@ class QueueThreads : public QueueFaults {
 TEST_F(QueueThreads, MutualExclusionSurvivesCutsStopsForeignLocksAndQueueLoss) {
   Client one(server.unix_url(), {.max_connections = 1, .name = "one"}), two(server.url(), {.name = "two"});
   const auto history = [&] { return judge(read_history(server.dir()), key); };
-  const auto has_seen_all = [](const History& seen) { return seen.handed_over >= 100 && seen.given_back > 0; };
+  const auto has_seen_all = [](const History& seen) { return seen.handed_over >= 100 && seen.released > 0; };
   raw.command({"SET", key, "foreign", "PX", "50"});
   Crew crew(8, [&](int seat) {
     LeaseOptions options = wait_options(500ms, seat == 6 ? 25ms : 400ms);

@@ -48,7 +48,7 @@ template <class Delay, class GoOn>
 void ask_too_late(TestWaiter& waiter, Delay delay, GoOn go_on) {
   delay();
   const WaitReply reply = waiter.steps().request(QueueMode::queue, lifetime, {deadline_in(50ms), {}});
-  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   const Deadline refused_after = waiter.steps().doubt().refused_after;
   ASSERT_LT(refused_after, deadline_in(5s));
   std::this_thread::sleep_for(std::max<LeaseClock::duration>(refused_after - LeaseClock::now(), {}));
@@ -76,7 +76,7 @@ TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   only<Busy>(a.ask(QueueMode::once));
   proxy.withhold_replies();
   const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
-  ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   b.enqueue();
   proxy.heal();
   EXPECT_EQ(only<Queued>(a.ask()).position.ahead, 0U);
@@ -93,7 +93,7 @@ TEST_F(QueueUnreadReplies, WaiterDropsUnresponsiveConnection) {
   proxy.on_newest(silent);
   for (int i = 0; i < 2; ++i) {
     const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(100ms), {}});
-    ASSERT_TRUE(std::holds_alternative<Doubtful>(reply.outcome)) << describe(reply);
+    ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);
   }
   only<Granted>(a.ask());
   EXPECT_GT(a.steps().doubt().refused_after, LeaseClock::now()) << "the first two may still arrive";

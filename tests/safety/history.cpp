@@ -78,7 +78,7 @@ class Judge {
     given_back_ = since.find('-') != since.npos;
     if (given_back_) {
       if (number != last_fence_ || token != holder_) violation("given back by " + token + ", which did not hold it");
-      ++history_.given_back;
+      ++history_.released;
       return;
     }
     if (number <= last_fence_) {

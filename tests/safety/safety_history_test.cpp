@@ -84,7 +84,7 @@ TEST(AofHistoryChecker, CheckerAcceptsEarlyReleaseButNoLaterRenewal) {
   const AofCommand mark{"SET", "k:{k}lease:meta", "5 a 1-host:1 ", "KEEPTTL"};
   history.insert(history.end(), {grant_a, {"PEXPIREAT", "k", "700"}, mark});
   EXPECT_EQ(judge(history, "k", "r").violations, std::vector<std::string>{});
-  EXPECT_EQ(judge(history, "k", "r").given_back, 1U);
+  EXPECT_EQ(judge(history, "k", "r").released, 1U);
   history.push_back({"PEXPIREAT", "k", "1000"});
   expect_violation(history, "was renewed");
   history = fence_5;

@@ -78,7 +78,7 @@ TEST(MetaRefreshes, MetaIsRefreshedHourlyDespiteLateRenewals) {
 }
 
 TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
-  const auto doubt = [](const AcquireReply& a) { return std::holds_alternative<Doubtful>(a.outcome); };
+  const auto doubt = [](const AcquireReply& a) { return std::holds_alternative<InDoubt>(a.outcome); };
   const auto granted = [](const AcquireReply& a) {
     const Granted* grant = std::get_if<Granted>(&a.outcome);
     return grant != nullptr && grant->fence == FencingToken{1700000000000001} && a.server_time == 1700000000000002;

@@ -27,7 +27,7 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   set_replies({granted, closed});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   const Limits limits = within(5s);
-  EXPECT_GE(std::get<Doubtful>(store.acquire(request, limits)).doubt.refused_after, limits.deadline + 300ms);
+  EXPECT_GE(std::get<InDoubt>(store.acquire(request, limits)).doubt.refused_after, limits.deadline + 300ms);
 }
 
 // The server's clock may run slower than ours until the end.
@@ -51,7 +51,7 @@ TEST_F(Retry, RenewalTriesThreeConnectionsAtMost) {
 
 TEST_F(Retry, AcquireAndBreakInDoubtAreNotResent) {
   set_replies({closed});
-  EXPECT_TRUE(std::holds_alternative<Doubtful>(store.acquire(request, within(10s))));
+  EXPECT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(10s))));
   EXPECT_EQ(store.break_lease("key", within(10s)).error().code, Errc::unknown_outcome);
   EXPECT_EQ(scripts(), 2);
 }
@@ -66,9 +66,7 @@ TEST_F(Retry, SecondNoscriptIsAnsweredWithTheText) {
   const std::string noscript = "-NOSCRIPT none\r\n";
   set_replies({silence, noscript + noscript, silence, one + noscript, one});
   const auto renew = [&] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); };
-  {
-    const std::jthread first(renew), second(renew);
-  }
+  { const std::jthread first(renew), second(renew); }
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 
@@ -99,7 +97,7 @@ class InDoubtAcquireRules : public ScriptedStore {
 
 TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
   const Deadline later = doubt.refused_after = deadline_in(1h);
-  EXPECT_EQ(std::get<Doubtful>(acquire(within(300ms))).doubt.refused_after, later);
+  EXPECT_EQ(std::get<InDoubt>(acquire(within(300ms))).doubt.refused_after, later);
 }
 
 // Some servers drop the commands of a closed connection.
@@ -134,7 +132,7 @@ TEST_F(InDoubtAcquireRules, WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline)
 TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
   set_replies({one});
   proxy.withhold_requests();
-  ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(within(500ms))));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(500ms))));
   EXPECT_EQ(withdraw(within(500ms)), ReleaseOutcome::unknown);
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
 }
@@ -142,7 +140,7 @@ TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
 TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   set_replies({closed, granted, one});
   const Limits first = within(1h);
-  ASSERT_TRUE(std::holds_alternative<Doubtful>(acquire(first)));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(first)));
   ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
   EXPECT_GE(doubt.refused_after, first.deadline);
@@ -163,7 +161,7 @@ class NodeWaiterRules : public ScriptedStore {
 
 TEST_F(NodeWaiterRules, WaiterUsesNewConnectionAfterClose) {
   set_replies({silence, granted});
-  ASSERT_TRUE(gets<Doubtful>(within(300ms)));
+  ASSERT_TRUE(gets<InDoubt>(within(300ms)));
   ASSERT_TRUE(eventually([&] { return scripts() == 1; }));
   proxy.cut_all();
   std::this_thread::sleep_for(50ms);
@@ -172,7 +170,7 @@ TEST_F(NodeWaiterRules, WaiterUsesNewConnectionAfterClose) {
 
 TEST_F(NodeWaiterRules, WaiterFollowsPendingRequestOncePerConnection) {
   for (const std::size_t connections : {1U, 1U, 2U, 2U}) {
-    ASSERT_TRUE(gets<Doubtful>(within(700ms)));
+    ASSERT_TRUE(gets<InDoubt>(within(700ms)));
     EXPECT_EQ(proxy.connections(), connections);
   }
 }
@@ -180,23 +178,23 @@ TEST_F(NodeWaiterRules, WaiterFollowsPendingRequestOncePerConnection) {
 TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
   set_replies({closed});
   const Limits longer = within(1h);
-  ASSERT_TRUE(gets<Doubtful>(longer));
-  ASSERT_TRUE(gets<Doubtful>(within(10s)));
+  ASSERT_TRUE(gets<InDoubt>(longer));
+  ASSERT_TRUE(gets<InDoubt>(within(10s)));
   EXPECT_GE(waiter.doubt().refused_after, longer.deadline);
 }
 
 TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
   set_replies({closed, silence, granted + granted});
   const Limits lost = within(1h);
-  ASSERT_TRUE(gets<Doubtful>(lost));
+  ASSERT_TRUE(gets<InDoubt>(lost));
   ASSERT_TRUE(store.ping(within(20s)).has_value());
-  ASSERT_TRUE(gets<Doubtful>(within(700ms)));
+  ASSERT_TRUE(gets<InDoubt>(within(700ms)));
   ASSERT_TRUE(gets<Granted>(within(10s)));
   EXPECT_GE(waiter.doubt().refused_after, lost.deadline);
 }
 
 TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {
-  ASSERT_TRUE(gets<Doubtful>(within(300ms)));
+  ASSERT_TRUE(gets<InDoubt>(within(300ms)));
   (void)waiter.leave(within(300ms));
   EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
   EXPECT_EQ(proxy.connections(), 1U) << "on another connection it could overtake the request";

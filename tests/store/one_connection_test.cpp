@@ -58,7 +58,7 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
   std::stop_source stop;
   auto results = start_acquires(stop.get_token());
   stop.request_stop();
-  for (std::size_t i = 1; i < callers; i += 2) EXPECT_TRUE(std::holds_alternative<Doubtful>(results[i].get()));
+  for (std::size_t i = 1; i < callers; i += 2) EXPECT_TRUE(std::holds_alternative<InDoubt>(results[i].get()));
   proxy.heal();
   for (std::size_t i = 0; i < callers; i += 2) expect_own_grant(i, results[i].get());
   EXPECT_TRUE(store->ping(within(20s)).has_value());
@@ -102,7 +102,7 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   ASSERT_TRUE(proxy.settled());
   for (std::size_t i = 0; i < answered; ++i) expect_own_grant(i, results[i].get());
   for (std::size_t i = answered; i < callers; ++i) {
-    EXPECT_TRUE(std::holds_alternative<Doubtful>(results[i].get())) << i;
+    EXPECT_TRUE(std::holds_alternative<InDoubt>(results[i].get())) << i;
     EXPECT_EQ(truth.exists(key(i)), i < executed) << i;
   }
   EXPECT_EQ(proxy.connections(), 2U);

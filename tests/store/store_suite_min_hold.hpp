@@ -9,11 +9,11 @@ TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   this->expect_released_after("a", this->minute);
   const auto busy = this->busy("b");
   ASSERT_TRUE(busy);
-  EXPECT_TRUE(busy->given_back);
+  EXPECT_TRUE(busy->released);
   EXPECT_EQ(busy->holder, this->holder);
   const LeaseInfo info = this->inspect();
   EXPECT_TRUE(info.held);
-  EXPECT_TRUE(info.given_back);
+  EXPECT_TRUE(info.released);
   EXPECT_EQ(info.holder, this->holder);
   EXPECT_EQ(info.fence, fence);
   EXPECT_TRUE(info.held_for);
@@ -30,7 +30,7 @@ TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
   while (this->inspect().held) this->env.advance(Millis{1});
   EXPECT_GE(this->env.now() - before, this->past_brief);
   EXPECT_GT(this->grant("b"), fence);
-  EXPECT_FALSE(this->inspect().given_back);
+  EXPECT_FALSE(this->inspect().released);
 }
 
 TYPED_TEST_P(LeaseStoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
@@ -39,7 +39,7 @@ TYPED_TEST_P(LeaseStoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   this->expect_released_after("a", this->brief);
   EXPECT_FALSE(this->inspect().held);
   this->grant("b");
-  EXPECT_FALSE(this->busy("c")->given_back);
+  EXPECT_FALSE(this->busy("c")->released);
 }
 
 TYPED_TEST_P(LeaseStoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {

@@ -1,5 +1,6 @@
 #pragma once
-// Guards of all kinds, blocking and asynchronous, in one form for random workloads.
+// Guards of all kinds, blocking and asynchronous, for random workloads.
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -23,29 +24,17 @@ struct GuardView {
 
 struct GuardRequest {
   /// Calls `work` while it has the guard. Throws AcquireError.
-  void run(Client& client, const LeaseOptions& options, const std::stop_token& stop,
+  void run(const Client& client, const LeaseOptions& options, const std::stop_token& stop,
            const std::function<void(const GuardView&)>& work) const {
-    const auto on_loop = [&]<class Guard>(const AsyncTarget<Guard>& target) {
-      AsyncCaller caller(client);
-      std::optional<BasicAsyncResult<Guard>> pending;
-      caller.leases->acquire(target,
-                             {options.ttl, options.wait, options.op_timeout, options.renew, options.max_hold,
-                              options.min_hold, options.stop_before, options.fence_floor, options.label},
-                             stop, into(pending));
-      BasicAsyncResult<Guard> result = caller.loop.await(pending);
-      if (result.outcome() != AcquireOutcome::acquired) throw AcquireError(result.outcome(), result.error());
-      work(view_of(*std::move(result).guard()));
-    };
-    const SemaphoreOptions permits{share.limit, share.permits};
-    switch (share.kind) {
-      case Share::Kind::exclusive:
-        return async ? on_loop(multi_lease(keys)) : work(view_of(MultiLeaseGuard(client, keys, options, stop)));
-      case Share::Kind::reader:
-        return async ? on_loop(shared_lease(keys[0])) : work(view_of(SharedLeaseGuard(client, keys[0], options, stop)));
-      case Share::Kind::semaphore:
-        return async ? on_loop(semaphore(keys[0], permits))
-                     : work(view_of(SemaphoreGuard(client, keys[0], permits, options, stop)));
-    }
+    if (!async) return work(view_of(Guard(client, target(), options, stop)));
+    AsyncCaller caller(client);
+    std::optional<BasicAcquireResult<Async<Guard>>> pending;
+    caller.leases->acquire(
+        target(),
+        {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
+         options.min_hold, options.stop_before, options.fence_floor, options.label},
+        stop, into(pending));
+    work(view_of(*caller.loop.await(pending)));
   }
 
   std::vector<LeaseKey> keys;
@@ -53,17 +42,18 @@ struct GuardRequest {
   bool async{false};
 
  private:
-  template <class Guard>
+  Target<Guard> target() const {
+    if (share.kind == Share::Kind::reader) return shared_lease(keys[0]);
+    if (share.kind == Share::Kind::semaphore) return semaphore(keys[0], {share.limit, share.permits});
+    return multi_lease(keys);
+  }
+
   GuardView view_of(const Guard& guard) const {
     GuardView view{[&] { return guard.deadline(); }, [&] { return guard.loss(); }, guard.stop_token()};
-    if constexpr (requires { guard.guards(); }) {
-      for (const LeaseKey& key : keys) view.fences.push_back(guard.fencing_token(key));
-    } else {
-      view.fences = {FencingToken{to_integer(guard.fencing_token())}};
-    }
-    if constexpr (requires { guard.slot(); }) {
-      if (const auto slot = guard.slot()) view.slot = slot->index, view.fences = {slot->fence};
-    }
+    const std::vector<Guard::Grant> grants = guard.grants();
+    for (const LeaseKey& key : keys)
+      view.fences.push_back(FencingToken{std::ranges::find(grants, key, &Guard::Grant::key)->fence});
+    view.slot = grants.front().slot;
     return view;
   }
 };

@@ -3,17 +3,15 @@
 #include <optional>
 
 #include "base/share.hpp"
-#include "store/engine.hpp"
+#include "blocking_store.hpp"
 
 namespace redlease::testing_support {
 
-using detail::QueueMode;
-
-// The steps of one waiter at a built-in store, as blocking calls. The store and the request's texts must outlive it.
+// The steps of one waiter at a store, as blocking calls. The store and the request's texts must outlive it.
 class BlockingWaiter {
  public:
-  BlockingWaiter(LeaseStore& store, const AcquireRequest& request, const Share& share = {})
-      : backend_(*detail::Engine::of(store)->calls), token_(detail::generate_token(share)) {
+  BlockingWaiter(const BlockingStore& store, const AcquireRequest& request, const Share& share = {})
+      : backend_(store.backend()), token_(detail::generate_token(share)) {
     const std::scoped_lock lock(backend_.loop());
     subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, doubt_));
   }
@@ -27,7 +25,7 @@ class BlockingWaiter {
   bool subscribed_at_once() const noexcept { return subscribed_at_once_; }
 
   detail::WaitReply request(QueueMode how, Millis lifetime, const Limits& limits) {
-    return backend_.loop().run([&] { return backend_.request(*waiter_, how, lifetime, limits); });
+    return backend_.loop().run([&] { return backend_.acquire(*waiter_, how, lifetime, limits); });
   }
   detail::Subscribed subscribe(const Limits& limits) {
     return backend_.loop().run([&] { return backend_.subscribe(*waiter_, limits); });

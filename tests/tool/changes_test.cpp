@@ -47,7 +47,7 @@ TEST(Changes, EarlyEndIsReleaseOtherwiseExpiry) {
 TEST(Changes, MinHoldCountsAsReleaseNotExpiry) {
   const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(30'000));
   auto given_back = a;
-  given_back.given_back = true;
+  given_back.released = true;
   EXPECT_EQ(summarize(&a, given_back), "released a:1; ");
   EXPECT_EQ(summarize(&given_back, given_back), "");
   EXPECT_EQ(summarize(&given_back, free_key, Millis(30'000)), "");

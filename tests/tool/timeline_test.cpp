@@ -108,7 +108,7 @@ TEST_F(TimelineSpans, GrantBetweenPollsIsDetectedByFence) {
 
 TEST_F(TimelineSpans, MinHoldIsNotShownAsHeld) {
   const auto given_back = [](LeaseInfo info) {
-    info.given_back = true;
+    info.released = true;
     return info;
   };
   see(0, held("a:1", 7, 0));
