@@ -62,7 +62,7 @@ auto into(std::optional<T>& result) {
 
 /// An AsyncClient with its loop.
 struct AsyncCaller {
-  explicit AsyncCaller(Client& client) : leases(std::in_place, client, loop.post()) {}
+  explicit AsyncCaller(const Client& client) : leases(std::in_place, client, loop.post()) {}
 
   AsyncResult acquire(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
     std::optional<AsyncResult> result;
@@ -71,11 +71,9 @@ struct AsyncCaller {
   }
   /// Throws as LeaseGuard's constructor does.
   AsyncGuard hold(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
-    AsyncResult result = acquire(key, options, stop);
-    if (result.outcome() != AcquireOutcome::acquired) throw AcquireError(result.outcome(), result.error());
-    return *std::move(result).guard();
+    return *acquire(key, options, stop);
   }
-  ReleaseOutcome release(AsyncGuard guard) {
+  ReleaseOutcome release(Guard guard) {
     std::optional<ReleaseOutcome> outcome;
     leases->release(std::move(guard), into(outcome));
     return loop.await(outcome);

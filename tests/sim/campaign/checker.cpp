@@ -77,7 +77,7 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
 
 // A deadline that is later than the key's expiry gives two holders only if a rival comes in between. So this checks the
 // rule itself: the lease counts from no later than the servers do, and ends earlier by the margin for drift. The margin
-// has another 2 ms, which are left as the tolerance for a leader's stop signal.
+// has another 2 ms, which are left as this check's tolerance.
 void Checker::check_expiry(const Holder& holder) {
   const Call& call = holder.call_;
   if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
@@ -136,7 +136,7 @@ void Checker::on_quarantine(const Node& node) {
 bool Checker::explains_loss(const Call& call, LossCause cause, const LeaseOptions& options) const {
   if (cause == LossCause::max_hold) return true;
   if (cause != LossCause::deadline) return exclusion.applies_since(call.key, call.begin);
-  const bool renewable = options.renew && op_timeout_of(options) >= scenario_.min_timeout;
+  const bool renewable = options.renew.value_or(true) && options.op_timeout_or_default() >= scenario_.min_timeout;
   return !renewable || availability.applies_since(call.begin);
 }
 

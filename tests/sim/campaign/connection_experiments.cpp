@@ -140,7 +140,7 @@ void migration_with_waiting_writer(const Experiment& experiment) {
 
   sleep_for(2 * heartbeat);  // the writer follows within one, and then subscribes at the new node
   for (int i = 0; i < 10; ++i, sleep_for(200ms)) {
-    if (SharedLeaseGuard(experiment.client, key, std::try_to_lock).owns())
+    if (const SharedLeaseGuard late{experiment.client, key, std::try_to_lock})
       report_violation("order", key, "went to a reader that came after a waiting writer");
   }
   reader.reset();

@@ -19,7 +19,8 @@ void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tall
     ++tally.completed;
     ++total_.completed;
     // Hundreds of calls may complete at once, and one thread has to work through them.
-    if (options.wait == 0ms) call.expect_within(op_timeout_of({.ttl = options.ttl}) + 50ms, "an asynchronous try");
+    if (options.wait == 0ms)
+      call.expect_within(LeaseOptions{.ttl = options.ttl}.op_timeout_or_default() + 50ms, "an asynchronous try");
     if (result.outcome() != AcquireOutcome::acquired)
       return call.record(fmt::format("{}: {}", to_string(result.outcome()), result.error().detail));
     ++tally.granted;

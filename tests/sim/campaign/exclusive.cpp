@@ -9,7 +9,7 @@ namespace {
 
 // A waiter may have to leave the queue after its wait.
 Duration acquire_limit(const LeaseOptions& options) {
-  return std::max(options.wait, op_timeout_of(options)) + op_timeout_of(options);
+  return std::max<Millis>(options.wait, options.op_timeout_or_default()) + options.op_timeout_or_default();
 }
 
 // One call and what follows from its result.
@@ -17,13 +17,13 @@ struct Attempt {
   void contend() const {
     if (worker.is_async) return contend_on_loop();
     if (options.wait == 0ms) {
-      AcquireResult result = worker.client.try_acquire(call.key, options);
-      call.expect_within(op_timeout_of(options), "try_acquire");
+      AcquireResult result = worker.client.try_acquire(call.key, of_lease());
+      call.expect_within(options.op_timeout_or_default(), "try_acquire");
       if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr) expect_fault("try_acquire");
       return on_result(std::move(result));
     }
     const RandomStop stop(worker);
-    AcquireResult result = worker.client.acquire(call.key, options, stop.token());
+    AcquireResult result = worker.client.acquire(call.key, of_lease(), stop.token());
     call.expect_within(acquire_limit(options), "acquire");
     stop.on_return(call);
     on_result(std::move(result));
@@ -36,8 +36,8 @@ struct Attempt {
     AsyncResult result;
     int completions = 0;
     leases->acquire(call.key,
-                    {options.ttl, options.wait, options.op_timeout, options.renew, options.max_hold, options.min_hold,
-                     options.stop_before, options.fence_floor, options.label},
+                    {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
+                     options.min_hold, options.stop_before, options.fence_floor, options.label},
                     stop.token(), [&](AsyncResult given) {
                       result = std::move(given);
                       ++completions;
@@ -58,7 +58,7 @@ struct Attempt {
       call.record("is released asynchronously");
       if (awaited) leases->release(*std::move(guard), [](ReleaseOutcome) {});
       awaited ? loop.run_one() : guard.reset();
-      releasing.expect_within(awaited ? op_timeout_of(options) : 0ms, "an asynchronous release");
+      releasing.expect_within(awaited ? options.op_timeout_or_default() : 0ms, "an asynchronous release");
     }
     leases.reset();
     if (completions != 1 || loop.has_work())
@@ -69,19 +69,8 @@ struct Attempt {
     std::move(result).match(
         [&](Lease lease) { one_in(3) ? hold_by_hand(std::move(lease)) : hold_in_guard(std::move(lease)); },
         [&](const Busy& busy) { call.record("busy: " + busy.holder); },
-        [&](Claim claim) { on_unknown(std::move(claim)); },
+        [&](const Unknown& unknown) { call.record("unknown: " + unknown.error.detail); },
         [&](const Unavailable& unavailable) { call.record("unavailable: " + unavailable.error.detail); });
-  }
-
-  void on_unknown(Claim claim) const {
-    call.record("unknown: " + claim.error().detail);
-    const Duration limit = between(100us, 1s);
-    if (one_in(3)) {
-      on_result(worker.within(limit, call.key, "retry", [&] { return std::move(claim).retry(limit); }));
-    } else if (one_in(2)) {
-      const auto outcome = worker.within(limit, call.key, "withdraw", [&] { return std::move(claim).withdraw(limit); });
-      call.record(fmt::format("withdrawal: {}", to_string(outcome)));
-    }
   }
 
   void hold_by_hand(Lease lease) const {
@@ -90,7 +79,8 @@ struct Attempt {
                                    [&] { return lease.deadline(); });
       for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms))) {
         const Deadline before = lease.deadline();
-        const auto outcome = worker.within(op_timeout_of(options), call.key, "renew", [&] { return lease.renew(); });
+        const auto outcome =
+            worker.within(options.op_timeout_or_default(), call.key, "renew", [&] { return lease.renew(); });
         call.record(fmt::format("renewal: {}", to_string(outcome)));
         if (outcome == RenewOutcome::lost) {
           worker.world.checker.on_lost(call, *lease.loss(), {.renew = false});
@@ -101,7 +91,7 @@ struct Attempt {
     }
     if (one_in(8) && lease.held() && options.ttl < worker.world.scenario.max_ttl) {
       const Deadline deadline = lease.deadline();
-      Lease adopted = worker.client.adopt(call.key, lease.token(), options);
+      Lease adopted = worker.client.adopt(call.key, lease.token(), of_lease());
       lease.abandon();
       lease = std::move(adopted);
       const RenewOutcome renewed = lease.renew();
@@ -126,7 +116,7 @@ struct Attempt {
   }
 
   // False: the lease was lost, and there was time to signal that.
-  bool work(const auto& guard) const {
+  bool work(const LeaseGuard& guard) const {
     const auto deadline = [&] { return guard.deadline(); };
     const Checker::Holder holder(worker.world.checker, call, options, guard.fencing_token(), deadline);
     const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
@@ -145,7 +135,7 @@ struct Attempt {
   }
 
   void release(auto lease) const {
-    const auto outcome = worker.within(op_timeout_of(options), call.key, "release", [&] {
+    const auto outcome = worker.within(options.op_timeout_or_default(), call.key, "release", [&] {
       auto last = std::move(lease);
       if (one_in(2)) return std::string_view("by its destructor");
       const ReleaseOutcome released = last.release();
@@ -155,11 +145,18 @@ struct Attempt {
     call.record(fmt::format("release: {}", outcome));
   }
 
+  // A Lease refuses `renew`, which is for the guard that may take it over.
+  LeaseOptions of_lease() const {
+    LeaseOptions plain = options;
+    plain.renew.reset();
+    return plain;
+  }
+
   // A request has failed.
   void expect_fault(std::string_view what) const {
     const Checker& checker = worker.world.checker;
-    if (op_timeout_of(options) < worker.world.scenario.min_timeout || checker.availability.applies_since(call.begin) ||
-        checker.exclusion.applies_since(call.key, call.begin))
+    if (options.op_timeout_or_default() < worker.world.scenario.min_timeout ||
+        checker.availability.applies_since(call.begin) || checker.exclusion.applies_since(call.key, call.begin))
       return;
     report_violation("outcome", call.key, fmt::format("of {}: {} failed, and no fault explains it", worker.name, what));
   }

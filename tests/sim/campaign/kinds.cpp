@@ -47,19 +47,14 @@ struct Turn {
   void lead() const {
     std::stop_source resign;
     bool deposed = false;
-    run_as_leader(client, call.key, options, resign.get_token(), [&](const std::stop_token& term, FencingToken fence) {
-      // A leader has only its stop token. Until that stops, the deadline must be stop_before away. But the signal is
-      // late after a pause, and takes a moment if it is due from the start.
-      const Checker::Holder holder(world.checker, call, options, fence, [&, elected = now()] {
-        const Machine& machine = call.machine;
-        if (term.stop_requested() || machine.host.is_paused() || machine.paused > call.paused_before)
-          return Deadline::min();
-        const Duration notice = now() > elected + 5ms ? options.stop_before : 0ms;
-        return Deadline(machine.host.monotonic_time() + notice + 1ns);
-      });
+    run_as_leader(client, call.key, options, resign.get_token(), [&](const LeaseGuard& term) {
+      const auto deadline = [&] { return term.deadline(); };
+      const Checker::Holder holder(world.checker, call, options, term.fencing_token(), deadline);
+      const StopSignalCheck signal(call, options, term.stop_token(), deadline);
       call.record("leads");
       sleep_for(hold_time);
-      deposed = term.stop_requested();
+      signal.finish(term.held());
+      deposed = term.stop_token().stop_requested();
       if (one_in(2) || world.phase != World::Phase::faults) resign.request_stop();
     });
     if (deposed && !resign.stop_requested())
@@ -124,7 +119,9 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
     turn.hold_time = 2 * options.ttl;
   }
   // A late name is still tried once, a waiter leaves its queue, and an earlier name is released.
-  const auto on_return = [&] { call.expect_within(options.wait + 4 * op_timeout_of(options), "a guard's acquire"); };
+  const auto on_return = [&] {
+    call.expect_within(options.wait + 4 * options.op_timeout_or_default(), "a guard's acquire");
+  };
   const std::string other = is_job ? world.shared_key() : call.key;
   try {
     leads ? turn.lead()

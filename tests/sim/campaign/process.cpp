@@ -8,11 +8,12 @@ namespace {
 
 ClientOptions random_client_options(World& world) {
   const Scenario& scenario = world.scenario;
-  ClientOptions options{.max_connections = one_in(4) ? 1 + dice().one_of(2) : 16,
-                        .quarantine = scenario.max_ttl,
-                        .acks = scenario.acks,
-                        .observer = one_in(3) ? std::make_shared<Observer>() : nullptr,
-                        .fence_retention = scenario.fence_retention};
+  ClientOptions options{
+      .quarantine = scenario.max_ttl,
+      .acks = scenario.acks,
+      .observer =
+          one_in(3) ? std::make_shared<Logger>([](Logger::Level, std::string_view) {}, Logger::Level::error) : nullptr,
+      .fence_retention = scenario.fence_retention};
   if (!scenario.passwords) return options;
   const auto valid_for = one_in(2) ? std::optional(millis_between(1s, 4s)) : std::nullopt;
   options.credentials = [&provider = world.provider, valid_for](const Endpoint&) {

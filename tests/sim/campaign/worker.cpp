@@ -17,7 +17,7 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   LeaseOptions options{.ttl = is_order ? worker.world.scenario.max_ttl : millis_between(6 * min_timeout, 3s),
                        .label = worker.name};
   if (!one_in(3)) options.wait = millis_between(1ms, 3s);
-  if (one_in(2)) options.op_timeout = millis_between(min_timeout, op_timeout_of(options));
+  if (one_in(2)) options.op_timeout = millis_between(min_timeout, options.op_timeout_or_default());
   if (worker.is_impatient && !is_order) options.op_timeout = millis_between(1ms, min_timeout);
   if (one_in(8)) options.stop_before = dice().up_to(options.ttl / 2);
   if (one_in(16)) options.max_hold = options.stop_before + millis_between(1ms, 3s);
@@ -31,7 +31,7 @@ void contend(const Worker& worker) {
   const bool is_order = one_in(3);
   const Call call = worker.begin(is_order ? World::order_key() : worker.world.shared_key());
   const LeaseOptions options = random_options(worker, is_order);
-  const Millis timeout = op_timeout_of(options);
+  const Millis timeout = options.op_timeout_or_default();
   call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {}", options.ttl.count(),
                           options.wait.count(), timeout.count(), options.min_hold.value_or(0ms).count()));
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
