@@ -4,7 +4,7 @@ if(CMAKE_CXX_FLAGS MATCHES "-fsanitize")
 endif()
 add_executable(chaos
   arena.cpp campaign.cpp chaos.cpp failover_time.cpp fault.cpp independent_servers.cpp kinds.cpp replicated_servers.cpp rules.cpp run_the_tool.cpp
-  ../cluster/test_cluster.cpp ../safety/contest.cpp ../safety/diary.cpp ../safety/history.cpp
+  ../cluster/test_cluster.cpp ../safety/contest.cpp ../safety/journal.cpp ../safety/history.cpp
   ../sentinel/sentinel_group.cpp)
 set_target_properties(chaos PROPERTIES UNITY_BUILD OFF)  # its sources repeat each other's names
 target_include_directories(chaos PRIVATE ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/tests)
@@ -25,7 +25,7 @@ redlease_chaos(cluster off 0.15)
 
 set_tests_properties(Chaos.one PROPERTIES FIXTURES_SETUP chaos_history)
 set(test_properties FIXTURES_REQUIRED chaos_history)
-redlease_test(chaos_history_test history_test.cpp ../safety/diary.cpp)
+redlease_test(chaos_history_test history_test.cpp ../safety/journal.cpp)
 set_target_properties(chaos_history_test PROPERTIES UNITY_BUILD OFF)
 unset(test_properties)
 target_compile_definitions(chaos_history_test PRIVATE CHAOS_HISTORY="${history}")

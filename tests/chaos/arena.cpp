@@ -66,13 +66,13 @@ class AsyncHolding : public AsyncGuard {
 
 class Player {
  public:
-  Player(Process& process, Arena& arena, int seat, unsigned seed)
+  Player(Process& process, Arena& arena, int id, unsigned seed)
       : arena_(arena),
         config_(arena.config),
-        role_(arena.roles.at(static_cast<std::size_t>(seat))),
-        seat_(seat),
+        role_(arena.roles.at(static_cast<std::size_t>(id))),
+        id_(id),
         dice_(seed),
-        diary_(diary_of(config_, arena.board, seat)),
+        journal_(journal_of(config_, arena.board, id)),
         client_(process.client),
         witness_(process.witness),
         delay_(process.delay) {}
@@ -107,14 +107,14 @@ class Player {
   void visit() {
     const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
     const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
-    diary_.ask(key);
+    journal_.ask(key);
     auto result = timed("try_acquire", config_.op_timeout, [&] { return client_.try_acquire(key, options); });
     const bool unclear = result.outcome() == AcquireOutcome::unknown;
     if (auto lease = std::move(result).lease()) {
-      diary_.note(Diary::granted, lease->deadline(), key, fence_of(*lease));
-      give_back(*lease);
+      journal_.note(Journal::granted, lease->deadline(), key, fence_of(*lease));
+      release(*lease);
     } else {
-      diary_.note(unclear ? Diary::unclear : Diary::refused);
+      journal_.note(unclear ? Journal::unclear : Journal::refused);
     }
   }
 
@@ -123,8 +123,12 @@ class Player {
     if (role_ == Role::async) return take_an_async_turn();
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
-    acquire("acquire", std::max(config_.op_timeout, options.wait), arena_[Arena::highest_fence],
-            [&] { return client_.acquire(config_.key, options); });
+    const std::int64_t known = arena_[Arena::highest_fence];
+    journal_.ask(config_.key);
+    const Millis limit = std::max<Millis>(config_.op_timeout, options.wait);
+    timed("acquire", limit, [&] { return client_.acquire(config_.key, options); })
+        .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
+               [&](const Unknown&) { unknown(); }, [&](const Unavailable& why) { unavailable(why); });
   }
 
   void take_an_async_turn() {
@@ -134,14 +138,15 @@ class Player {
     const std::int64_t known = arena_[Arena::highest_fence];
     std::optional<AsyncResult> result;
     std::stop_source stop;
-    diary_.ask(config_.key);
+    journal_.ask(config_.key);
     caller.leases->acquire(config_.key, options, stop.get_token(), testing_support::into(result));
     if (dice_.one_in(4)) {
       caller.loop.has_work(dice_.up_to(Millis(30)));
-      if (dice_.one_in(2)) return diary_.note(Diary::unclear);  // the loop ends, perhaps with a grant in it
+      if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // the loop ends, perhaps with a grant in it
       stop.request_stop();
     }
-    timed("asynchronous acquire", std::max(config_.op_timeout, options.wait), [&] { return caller.loop.await(result); })
+    timed("asynchronous acquire", std::max<Millis>(config_.op_timeout, options.wait),
+          [&] { return caller.loop.await(result); })
         .match(
             [&](AsyncGuard guard) {
               AsyncHolding holding(std::move(guard), caller);
@@ -152,21 +157,8 @@ class Player {
             [&](const Unavailable& why) { unavailable(why); });
   }
 
-  // `known`: the highest fence before the lease was first asked for.
-  template <class Call>
-  void acquire(const char* what, Millis limit, std::int64_t known, Call call) {
-    diary_.ask(config_.key);
-    timed(what, limit, call)
-        .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
-               [&](Claim claim) {
-                 unknown();
-                 settle(std::move(claim), known);
-               },
-               [&](const Unavailable& why) { unavailable(why); });
-  }
-
   void unknown() {
-    diary_.note(Diary::unclear);
+    journal_.note(Journal::unclear);
     arena_.board.add(Board::unknown);
   }
 
@@ -179,18 +171,9 @@ class Player {
   }
 
   void refused(Board::Count why) {
-    diary_.note(Diary::refused);
+    journal_.note(Journal::refused);
     arena_.board.add(why);
     std::this_thread::sleep_for(dice_.up_to(Millis(10)));
-  }
-
-  // Each of the cures in turn; to drop it is one as well.
-  void settle(Claim claim, std::int64_t known) {
-    const Millis limit = config_.op_timeout;
-    switch (dice_.one_of(3)) {
-      case 0: (void)timed("withdraw", limit, [&] { return std::move(claim).withdraw(limit); }); break;
-      case 1: acquire("retry", limit, known, [&] { return std::move(claim).retry(limit); });
-    }
   }
 
   // Less the time for which this process stood still since `before`: the machine is busy, and the parent stops it. It
@@ -223,13 +206,14 @@ class Player {
   template <class Holding>
   Write on_grant(const Holding& holding, FencingToken fence, std::int64_t known) {
     const auto number = static_cast<std::int64_t>(to_integer(fence));
-    arena_.board.still_inside(seat_, holding.deadline());
-    diary_.note(Diary::granted, holding.deadline(), config_.key, to_integer(fence));
+    arena_.board.still_inside(id_, holding.deadline());
+    journal_.note(Journal::granted, holding.deadline(), config_.key, to_integer(fence));
     if (number <= known - std::chrono::microseconds(config_.fence_error).count()) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, number);
     return {holding.token().str(), fence};
   }
 
+  // `known`: the highest fence before the lease was first asked for.
   void hold(Lease lease, std::int64_t known) {
     const Write mine = on_grant(lease, *lease.fencing_token(), known);
     if (role_ != Role::guard) {
@@ -241,8 +225,8 @@ class Player {
         stay(guard, mine);
       } catch (const LeaseLost&) {  // this process was stopped between the grant and the guard
         if (LeaseClock::now() < deadline) throw;
-        diary_.note(Diary::lost, deadline);
-        arena_.board.leave(seat_);
+        journal_.note(Journal::lost, deadline);
+        arena_.board.leave(id_);
         ++arena_[Arena::lost];
       }
     }
@@ -257,9 +241,9 @@ class Player {
     const Deadline end = deadline_in(dice_.up_to(dice_.one_in(12) ? config_.ttl : Millis(3)));
     bool met = false;
     const auto look = [&] {
-      board.still_inside(seat_, holding.deadline());
+      board.still_inside(id_, holding.deadline());
       if (!holding.held()) return false;
-      if (!met && board.meets(seat_)) {
+      if (!met && board.meets(id_)) {
         met = true;
         board.add(Board::overlaps);
       }
@@ -276,22 +260,22 @@ class Player {
     if constexpr (!std::is_same_v<Holding, Lease>) {
       if (!holding.held()) await_signal(holding);
     }
-    give_back(holding);
-    if (was_held) board.add_done(seat_);
+    release(holding);
+    if (was_held) board.add_done(id_);
     if (const auto loss = holding.loss()) {
       ++arena_[Arena::lost];
-      if (*loss != LossCause::deadline) board.add(Board::robbed);
+      if (*loss != LossCause::deadline) board.add(Board::lost_early);
     }
   }
 
   template <class Holding>
-  void give_back(Holding& holding) {
+  void release(Holding& holding) {
     const Deadline now = LeaseClock::now();
     const bool held = holding.held();
-    diary_.note(held ? Diary::releases : Diary::lost, held ? now : std::min(now, holding.deadline()));
-    arena_.board.leave(seat_);
+    journal_.note(held ? Journal::releases : Journal::lost, held ? now : std::min(now, holding.deadline()));
+    arena_.board.leave(id_);
     const ReleaseOutcome outcome = timed("release", config_.op_timeout, [&] { return holding.release(); });
-    if (held) diary_.note(outcome == ReleaseOutcome::released ? Diary::released : Diary::unclear);
+    if (held) journal_.note(outcome == ReleaseOutcome::released ? Journal::released : Journal::unclear);
   }
 
   void renew(Lease& lease, FencingToken fence) {
@@ -305,7 +289,6 @@ class Player {
     }
   }
 
-  template <class Guard>
   void await_signal(const Guard& guard) {
     const auto before = delay_.total();
     const Stopwatch watch;
@@ -336,7 +319,7 @@ class Player {
   void write_late() {
     if (!late_ || arena_[Arena::highest_written] <= static_cast<std::int64_t>(to_integer(late_->fence))) return;
     if (accepted(*late_)) {
-      ++arena_[Arena::fooled];
+      ++arena_[Arena::stale_writes];
     } else {
       arena_.board.add(Board::refused_late);
     }
@@ -345,43 +328,43 @@ class Player {
   Arena& arena_;
   const ContestConfig& config_;
   const Role role_;
-  const int seat_;
+  const int id_;
   Dice dice_;
-  Diary diary_;
+  Journal journal_;
   Client& client_;
   Client& witness_;
   const MachineDelay& delay_;
   std::optional<Write> late_;
 };
 
-void run_players(const std::string& url, Arena& arena, int seat, unsigned seed) {
+void run_players(const std::string& url, Arena& arena, int id, unsigned seed) {
   const ContestConfig& config = arena.config;
   Process process{Client(url, {.quarantine = config.quarantine, .acks = config.acks}), Client(config.witness)};
   std::vector<std::jthread> threads;
-  if (seat == Arena::threaded_seat) {
+  if (id == Arena::threaded_id) {
     for (auto other = static_cast<unsigned>(arena.processes); other < arena.roles.size(); ++other) {
       threads.emplace_back([&, other](const std::stop_token& stop) {
-        Player player(process, arena, static_cast<int>(other), seed * Board::seats + other);
+        Player player(process, arena, static_cast<int>(other), seed * Board::max_contenders + other);
         while (!stop.stop_requested()) player.step();
       });
     }
   }
-  Player(process, arena, seat, seed).run();
+  Player(process, arena, id, seed).run();
   for (std::jthread& thread : threads) thread.request_stop();
 }
 
 }  // namespace
 
-void play(const std::string& url, const std::string& server, Arena& arena, int seat, unsigned seed) {
+void play(const std::string& url, const std::string& server, Arena& arena, int id, unsigned seed) {
   // What the parent has open: as long as it is open here, its other end does not learn that the parent has closed it.
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);
-  const Role role = arena.roles.at(static_cast<std::size_t>(seat));
-  if (role == Role::tool) return run_the_tool(url, arena, seat, seed);
-  if (role != Role::plain) return run_players(url, arena, seat, seed);
+  const Role role = arena.roles.at(static_cast<std::size_t>(id));
+  if (role == Role::tool) return run_the_tool(url, arena, id, seed);
+  if (role != Role::plain) return run_players(url, arena, id, seed);
   std::signal(SIGPIPE, SIG_IGN);  // hiredis does not see to that; redlease must
   while (arena.board.count(Board::over) == 0) {
     try {
-      contend_in_plain_redis(server, arena.config, arena.board, seat);
+      contend_in_plain_redis(server, arena.config, arena.board, id);
     } catch (const std::runtime_error&) {
       std::this_thread::sleep_for(Millis(10));  // the server is away, or refuses
     }

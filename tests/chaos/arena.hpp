@@ -38,7 +38,7 @@ struct Arena {
     highest_written,  ///< fence that the witness accepted
     stale_fences,     ///< grants whose fence was not above one that a client had received before the request
     revived,          ///< renewals that succeeded although a client had received a newer grant
-    fooled,           ///< late writes that the witness took although it knew a newer fence
+    stale_writes,     ///< late writes that the witness took although it knew a newer fence
     lost,             ///< leases that ended while their holder still used them
     latest_signal,    ///< the longest time from the end of a guard's held() to its stop token, in ms
     late,             ///< ends of calls and signals of losses
@@ -49,10 +49,10 @@ struct Arena {
     more_threads,
   };
 
-  /// The process whose Client is shared by several threads. Odd seats are behind a proxy in every topology.
-  static constexpr int threaded_seat = 1;
+  /// The process whose Client is shared by several threads. Odd ids are behind a proxy in every topology.
+  static constexpr int threaded_id = 1;
 
-  /// `of_threads`: the further threads of the process in `threaded_seat`. They get the last seats.
+  /// `of_threads`: the further threads of the process in `threaded_id`. They get the last ids.
   Arena(ContestConfig initial_config, std::vector<Role> of_processes, const std::vector<Role>& of_threads)
       : config(std::move(initial_config)), processes(of_processes.size()), roles(std::move(of_processes)) {
     roles.insert(roles.end(), of_threads.begin(), of_threads.end());
@@ -67,15 +67,15 @@ struct Arena {
 
   const ContestConfig config;
   const std::size_t processes;
-  std::vector<Role> roles;  ///< of each seat
+  std::vector<Role> roles;  ///< of each contender
   Board board;
   SharedPage facts;
 };
 
 /// Contends for the lease until the board says that it is over. `server` is for plain clients.
-void play(const std::string& url, const std::string& server, Arena&, int seat, unsigned seed);
+void play(const std::string& url, const std::string& server, Arena&, int id, unsigned seed);
 
 /// The same with the tool. The holder is the command that it runs.
-void run_the_tool(const std::string& url, Arena&, int seat, unsigned seed);
+void run_the_tool(const std::string& url, Arena&, int id, unsigned seed);
 
 }  // namespace redlease::inline v0

@@ -25,25 +25,25 @@ constexpr Millis back_within{60'000};  // service, after a fault. Sentinels may 
 // What a fault did, in all.
 struct Seen {
   int times{};
-  std::int64_t sections{}, lost{}, unknown{}, unavailable{}, overlaps{}, robbed{};
+  std::int64_t sections{}, lost{}, unknown{}, unavailable{}, overlaps{}, lost_early{};
   Millis until_back{};  // the longest time until both leases were granted again
 };
 
 // A client that stands still as long as this exists.
 class Standstill {
  public:
-  Standstill(Contest* contest, int seat) : contest_(contest), seat_(seat) {
-    if (contest_ != nullptr) contest_->stop(seat_);
+  Standstill(Contest* contest, int id) : contest_(contest), id_(id) {
+    if (contest_ != nullptr) contest_->stop(id_);
   }
   ~Standstill() {
-    if (contest_ != nullptr) contest_->cont(seat_);
+    if (contest_ != nullptr) contest_->cont(id_);
   }
   Standstill(const Standstill&) = delete;
   Standstill& operator=(const Standstill&) = delete;
 
  private:
   Contest* const contest_;
-  const int seat_;
+  const int id_;
 };
 
 std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const std::vector<Fault>& faults) {
@@ -59,7 +59,7 @@ std::vector<Fault> pairs(const std::vector<BackgroundFault>& background, const s
 
 class Round {
  public:
-  Round(Deployment& deployment, bool lossy, unsigned seed, RedisServer& witness, const std::string& diary)
+  Round(Deployment& deployment, bool lossy, unsigned seed, RedisServer& witness, const std::string& journal)
       : deployment_(deployment), lossy_(lossy), dice_(seed), begun_(LeaseClock::now()) {
     const std::vector<std::string> keys = deployment.keys();
     const bool plain = deployment.plain_server() != nullptr;
@@ -76,11 +76,11 @@ class Round {
       config.key = keys[i];
       config.resource = keys[i] + (lossy ? ":written-lossy" : ":written");
       config.witness = witness.unix_url();
-      if (!diary.empty()) config.diary = diary + (lossy ? "-lossy" : "");
+      if (!journal.empty()) config.journal = journal + (lossy ? "-lossy" : "");
       arenas_.push_back(std::make_unique<Arena>(config, roles[i], thread_roles[i]));
-      const auto client = [this, i](int seat) {
+      const auto client = [this, i](int id) {
         const RedisServer* const server = deployment_.plain_server();
-        play(deployment_.url(seat), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], seat,
+        play(deployment_.url(id), server != nullptr ? server->unix_url() : std::string{}, *arenas_[i], id,
              static_cast<unsigned>(::getpid()));
       };
       contests_.push_back(std::make_unique<Contest>(static_cast<int>(roles[i].size()), client, seed));
@@ -119,8 +119,8 @@ class Round {
             {"kill -9 of a client, whatever it is doing",
              [this](Dice& dice) {
                const auto i = dice.one_of(2);
-               const auto seat = static_cast<int>(dice.one_of(arenas_[i]->processes));
-               (void)contests_[i]->kill(seat, arenas_[i]->board);
+               const auto id = static_cast<int>(dice.one_of(arenas_[i]->processes));
+               (void)contests_[i]->kill(id, arenas_[i]->board);
              },
              true}};
   }
@@ -201,7 +201,7 @@ class Round {
       seen.lost += (*arena)[Arena::lost];
       seen.unknown += arena->board.count(Board::unknown);
       seen.unavailable += arena->board.count(Board::unavailable);
-      seen.robbed += arena->board.count(Board::robbed);
+      seen.lost_early += arena->board.count(Board::lost_early);
       seen.overlaps += arena->board.count(Board::overlaps);
     }
     return seen;
@@ -239,19 +239,19 @@ class Round {
   void strike(const Fault& fault) {
     const Seen before = total();
     const auto lease = dice_.one_of(2);
-    const auto seat = static_cast<int>(dice_.one_of(4));
+    const auto id = static_cast<int>(dice_.one_of(4));
     const bool stopped = dice_.one_in(3) && !fault.of_a_client;
     fmt::print(stderr, "{:9.3f} s  {}{}\n", std::chrono::duration<double>(LeaseClock::now() - begun_).count(),
                fault.name, stopped ? ", and a client stands still" : "");
     Dice own(dice_.roll());  // so that what comes after it does not depend on how often it rolls
     {
-      const Standstill standstill{stopped ? contests_[lease].get() : nullptr, seat};
+      const Standstill standstill{stopped ? contests_[lease].get() : nullptr, id};
       fault.strike(own);
     }
     deployment_.fix();
     const Millis until_back = await_service();
     const Seen after = total();
-    if (!lossy_ && after.overlaps + after.robbed > before.overlaps + before.robbed) {
+    if (!lossy_ && after.overlaps + after.lost_early > before.overlaps + before.lost_early) {
       broken(fmt::format("exclusion failed during or just before: {}", fault.name));
     }
     Seen& seen = seen_[fault.name];
@@ -276,13 +276,13 @@ class Round {
 
 }  // namespace
 
-std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& diary,
+std::vector<std::string> run_campaign(Deployment& deployment, unsigned seed, Millis length, const std::string& journal,
                                       bool overlap) {
   std::vector<std::string> violations;
   RedisServer witness(keep_a_history());
   std::vector<std::unique_ptr<Round>> rounds;
   for (const bool lossy : {false, true}) {
-    Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, diary));
+    Round& round = *rounds.emplace_back(std::make_unique<Round>(deployment, lossy, seed, witness, journal));
     std::vector<Fault> faults = lossy ? deployment.lossy_faults() : deployment.safe_faults();
     std::optional<KindsContest> kinds;
     if (!lossy) {

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "campaign.hpp"
-#include "safety/diary.hpp"
+#include "safety/journal.hpp"
 #include "support/temp_dir.hpp"
 #include "support/wall_clock.hpp"
 
@@ -62,8 +62,8 @@ int main(int argc, char** argv) {
   const TempDir dir;  // for the files of all processes, also of those that are killed
   ::setenv("TMPDIR", dir.path().c_str(), 1);
   const ServersWithOwnClocks clocks;
-  const std::string diaries = dir.path() + "/diaries/";
-  std::filesystem::create_directory(diaries);
+  const std::string journals = dir.path() + "/journals/";
+  std::filesystem::create_directory(journals);
 
   int broken = 0;
   for (const auto& [name, make] : topologies) {
@@ -75,14 +75,14 @@ int main(int argc, char** argv) {
     try {
       const std::unique_ptr<Deployment> deployment = make(persistences.at(persistence));
       violations = run_campaign(*deployment, seed, Millis(static_cast<Millis::rep>(minutes * 60'000)),
-                                history.empty() ? "" : diaries + name, overlap);
+                                history.empty() ? "" : journals + name, overlap);
     } catch (const std::exception& e) {
       violations.emplace_back(e.what());
     }
     for (const std::string& violation : violations) fmt::print("BROKEN: {}\n", violation);
     broken += violations.empty() ? 0 : 1;
   }
-  if (!history.empty()) write_history(diaries, history);
+  if (!history.empty()) write_history(journals, history);
   std::puts(broken == 0 ? "chaos: every promise was kept" : "chaos: PROMISES WERE BROKEN");
   return broken == 0 ? 0 : 1;
 }

@@ -13,7 +13,7 @@ class Deployment {
  public:
   virtual ~Deployment() = default;
 
-  virtual std::string url(int seat) = 0;                               ///< for the client in this seat
+  virtual std::string url(int id) = 0;                                 ///< for the client with this id
   virtual const RedisServer* plain_server() { return nullptr; }        ///< for plain SET NX PX clients; null: none
   virtual std::vector<RedisServer*> servers() = 0;                     ///< all that store leases
   virtual std::vector<std::string> keys() { return {"hot", "warm"}; }  ///< the two that are contended for

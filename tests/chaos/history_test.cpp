@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "safety/diary.hpp"
+#include "safety/journal.hpp"
 #include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
@@ -98,9 +98,9 @@ TEST(ChaosHistory, CampaignHistoryIsCompleteAndShowsMutualExclusion) {
 
 class ChaosHistoryFromLogs : public ::testing::Test {
  protected:
-  ChaosHistoryFromLogs() { std::filesystem::create_directory(dir_.path() + "/diaries"); }
+  ChaosHistoryFromLogs() { std::filesystem::create_directory(dir_.path() + "/journals"); }
   std::vector<Event> history() const {
-    write_history(dir_.path() + "/diaries", dir_.path() + "/edn");
+    write_history(dir_.path() + "/journals", dir_.path() + "/edn");
     std::vector<Event> events = read(dir_.path() + "/edn");
     expect_complete(events);
     return events;
@@ -110,23 +110,23 @@ class ChaosHistoryFromLogs : public ::testing::Test {
   const TempDir dir_;
 
  protected:
-  const std::string diary_{dir_.path() + "/diaries/one"};
+  const std::string journal_{dir_.path() + "/journals/one"};
 };
 
 TEST_F(ChaosHistoryFromLogs, HistoryEndsCallsAndLeasesOfKilledClients) {
   const Deadline start = LeaseClock::now();
   const Deadline until = start + Millis(1);
-  Diary killed(diary_, "hot/0", {});
-  killed.note(Diary::asks, start, "hot");
-  killed.note(Diary::granted, start, "hot", 7);
-  Diary asking(diary_, "hot/1", {});
+  Journal killed(journal_, "hot/0", {});
+  killed.note(Journal::asks, start, "hot");
+  killed.note(Journal::granted, start, "hot", 7);
+  Journal asking(journal_, "hot/1", {});
   asking.ask("hot");
   while (LeaseClock::now() <= until) {
   }
-  Diary next(diary_, "hot/0", until);
+  Journal next(journal_, "hot/0", until);
   next.ask("hot");
-  next.note(Diary::granted, Deadline::max(), "hot", 8);
-  next.note(Diary::lost);
+  next.note(Journal::granted, Deadline::max(), "hot", 8);
+  next.note(Journal::lost);
 
   const std::vector<Event> events = history();
   EXPECT_EQ(violations(events), 0U);
@@ -137,10 +137,10 @@ TEST_F(ChaosHistoryFromLogs, HistoryEndsCallsAndLeasesOfKilledClients) {
 }
 
 TEST_F(ChaosHistoryFromLogs, HistoryRevealsTwoHoldersAndNonIncreasingFence) {
-  for (const char* seat : {"hot/0", "hot/1"}) {
-    Diary diary(diary_, seat, {});
-    diary.ask("hot");
-    diary.note(Diary::granted, Deadline::max(), "hot", 7);
+  for (const char* name : {"hot/0", "hot/1"}) {
+    Journal journal(journal_, name, {});
+    journal.ask("hot");
+    journal.note(Journal::granted, Deadline::max(), "hot", 7);
   }
   EXPECT_EQ(violations(history()), 2U);
 }

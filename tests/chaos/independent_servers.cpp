@@ -40,7 +40,7 @@ class OneServer final : public Deployment {
  public:
   explicit OneServer(Persistence persistence) : persistence_(persistence), server_(lines_for(persistence)) {}
 
-  std::string url(int seat) override { return seat % 2 == 0 ? server_.unix_url() : proxy_.url(); }
+  std::string url(int id) override { return id % 2 == 0 ? server_.unix_url() : proxy_.url(); }
   const RedisServer* plain_server() override { return &server_; }
   std::vector<RedisServer*> servers() override { return {&server_}; }
   ContestConfig config(bool) const override { return {.ttl = Millis(300), .op_timeout = Millis(90)}; }
@@ -84,8 +84,8 @@ class Quorum final : public Deployment {
     for (std::size_t i = 0; i < size; ++i) proxies_.emplace_back(servers_[i].url());
   }
 
-  std::string url(int seat) override {
-    if (seat % 2 == 0) return servers_.url();
+  std::string url(int id) override {
+    if (id % 2 == 0) return servers_.url();
     std::vector<std::string> urls;
     for (const FaultProxy& proxy : proxies_) urls.push_back(proxy.url());
     return quorum_of(urls);

@@ -18,7 +18,7 @@ namespace {
 
 enum Count : std::size_t { over_limit, same_slot, stale_fence, second_start, highest_fence, guards, terms, jobs };
 
-// A seat's hold in one atomic word. That of a stopped or killed process ends by itself.
+// A client's hold in one atomic word. That of a stopped or killed process ends by itself.
 struct Hold {
   std::uint32_t until;  // in ms since the program began
   std::uint16_t limit;
@@ -39,15 +39,15 @@ LeaseKey in_slot_of(const std::string& key) { return fmt::format("{{{}}}kinds", 
 KindsContest::KindsContest(Deployment& deployment)
     : config_(deployment.config(false)),
       keys_{in_slot_of(deployment.keys()[0]), in_slot_of(deployment.keys()[1])},
-      contest_(seats, [this, &deployment](int seat) { play(deployment.url(seat), seat); }) {}
+      contest_(clients, [this, &deployment](int id) { play(deployment.url(id), id); }) {}
 
-void KindsContest::play(const std::string& url, int seat) {
+void KindsContest::play(const std::string& url, int id) {
   for (int fd = 3; fd < 1'024; ++fd) ::close(fd);  // or the parent's connections would outlive its close()
   Client client(url, {.quarantine = config_.quarantine, .acks = config_.acks});
   Dice dice(static_cast<unsigned>(::getpid()));
   while (board_.count(Board::over) == 0) {
     try {
-      take_turn(client, dice, seat, url.starts_with("quorum:"));
+      take_turn(client, dice, id, url.starts_with("quorum:"));
     } catch (const AcquireError&) {
       board_.add(Board::unavailable);
     }
@@ -55,7 +55,7 @@ void KindsContest::play(const std::string& url, int seat) {
   }
 }
 
-void KindsContest::take_turn(Client& client, Dice& dice, int seat, bool is_quorum) {
+void KindsContest::take_turn(Client& client, Dice& dice, int id, bool is_quorum) {
   // Without a limit, so that a deadlock lasts.
   const LeaseOptions options{.ttl = config_.ttl, .wait = forever, .op_timeout = config_.op_timeout};
   const std::int64_t known_fence = counts_.counter(highest_fence);
@@ -64,7 +64,7 @@ void KindsContest::take_turn(Client& client, Dice& dice, int seat, bool is_quoru
     const auto fence = static_cast<std::int64_t>(to_integer(token));
     if (fence <= known_fence) ++counts_.counter(stale_fence);
     counts_.raise(highest_fence, fence);
-    auto& own = holders_.counter(static_cast<std::size_t>(seat));
+    auto& own = holders_.counter(static_cast<std::size_t>(id));
     const Deadline end = deadline_in(dice.up_to(dice.one_in(40) ? config_.ttl : Millis(15)));
     do {
       own = std::bit_cast<std::int64_t>(Hold{to_millis(deadline()), static_cast<std::uint16_t>(share.limit),
@@ -75,19 +75,18 @@ void KindsContest::take_turn(Client& client, Dice& dice, int seat, bool is_quoru
     } while (LeaseClock::now() < end);
     own = 0;
     ++counts_.counter(kind);
-    board_.add_done(seat);
+    board_.add_done(id);
   };
 
   if (dice.one_in(8)) {
-    const Deadline earliest_end = deadline_in(config_.ttl / 2);  // a leader is not told its deadline
     run_as_leader(client, keys_[0], options, {},
-                  [&](const std::stop_token&, FencingToken term) { hold(terms, term, [&] { return earliest_end; }); });
+                  [&](const LeaseGuard& term) { hold(terms, term.fencing_token(), [&] { return term.deadline(); }); });
   } else if (!is_quorum && dice.one_in(4)) {
     (void)run_once(client, keys_[0], {.period = Millis(100)}, options,
                    [&](const LeaseGuard& guard, const RunRecord& run) {
                      const std::size_t hash = std::hash<std::string>{}(run.period);
-                     const auto id = static_cast<std::int64_t>(hash);
-                     if (periods_.counter(hash % SharedPage::counters).exchange(id) == id)
+                     const auto period = static_cast<std::int64_t>(hash);
+                     if (periods_.counter(hash % SharedPage::counters).exchange(period) == period)
                        ++counts_.counter(second_start);
                      hold(jobs, guard.fencing_token(), [&] { return guard.deadline(); });
                      return dice.one_in(2) ? 0 : 1;
@@ -102,13 +101,13 @@ void KindsContest::take_turn(Client& client, Dice& dice, int seat, bool is_quoru
 
 // Holds that are the same in two passes existed together between them.
 void KindsContest::check_holders() {
-  std::array<std::int64_t, seats> first{};
-  for (std::size_t seat = 0; seat < first.size(); ++seat) first[seat] = holders_.counter(seat);
+  std::array<std::int64_t, clients> first{};
+  for (std::size_t id = 0; id < first.size(); ++id) first[id] = holders_.counter(id);
   unsigned permits = 0, limit = Share::max_limit;
   std::set<unsigned> slots;
-  for (std::size_t seat = 0; seat < first.size(); ++seat) {
-    const auto hold = std::bit_cast<Hold>(first[seat]);
-    if (holders_.counter(seat) != first[seat] || hold.until <= to_millis(LeaseClock::now())) continue;
+  for (std::size_t id = 0; id < first.size(); ++id) {
+    const auto hold = std::bit_cast<Hold>(first[id]);
+    if (holders_.counter(id) != first[id] || hold.until <= to_millis(LeaseClock::now())) continue;
     permits += hold.permits;
     limit = std::min<unsigned>(limit, hold.limit);
     if (hold.slot != no_slot && !slots.insert(hold.slot).second) ++counts_.counter(same_slot);
@@ -118,20 +117,20 @@ void KindsContest::check_holders() {
 
 Fault KindsContest::client_fault() {
   const auto strike = [this](Dice& dice) {
-    const auto seat = static_cast<int>(dice.one_of(seats));
-    contest_.stop(seat);
+    const auto id = static_cast<int>(dice.one_of(clients));
+    contest_.stop(id);
     std::this_thread::sleep_for(dice.up_to(2 * config_.ttl));
-    dice.one_in(2) ? contest_.cont(seat) : (void)contest_.kill(seat, board_);
+    dice.one_in(2) ? contest_.cont(id) : (void)contest_.kill(id, board_);
   };
   return {"SIGSTOP or kill -9 of a client of the other kinds", strike, true};
 }
 
 std::vector<std::string> KindsContest::finish() {
   std::vector<std::string> found;
-  for (int seat = 0; seat < seats && found.empty(); ++seat) {
-    const std::int64_t before = board_.done(seat);
-    if (!eventually([&] { return board_.done(seat) > before + 1; }, Millis(60'000)))
-      found.push_back(fmt::format("the client in seat {} starves or is deadlocked", seat));
+  for (int id = 0; id < clients && found.empty(); ++id) {
+    const std::int64_t before = board_.done(id);
+    if (!eventually([&] { return board_.done(id) > before + 1; }, Millis(60'000)))
+      found.push_back(fmt::format("client {} starves or is deadlocked", id));
   }
   if (const std::string ends = found.empty() ? contest_.finish(board_) : ""; !ends.empty()) found.push_back(ends);
   const auto count = [&](Count which) { return counts_.counter(which).load(); };

@@ -18,9 +18,9 @@ class KindsContest {
   std::vector<std::string> finish();
 
  private:
-  static constexpr int seats = 4;
-  void play(const std::string& url, int seat);
-  void take_turn(Client&, Dice&, int seat, bool is_quorum);
+  static constexpr int clients = 4;
+  void play(const std::string& url, int id);
+  void take_turn(Client&, Dice&, int id, bool is_quorum);
   void check_holders();
 
   const ContestConfig config_;

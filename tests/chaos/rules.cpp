@@ -8,7 +8,7 @@ namespace redlease::inline v0 {
 
 std::int64_t Arena::sections() {
   std::int64_t sum = 0;
-  for (int seat = 0; seat < Board::seats; ++seat) sum += board.done(seat);
+  for (int id = 0; id < Board::max_contenders; ++id) sum += board.done(id);
   return sum;
 }
 
@@ -18,14 +18,14 @@ std::vector<std::string> Arena::violations(const Promises& promised, Millis age)
     if (count > maximum) found.push_back(std::string(what) + ": " + std::to_string(count));
   };
   at_most(0, (*this)[stale_fences], "grants whose fence was not higher than one before");
-  at_most(0, (*this)[fooled], "late writes that the witness took");
+  at_most(0, (*this)[stale_writes], "late writes that the witness took");
   at_most(0, (*this)[no_reason], "acquires that ended because something is not supported");
   if (promised.no_revival) {
     at_most(0, (*this)[revived], "leases that were renewed although a newer one had been granted");
   }
   if (promised.exclusion) {
     at_most(0, board.count(Board::overlaps), "two holders at once");
-    at_most(0, board.count(Board::robbed), "leases that were gone before their deadlines");
+    at_most(0, board.count(Board::lost_early), "leases that were gone before their deadlines");
     at_most(0, board.count(Board::refused_in_time), "writes of the holder that the witness refused");
   }
   // A busy machine makes a few late, a fault of the library makes many so.
@@ -33,11 +33,11 @@ std::vector<std::string> Arena::violations(const Promises& promised, Millis age)
   at_most(4'096, (*this)[growth], "KiB by which a client grew");
   at_most(16, (*this)[more_files], "more files that a client has open");
   at_most(16, (*this)[more_threads], "more threads in a client");
-  for (std::size_t seat = 0; seat < roles.size() && age > time_for_all; ++seat) {
+  for (std::size_t id = 0; id < roles.size() && age > time_for_all; ++id) {
     // Who does not wait gets no turn as long as others do.
-    const bool waits = roles[seat] != Role::tries && roles[seat] != Role::plain;
-    if (waits && board.done(static_cast<int>(seat)) == 0) {
-      found.push_back("the client in seat " + std::to_string(seat) + " never held the lease");
+    const bool waits = roles[id] != Role::tries && roles[id] != Role::plain;
+    if (waits && board.done(static_cast<int>(id)) == 0) {
+      found.push_back("client " + std::to_string(id) + " never held the lease");
     }
   }
   return found;

@@ -16,20 +16,20 @@ std::string text_of(Millis time) { return std::to_string(time.count()) + "ms"; }
 
 class ToolUser {
  public:
-  ToolUser(const std::string& url, Arena& arena, int seat, unsigned seed)
+  ToolUser(const std::string& url, Arena& arena, int id, unsigned seed)
       : setup_{.url = url,
                .env = {{"REDLEASE_ACKS", std::to_string(arena.config.acks)},
                        {"REDLEASE_QUARANTINE", text_of(arena.config.quarantine)}}},
         arena_(arena),
-        seat_(seat),
+        id_(id),
         dice_(seed),
-        diary_(diary_of(arena.config, arena.board, seat)) {}
+        journal_(journal_of(arena.config, arena.board, id)) {}
 
   void take_a_turn() {
     const ContestConfig& config = arena_.config;
     const std::int64_t known = arena_[Arena::highest_fence];
     const auto delay = delay_.total();
-    diary_.ask(config.key);
+    journal_.ask(config.key);
     const double seconds = std::chrono::duration<double>(dice_.up_to(config.ttl / 3)).count();
     Tool tool({"run", config.key, "--ttl", text_of(config.ttl), "--op-timeout", text_of(config.op_timeout), "--wait",
                text_of(dice_.up_to(3 * config.ttl)), "--", "sh", "-c",
@@ -58,22 +58,22 @@ class ToolUser {
     if (fence <= known) ++arena_[Arena::stale_fences];
     arena_.raise(Arena::highest_fence, fence);
     Board& board = arena_.board;
-    bool met = board.inside(seat_);  // the command of a tool that was killed before
-    board.is_held_by(seat_, command);
-    board.still_inside(seat_, Deadline::max());
+    bool met = board.inside(id_);  // the command of a tool that was killed before
+    board.is_held_by(id_, command);
+    board.still_inside(id_, Deadline::max());
     Deadline seen{}, seen_alone{};
     for (Deadline now = LeaseClock::now(); is_alive(command); now = LeaseClock::now()) {
       if (seen == Deadline{}) {
-        diary_.note(Diary::granted, now, arena_.config.key, static_cast<std::uint64_t>(fence));
+        journal_.note(Journal::granted, now, arena_.config.key, static_cast<std::uint64_t>(fence));
         seen_alone = now;
       }
       seen = now;
-      met = met || board.meets(seat_);
+      met = met || board.meets(id_);
       if (!met) seen_alone = now;
       std::this_thread::sleep_for(Millis(1));
     }
-    board.leave(seat_);
-    board.add_done(seat_);
+    board.leave(id_);
+    board.add_done(id_);
     // Without the processor, the tool cannot end the command in time.
     if (delay_.total() - delay > arena_.config.ttl / 10) return seen_alone;
     if (met) board.add(Board::overlaps);
@@ -91,23 +91,23 @@ class ToolUser {
     if (exit == Exit::lost) ++arena_[Arena::lost];
     if (exit == Exit::unknown) arena_.board.add(Board::unknown);
     if (refused) arena_.board.add(exit == Exit::busy ? Board::busy : Board::unavailable);
-    if (held == Deadline{}) return diary_.note(refused ? Diary::refused : Diary::unclear);
-    diary_.note(exit == Exit::lost ? Diary::lost : Diary::releases, held);
-    if (exit != Exit::lost) diary_.note(Diary::released);
+    if (held == Deadline{}) return journal_.note(refused ? Journal::refused : Journal::unclear);
+    journal_.note(exit == Exit::lost ? Journal::lost : Journal::releases, held);
+    if (exit != Exit::lost) journal_.note(Journal::released);
   }
 
   const ToolSetup setup_;
   Arena& arena_;
-  const int seat_;
+  const int id_;
   Dice dice_;
-  Diary diary_;
+  Journal journal_;
   const MachineDelay delay_{Millis(1)};
 };
 
 }  // namespace
 
-void run_the_tool(const std::string& url, Arena& arena, int seat, unsigned seed) {
-  ToolUser user(url, arena, seat, seed);
+void run_the_tool(const std::string& url, Arena& arena, int id, unsigned seed) {
+  ToolUser user(url, arena, id, seed);
   while (arena.board.count(Board::over) == 0) user.take_a_turn();
 }
 

@@ -56,28 +56,28 @@ pid_t parent_of(pid_t process) {
 
 Contenders::Contenders(std::vector<Contender> who, unsigned seed, Millis ttl) : ttl_(ttl), random_(seed) {
   std::ofstream(file("roll")).flush();
-  for (Contender& each : who) seats_.push_back({std::move(each)});
-  for (std::size_t seat = 0; seat < seats_.size(); ++seat) start(seat);
+  for (Contender& each : who) runners_.push_back({std::move(each)});
+  for (std::size_t i = 0; i < runners_.size(); ++i) start(i);
 }
 
 void Contenders::start(std::size_t which) {
-  Seat& seat = seats_[which];
+  Runner& runner = runners_[which];
   const std::string input = file("input" + std::to_string(which));
   std::ofstream(input) << "contend " << random_() % 1'000'000 << ' ' << file("roll") << '\n';
-  std::vector<std::string> words = seat.who.command;
+  std::vector<std::string> words = runner.who.command;
   words.insert(words.end(), {std::to_string(server_.port()), "mutex:contest", std::to_string(ttl_.count())});
-  seat.process =
+  runner.process =
       std::make_unique<Children>(1, [&](int) { become(words, input, file("output" + std::to_string(which))); });
-  names_[seat.process->pid(0)] = seat.who.name;
+  names_[runner.process->pid(0)] = runner.who.name;
 }
 
 bool Contenders::do_harm() {
   pid_t inside = 0;
   constexpr std::streamoff several_lines = 400;
   if (!eventually([&] { return (inside = last_inside(content(file("roll"), several_lines))) != 0; })) return false;
-  const auto seat =
-      std::find_if(seats_.begin(), seats_.end(), [&](const Seat& s) { return s.process->pid(0) == inside; });
-  if (seat == seats_.end()) {
+  const auto runner =
+      std::find_if(runners_.begin(), runners_.end(), [&](const Runner& s) { return s.process->pid(0) == inside; });
+  if (runner == runners_.end()) {
     // A command of the tool, if both are still there.
     const pid_t tool = parent_of(inside);
     const pid_t starter = tool > 1 ? parent_of(tool) : 0;
@@ -85,9 +85,9 @@ bool Contenders::do_harm() {
     ::kill(tool, SIGKILL);
     ++kills_;
   } else if (random_() % 3 == 0) {
-    seat->process->kill9(0);
+    runner->process->kill9(0);
     ++kills_;
-    start(static_cast<std::size_t>(seat - seats_.begin()));
+    start(static_cast<std::size_t>(runner - runners_.begin()));
   } else {
     ::kill(inside, SIGSTOP);
     std::this_thread::sleep_for(Millis(random_() % static_cast<unsigned>(ttl_.count() * 3 / 2)));
@@ -105,7 +105,7 @@ std::string Contenders::lines() const {
 
 std::map<std::string, int> Contenders::sections(const std::map<pid_t, int>& by_process) const {
   std::map<std::string, int> result;
-  for (const Seat& seat : seats_) result[seat.who.name] = 0;
+  for (const Runner& runner : runners_) result[runner.who.name] = 0;
   for (const auto& [process, count] : by_process) {
     const auto name = names_.find(process);
     result[name == names_.end() ? "redlease run" : name->second] += count;
@@ -115,10 +115,11 @@ std::map<std::string, int> Contenders::sections(const std::map<pid_t, int>& by_p
 
 std::string Contenders::ended() const {
   std::string text;
-  for (std::size_t i = 0; i < seats_.size(); ++i) {
+  for (std::size_t i = 0; i < runners_.size(); ++i) {
     siginfo_t state{};
-    ::waitid(P_PID, static_cast<id_t>(seats_[i].process->pid(0)), &state, WEXITED | WNOHANG | WNOWAIT);
-    if (state.si_pid != 0) text += seats_[i].who.name + " ended: " + content(file("output" + std::to_string(i))) + '\n';
+    ::waitid(P_PID, static_cast<id_t>(runners_[i].process->pid(0)), &state, WEXITED | WNOHANG | WNOWAIT);
+    if (state.si_pid != 0)
+      text += runners_[i].who.name + " ended: " + content(file("output" + std::to_string(i))) + '\n';
   }
   return text;
 }

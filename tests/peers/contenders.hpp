@@ -36,17 +36,17 @@ class Contenders {
   int kills() const { return kills_; }
 
  private:
-  struct Seat {
+  struct Runner {
     Contender who;
     std::unique_ptr<Children> process{};
   };
-  void start(std::size_t seat);
+  void start(std::size_t which);
   std::string file(const std::string& name) const { return server_.dir() + "/" + name; }
 
   RedisServer server_;
   const Millis ttl_;
   std::minstd_rand random_;
-  std::vector<Seat> seats_;
+  std::vector<Runner> runners_;
   std::map<pid_t, std::string> names_;
   int pauses_{0}, kills_{0};
 };

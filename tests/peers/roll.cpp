@@ -7,42 +7,42 @@
 namespace redlease::inline v0 {
 namespace {
 
-struct Claim {
+struct Hold {
   pid_t who{};
   std::int64_t from{}, until{};
 };
 
 struct Line {
   std::string what;
-  Claim claim;
+  Hold hold;
 };
 
 Line parse(const std::string& text) {
   std::istringstream words(text);
   Line line;
-  words >> line.what >> line.claim.who >> line.claim.from;
-  if (line.what == "in") words >> line.claim.until;
+  words >> line.what >> line.hold.who >> line.hold.from;
+  if (line.what == "in") words >> line.hold.until;
   if (!words || (line.what != "in" && line.what != "out" && line.what != "robbed")) {
     throw std::runtime_error("not a line of a contender: " + text);
   }
   return line;
 }
 
-void leave(Claim& claim, std::int64_t now) { claim.until = std::min(claim.until, now); }
+void leave(Hold& hold, std::int64_t now) { hold.until = std::min(hold.until, now); }
 
 // In the order in which they begin, each is compared with the one before it that ends last.
-std::vector<std::string> overlaps(std::vector<Claim> claims) {
-  std::erase_if(claims, [](const Claim& claim) { return claim.from >= claim.until; });
-  std::sort(claims.begin(), claims.end(), [](const Claim& a, const Claim& b) { return a.from < b.from; });
+std::vector<std::string> overlaps(std::vector<Hold> holds) {
+  std::erase_if(holds, [](const Hold& hold) { return hold.from >= hold.until; });
+  std::sort(holds.begin(), holds.end(), [](const Hold& a, const Hold& b) { return a.from < b.from; });
   std::vector<std::string> violations;
-  const Claim* last = nullptr;
-  for (const Claim& claim : claims) {
-    if (last != nullptr && claim.from < last->until && claim.who != last->who) {
-      violations.push_back(std::to_string(claim.who) + " came in at " + std::to_string(claim.from) + " while " +
+  const Hold* last = nullptr;
+  for (const Hold& hold : holds) {
+    if (last != nullptr && hold.from < last->until && hold.who != last->who) {
+      violations.push_back(std::to_string(hold.who) + " came in at " + std::to_string(hold.from) + " while " +
                            std::to_string(last->who) + " was inside from " + std::to_string(last->from) + " to " +
                            std::to_string(last->until));
     }
-    if (last == nullptr || claim.until > last->until) last = &claim;
+    if (last == nullptr || hold.until > last->until) last = &hold;
   }
   return violations;
 }
@@ -51,31 +51,31 @@ std::vector<std::string> overlaps(std::vector<Claim> claims) {
 
 Roll judge_roll(const std::string& lines) {
   Roll roll;
-  std::vector<Claim> claims;
-  std::map<pid_t, std::size_t> open;  // where the claim of each is that has not left
-  std::vector<std::string> robbed;
+  std::vector<Hold> holds;
+  std::map<pid_t, std::size_t> open;  // where the hold of each is that has not left
+  std::vector<std::string> lost_early;
   std::istringstream in(lines);
   for (std::string text; std::getline(in, text);) {
-    const auto [what, claim] = parse(text);
-    const auto before = open.find(claim.who);
+    const auto [what, hold] = parse(text);
+    const auto before = open.find(hold.who);
     if (what == "in") {
       if (before == open.end()) {
-        ++roll.sections[claim.who];
+        ++roll.sections[hold.who];
       } else {
-        leave(claims[before->second], claim.from);  // extended: the new claim goes on from there
+        leave(holds[before->second], hold.from);  // extended: the new hold goes on from there
       }
-      open[claim.who] = claims.size();
-      claims.push_back(claim);
+      open[hold.who] = holds.size();
+      holds.push_back(hold);
     } else if (what == "out" && before != open.end()) {
-      leave(claims[before->second], claim.from);
+      leave(holds[before->second], hold.from);
       open.erase(before);
     } else if (what == "robbed") {
-      robbed.push_back("the lock of " + std::to_string(claim.who) + " was deleted before its time, as it found at " +
-                       std::to_string(claim.from));
+      lost_early.push_back("the lock of " + std::to_string(hold.who) + " was deleted before its time, as it found at " +
+                           std::to_string(hold.from));
     }
   }
-  roll.violations = overlaps(std::move(claims));
-  roll.violations.insert(roll.violations.end(), robbed.begin(), robbed.end());
+  roll.violations = overlaps(std::move(holds));
+  roll.violations.insert(roll.violations.end(), lost_early.begin(), lost_early.end());
   return roll;
 }
 
@@ -85,7 +85,7 @@ pid_t last_inside(const std::string& lines) {
   const auto before = lines.rfind('\n', end - 1);
   const auto begin = before == lines.npos ? 0 : before + 1;
   const Line line = parse(lines.substr(begin, end - begin));
-  return line.what == "in" ? line.claim.who : 0;
+  return line.what == "in" ? line.hold.who : 0;
 }
 
 }  // namespace redlease::inline v0

@@ -32,7 +32,7 @@ class QuorumContention : public ::testing::Test {
     config.op_timeout = Millis(300);
     config.resource = "ledger";
     config.witness = witness.unix_url();
-    return Contest(contenders, [this](int seat) { contend(servers.url(), config, board, seat); });
+    return Contest(contenders, [this](int id) { contend(servers.url(), config, board, id); });
   }
 
   void expect_exclusion(Contest& contest) {
@@ -40,14 +40,14 @@ class QuorumContention : public ::testing::Test {
     EXPECT_FALSE(contest.anyone_ended());
     EXPECT_EQ(contest.finish(board), "");
     std::int64_t total = 0;
-    for (int seat = 0; seat < contenders; ++seat) total += board.done(seat);
+    for (int id = 0; id < contenders; ++id) total += board.done(id);
     std::cout << "sections: " << total << ", the least of a process: " << board.min_done(contenders)
               << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
               << ", unavailable: " << board.count(Board::unavailable)
               << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
     EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
     EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-    EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
     EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
     EXPECT_LE(Millis(board.count(Board::longest_excess)), Millis(5'000)) << "an acquire did not end";
     EXPECT_TRUE(eventually([&] { return servers.holding(config.key, "") == servers.size(); }, Millis(10'000)))

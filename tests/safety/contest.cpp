@@ -22,15 +22,15 @@ using std::chrono::microseconds;
 constexpr microseconds longest_work{150};
 constexpr microseconds longest_rest{1'500};
 
-unsigned seed_of(int seat) { return static_cast<unsigned>(seat * 1'000'003 + ::getpid()); }
+unsigned seed_of(int id) { return static_cast<unsigned>(id * 1'000'003 + ::getpid()); }
 
 class Contender {
  public:
-  Contender(const std::string& url, const ContestConfig& config, Board& board, int seat)
+  Contender(const std::string& url, const ContestConfig& config, Board& board, int id)
       : config_(config),
         board_(board),
-        seat_(seat),
-        dice_(seed_of(seat)),
+        id_(id),
+        dice_(seed_of(id)),
         client_(url, {.quarantine = config.quarantine, .acks = config.acks}),
         witness_(config.witness.empty() ? url : config.witness, {.quarantine = config.quarantine}) {}
 
@@ -42,7 +42,7 @@ class Contender {
   void try_once() {
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (dice_.one_in(8)) options.wait = Millis(20);
-    const Deadline limit = deadline_in(std::max(config_.op_timeout, options.wait));
+    const Deadline limit = deadline_in(std::max<Millis>(config_.op_timeout, options.wait));
     AcquireResult result = client_.acquire(config_.key, options);
     board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
     std::move(result).match([this](Lease lease) { hold(lease); },
@@ -50,25 +50,12 @@ class Contender {
                               board_.add(Board::busy);
                               std::this_thread::sleep_for(dice_.up_to(longest_rest));
                             },
-                            [this](Claim claim) {
-                              board_.add(Board::unknown);
-                              settle(std::move(claim));
-                            },
+                            [this](const Unknown&) { board_.add(Board::unknown); },
                             [this](const Unavailable&) { board_.add(Board::unavailable); });
   }
 
-  // Each of the cures in turn; to drop it is one as well.
-  void settle(Claim claim) {
-    if (dice_.one_in(3)) {
-      (void)std::move(claim).withdraw(deadline_in(config_.op_timeout));
-    } else if (dice_.one_in(2)) {
-      auto lease = std::move(claim).retry(deadline_in(config_.op_timeout)).lease();
-      if (lease) hold(*lease);
-    }
-  }
-
   void hold(Lease& lease) {
-    board_.enter(seat_, lease.deadline());
+    board_.enter(id_, lease.deadline());
     const bool was_held = lease.held();
     if (was_held) {
       board_.page().enter();
@@ -78,12 +65,12 @@ class Contender {
       work(lease);
       board_.page().leave();
     }
-    board_.leave(seat_);
+    board_.leave(id_);
     const Deadline until = lease.deadline();
     const bool ours = lease.held();
     const ReleaseOutcome outcome = lease.release();
-    if (ours && outcome == ReleaseOutcome::not_held && LeaseClock::now() < until) board_.add(Board::robbed);
-    if (was_held) board_.add_done(seat_);
+    if (ours && outcome == ReleaseOutcome::not_held && LeaseClock::now() < until) board_.add(Board::lost_early);
+    if (was_held) board_.add_done(id_);
   }
 
   void work(const Lease& lease) {
@@ -95,8 +82,8 @@ class Contender {
   void renew(Lease& lease) {
     const Deadline until = lease.deadline();
     const RenewOutcome outcome = lease.renew();
-    if (outcome == RenewOutcome::renewed) board_.still_inside(seat_, lease.deadline());
-    if (outcome == RenewOutcome::lost && LeaseClock::now() < until) board_.add(Board::robbed);
+    if (outcome == RenewOutcome::renewed) board_.still_inside(id_, lease.deadline());
+    if (outcome == RenewOutcome::lost && LeaseClock::now() < until) board_.add(Board::lost_early);
   }
 
   void write(const Lease& lease) {
@@ -109,7 +96,7 @@ class Contender {
 
   const ContestConfig& config_;
   Board& board_;
-  const int seat_;
+  const int id_;
   Dice dice_;
   Client client_, witness_;
 };
@@ -138,8 +125,8 @@ class PlainRedis {
 
 }  // namespace
 
-Diary diary_of(const ContestConfig& config, Board& board, int seat) {
-  return {config.diary, config.key + '/' + std::to_string(seat), board.until(seat)};
+Journal journal_of(const ContestConfig& config, Board& board, int id) {
+  return {config.journal, config.key + '/' + std::to_string(id), board.until(id)};
 }
 
 bool is_alive(pid_t process) {
@@ -152,53 +139,53 @@ bool is_alive(pid_t process) {
 
 std::int64_t Board::min_done(int contenders) {
   std::int64_t minimum = std::numeric_limits<std::int64_t>::max();
-  for (int seat = 0; seat < contenders; ++seat) minimum = std::min(minimum, done(seat));
+  for (int id = 0; id < contenders; ++id) minimum = std::min(minimum, done(id));
   return minimum;
 }
 
-void Board::enter(int seat, Deadline until) {
-  still_inside(seat, until);
-  if (meets(seat)) add(overlaps);
+void Board::enter(int id, Deadline until) {
+  still_inside(id, until);
+  if (meets(id)) add(overlaps);
 }
 
-bool Board::inside(int seat) {
-  if (until(seat) <= LeaseClock::now()) return false;
-  const auto process = static_cast<pid_t>(life_of(seat));
+bool Board::inside(int id) {
+  if (until(id) <= LeaseClock::now()) return false;
+  const auto process = static_cast<pid_t>(life_of(id));
   return process == 0 || is_alive(process);
 }
 
-bool Board::meets(int seat) {
-  for (int other = 0; other < seats; ++other) {
-    if (other == seat || life_of(other) != 0) continue;
-    // The other first: had his time only come now, ours would be over.
-    if (inside(other) && inside(seat)) return true;
+bool Board::meets(int id) {
+  for (int other = 0; other < max_contenders; ++other) {
+    if (other == id || life_of(other) != 0) continue;
+    // The other first: had its time only come now, ours would be over.
+    if (inside(other) && inside(id)) return true;
   }
   return false;
 }
 
-void Board::leave(int seat) { time_of(seat) = 0; }
+void Board::leave(int id) { time_of(id) = 0; }
 
-void contend(const std::string& url, const ContestConfig& config, Board& board, int seat) {
-  Contender(url, config, board, seat).run();
+void contend(const std::string& url, const ContestConfig& config, Board& board, int id) {
+  Contender(url, config, board, id).run();
 }
 
-void contend_in_plain_redis(const std::string& server, const ContestConfig& config, Board& board, int seat) {
+void contend_in_plain_redis(const std::string& server, const ContestConfig& config, Board& board, int id) {
   PlainRedis redis(server);
-  Diary diary = diary_of(config, board, seat);
-  Dice dice(seed_of(seat));
+  Journal journal = journal_of(config, board, id);
+  Dice dice(seed_of(id));
   const long long ttl = config.ttl.count();
   for (int i = 0; board.count(Board::over) == 0; ++i) {
     const std::string token = "plain-" + std::to_string(::getpid()) + "-" + std::to_string(i);
-    diary.ask(config.key);
+    journal.ask(config.key);
     const Deadline until = deadline_in(config.ttl - Millis(2) - config.ttl / 100);
     if (!redis.says_yes("SET %s %s NX PX %lld", config.key.c_str(), token.c_str(), ttl)) {
-      diary.note(Diary::refused);
+      journal.note(Journal::refused);
       board.add(Board::busy);
       std::this_thread::sleep_for(dice.up_to(longest_rest));
       continue;
     }
-    board.enter(seat, until);
-    diary.note(Diary::granted, until);
+    board.enter(id, until);
+    journal.note(Journal::granted, until);
     const bool was_held = LeaseClock::now() < until;
     if (was_held) {
       board.page().enter();
@@ -208,23 +195,23 @@ void contend_in_plain_redis(const std::string& server, const ContestConfig& conf
       board.page().leave();
     }
     const bool in_time = LeaseClock::now() < until;
-    diary.note(in_time ? Diary::releases : Diary::lost, until);
-    board.leave(seat);
+    journal.note(in_time ? Journal::releases : Journal::lost, until);
+    board.leave(id);
     const bool deleted = redis.says_yes(
         "EVAL %s 1 %s %s", "if redis.call('GET',KEYS[1])==ARGV[1] then return redis.call('DEL',KEYS[1]) end return 0",
         config.key.c_str(), token.c_str());
-    if (in_time) diary.note(deleted ? Diary::released : Diary::unclear);
-    if (!deleted && LeaseClock::now() < until) board.add(Board::robbed);
-    if (was_held) board.add_done(seat);
+    if (in_time) journal.note(deleted ? Journal::released : Journal::unclear);
+    if (!deleted && LeaseClock::now() < until) board.add(Board::lost_early);
+    if (was_held) board.add_done(id);
   }
 }
 
 Contest::Contest(int contenders, std::function<void(int)> contender, unsigned seed)
     : contender_(std::move(contender)), processes_(static_cast<std::size_t>(contenders)), dice_(seed) {
-  for (int which = 0; which < contenders; ++which) seat(which);
+  for (int which = 0; which < contenders; ++which) start(which);
 }
 
-void Contest::seat(int which) {
+void Contest::start(int which) {
   processes_[static_cast<std::size_t>(which)] =
       std::make_unique<Children>(1, [this, which](int) { contender_(which); });
 }
@@ -265,7 +252,7 @@ Millis Contest::pause_inside(Board& board, Millis longest) {
 bool Contest::kill(int which, Board& board) {
   processes_[static_cast<std::size_t>(which)]->kill9(0);
   const bool inside = board.inside(which);
-  seat(which);
+  start(which);
   return inside;
 }
 
@@ -282,7 +269,7 @@ std::string Contest::finish(Board& board) {
   std::string failures;
   for (std::size_t which = 0; which < processes_.size(); ++which) {
     const int status = processes_[which]->wait()[0];
-    if (status != 0) failures += "the process in seat " + std::to_string(which) + ": " + std::to_string(status) + "; ";
+    if (status != 0) failures += "contender " + std::to_string(which) + ": " + std::to_string(status) + "; ";
   }
   return failures;
 }

@@ -26,10 +26,10 @@ class Judge {
 
   void see(const AofCommand& command) {
     ++at_;
-    // A release before the end of a min_hold shortens the lease. The next command marks it as given back.
+    // A release before the end of a min_hold shortens the lease. The next command marks it as released.
     const std::string shortened = std::exchange(shortened_, {});
     follow(command);
-    if (!shortened.empty() && !given_back_) history_.violations.push_back(shortened);
+    if (!shortened.empty() && !released_) history_.violations.push_back(shortened);
   }
 
   History result() && {
@@ -74,10 +74,10 @@ class Judge {
     std::uint64_t number = 0;
     std::string token, since;
     words >> number >> token >> since;
-    // "fence token since-holder": given back, and busy until its min_hold is over.
-    given_back_ = since.find('-') != since.npos;
-    if (given_back_) {
-      if (number != last_fence_ || token != holder_) violation("given back by " + token + ", which did not hold it");
+    // "fence token since-holder": released, and busy until its min_hold is over.
+    released_ = since.find('-') != since.npos;
+    if (released_) {
+      if (number != last_fence_ || token != holder_) violation("released by " + token + ", which did not hold it");
       ++history_.released;
       return;
     }
@@ -112,7 +112,7 @@ class Judge {
 
   void grant(const AofCommand& command) {
     ++history_.grants;
-    given_back_ = false;
+    released_ = false;
     const std::string& token = command.at(2);
     if (holder_ && popped_.contains(token)) {
       ++history_.handed_over;
@@ -134,8 +134,8 @@ class Judge {
   void renewal(long long until) {
     ++history_.renewals;
     if (!holder_) violation("a renewal revived it");
-    if (given_back_ && until > until_ + 1) violation("what was given back was renewed");  // 1: the server's rounding
-    if (until < until_ && !given_back_)
+    if (released_ && until > until_ + 1) violation("what was released was renewed");  // 1: the server's rounding
+    if (until < until_ && !released_)
       shortened_ = here("a renewal shortened it by " + std::to_string(until_ - until) + " ms");
     until_ = until;
   }
@@ -158,7 +158,7 @@ class Judge {
   std::size_t at_{0};
   std::optional<std::string> holder_, announced_;
   std::set<std::string> popped_;  // in this transaction
-  bool given_back_{false};        // the holder was, before its min_hold was over
+  bool released_{false};          // by its holder, before its min_hold was over
   std::string shortened_;         // the violation, unless the next command explains it
   std::map<std::string, double> queue_of_;
   long long until_{0};

@@ -20,7 +20,7 @@ struct History {
   std::size_t ours{};         ///< of them, those that came with a fence
   std::size_t handed_over{};  ///< of them, those to the first in the queue while another's token stood there
   std::size_t renewals{};     ///< of K
-  std::size_t given_back{};   ///< before a min_hold was over
+  std::size_t released{};     ///< before a min_hold was over
   std::size_t removals{};     ///< of K, by a release or by the server when its time was over
   std::size_t writes{};       ///< to the resource
   std::vector<std::string> violations;

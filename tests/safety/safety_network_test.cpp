@@ -49,7 +49,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
   config.resource = "ledger";
   FaultProxy proxy(server.url());
   proxy.on_new(random_faults(random));
-  Contest contest(clients, [&](int seat) { contend(proxy.url(), config, board, seat); });
+  Contest contest(clients, [&](int id) { contend(proxy.url(), config, board, id); });
 
   const int wanted = sections / 5;
   int cuts = 0;
@@ -69,7 +69,7 @@ TEST(SafetyOnABadNetwork, CutAtAnyByteKeepsMutualExclusionAndLeaksNothing) {
       << "done: " << board.min_done(clients) << ", unknown: " << board.count(Board::unknown);
 
   EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-  EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
+  EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
   EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
   EXPECT_GT(board.count(Board::busy), 0) << "there was no contention";
   EXPECT_GT(proxy.connections(), static_cast<std::size_t>(2 * clients));

@@ -22,13 +22,13 @@ std::string joined(const std::vector<std::string>& violations) {
 
 class SafetyAmongProcesses : public ::testing::Test {
  protected:
-  // Ours in the first seats, plain SET NX PX clients in the rest.
+  // The first contenders use this library, and the others plain SET NX PX.
   Contest start(int ours) {
-    return Contest(contenders, [this, ours](int seat) {
-      if (seat < ours) {
-        contend(server.unix_url(), config, board, seat);
+    return Contest(contenders, [this, ours](int id) {
+      if (id < ours) {
+        contend(server.unix_url(), config, board, id);
       } else {
-        contend_in_plain_redis(server.unix_url(), config, board, seat);
+        contend_in_plain_redis(server.unix_url(), config, board, id);
       }
     });
   }
@@ -38,7 +38,7 @@ class SafetyAmongProcesses : public ::testing::Test {
   void expect_exclusion(Contest& contest) {
     EXPECT_EQ(contest.finish(board), "");
     EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-    EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
+    EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
     EXPECT_EQ(board.count(Board::refused_in_time), 0) << "a fence was refused though its holder was in time";
     EXPECT_GT(board.count(Board::busy), contenders) << "there was no contention";
 
@@ -54,7 +54,7 @@ class SafetyAmongProcesses : public ::testing::Test {
 
   std::size_t total_done() {
     std::size_t total = 0;
-    for (int seat = 0; seat < contenders; ++seat) total += static_cast<std::size_t>(board.done(seat));
+    for (int id = 0; id < contenders; ++id) total += static_cast<std::size_t>(board.done(id));
     return total;
   }
 

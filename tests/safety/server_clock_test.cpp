@@ -7,6 +7,7 @@
 
 #include "quorum/quorum_servers.hpp"
 #include "redlease/redlease.hpp"
+#include "support/outcome.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease {
@@ -85,7 +86,7 @@ class QuorumServerClocks : public ServerClock {
 TEST_F(QuorumServerClocks, ForwardClockJumpAtOneServerKeepsMutualExclusion) {
   Lease lease = acquire_everywhere();
   set(0, 2min);
-  EXPECT_EQ(other().try_acquire("job", {.op_timeout = 5s}).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(other().try_acquire("job", {.op_timeout = 5s})), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
@@ -103,7 +104,7 @@ TEST_F(QuorumServerClocks, BackwardClockJumpExtendsLease) {
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 2min);
   Lease lease = acquire_everywhere();
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 0min);
-  EXPECT_EQ(other().try_acquire("job", {.op_timeout = 5s}).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(other().try_acquire("job", {.op_timeout = 5s})), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 

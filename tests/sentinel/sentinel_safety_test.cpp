@@ -24,10 +24,10 @@ TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledg
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
   const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
   Board board;
-  Contest contest(contenders, [&](int seat) { contend(group.url(), config, board, seat); });
+  Contest contest(contenders, [&](int id) { contend(group.url(), config, board, id); });
   const auto total = [&] {
     std::int64_t sum = 0;
-    for (int seat = 0; seat < contenders; ++seat) sum += board.done(seat);
+    for (int id = 0; id < contenders; ++id) sum += board.done(id);
     return sum;
   };
   for (int i = 0; i < failovers(); ++i) {
@@ -48,7 +48,7 @@ TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledg
             << ", longest excess: " << board.count(Board::longest_excess) << " ms\n";
   EXPECT_EQ(board.page().violations(), 0U) << "two holders at once";
   EXPECT_EQ(board.count(Board::overlaps), 0) << "two holders at once";
-  EXPECT_EQ(board.count(Board::robbed), 0) << "a lease was gone before its deadline";
+  EXPECT_EQ(board.count(Board::lost_early), 0) << "a lease was gone before its deadline";
   EXPECT_LE(Millis(board.count(Board::longest_excess)), 10s) << "an acquire did not end";
 }
 

@@ -1,4 +1,4 @@
-#include "diary.hpp"
+#include "journal.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -23,15 +23,15 @@ struct Event {
 
 class Historian {
  public:
-  void read(const std::filesystem::path& diary) {
-    std::ifstream in(diary);
+  void read(const std::filesystem::path& journal) {
+    std::ifstream in(journal);
     std::map<std::string, Client> clients;
-    std::string seat, key;
+    std::string who, key;
     int step = 0;
     std::int64_t now = 0, when = 0;
     std::uint64_t fence = 0;
-    while (in >> seat >> now >> when >> step >> fence >> key) {
-      see(clients[seat], static_cast<Diary::Step>(step), now, when, fence, diary.filename().string() + '/' + key);
+    while (in >> who >> now >> when >> step >> fence >> key) {
+      see(clients[who], static_cast<Journal::Step>(step), now, when, fence, journal.filename().string() + '/' + key);
     }
     for (auto& [name, client] : clients) end(client, now, now);
   }
@@ -51,31 +51,31 @@ class Historian {
     std::int64_t latest{};  // of its events
   };
 
-  void see(Client& client, Diary::Step step, std::int64_t now, std::int64_t when, std::uint64_t fence,
+  void see(Client& client, Journal::Step step, std::int64_t now, std::int64_t when, std::uint64_t fence,
            const std::string& key) {
     switch (step) {
-      case Diary::begins:
+      case Journal::begins:
         end(client, now, when);
         client = {.process = processes_++};
         break;
-      case Diary::asks:
+      case Journal::asks:
         client.key = key;
         client.fence = 0;
         invoke(client, "acquire", when);
         break;
-      case Diary::granted:
+      case Journal::granted:
         client.fence = fence;
         client.holds = true;
         complete(client, "ok", when);
         break;
-      case Diary::refused: complete(client, "fail", now); break;
-      case Diary::unclear: complete(client, "info", now); break;
-      case Diary::releases:
+      case Journal::refused: complete(client, "fail", now); break;
+      case Journal::unclear: complete(client, "info", now); break;
+      case Journal::releases:
         client.holds = false;
         invoke(client, "release", when);
         break;
-      case Diary::released: complete(client, "ok", now); break;
-      case Diary::lost: lose(client, "ok", now, when); break;
+      case Journal::released: complete(client, "ok", now); break;
+      case Journal::lost: lose(client, "ok", now, when); break;
     }
   }
 
@@ -115,7 +115,7 @@ class Historian {
 
 void write_history(const std::string& folder, const std::string& file) {
   Historian historian;
-  for (const auto& diary : std::filesystem::directory_iterator(folder)) historian.read(diary.path());
+  for (const auto& journal : std::filesystem::directory_iterator(folder)) historian.read(journal.path());
   const std::vector<Event> events = std::move(historian).events();
   std::ofstream out(file);
   for (std::size_t i = 0; i < events.size(); ++i) {
