@@ -611,9 +611,10 @@ mutant 'attempts to connect back off' wire/reconnect_backoff.hpp 's/std::max(loo
 mutant 'the health of each server is known separately' store/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
   simulate cluster
 # The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
-requeue="s/local is_free = .*/local is_free = true/; s/^      heartbeats.* = nil$/requeue(waiter, lease.retention, heartbeats)"
+requeue="s/local first = is_free .*/local first = call('ZPOPMIN', queue_key)/; /if not is_free and/d; /local is_free/d"
+requeue+="; s/^      heartbeats.* = nil$/requeue(waiter, lease.retention, heartbeats)"
 requeue+=" if is_caller and call('ZCARD', queue_key) ~= 1 then error({-2, 'ZADD', 'ERR', queue_key}) end/"
-script 'a waiter keeps its position while its slot migrates' lib/admit "$requeue" simulate cluster 2
+script 'a waiter keeps its position while its slot migrates' lib/admit "$requeue" simulate cluster 4
 # The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
 resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
 resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "reconnect_backoff.hpp"
 #include "sentinels.hpp"
 #include "server_errors.hpp"
 
@@ -12,7 +11,7 @@ namespace redlease::inline v0::detail {
 
 Task<Opened> PrimaryDialer::open(const Limits& limits) {
   std::optional<Error> refusal;  // of an earlier attempt
-  for (ReconnectBackoff backoff;;) {
+  for (;;) {
     begin_step("no sentinel has named the primary");
     const Result<Primary> found = co_await sentinels_->primary(loop(), limits);
     if (!found.has_value()) co_return found.error();
@@ -33,7 +32,7 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
     }
 
     sentinels_->on_failure(primary, *error, loop().now());
-    const Deadline next = std::max(backoff.schedule(loop()), begun + ReconnectBackoff::min_delay);
+    const Deadline next = std::max(backoff_.next_start(loop()), begun + ReconnectBackoff::min_delay);
     if (is_final(error->code) || limits.stop.stop_requested() || next >= limits.deadline) {
       // The attempt was ended by a failover.
       if (error->code == Errc::cancelled && !limits.stop.stop_requested()) error->code = Errc::timed_out;
@@ -42,6 +41,7 @@ Task<Opened> PrimaryDialer::open(const Limits& limits) {
       error->detail += fmt::format(" (the primary of {})", server());
       co_return *std::move(error);
     }
+    (void)backoff_.schedule(loop());  // only now: times that nobody uses would push the next one ever further away
     refusal = error->code == Errc::not_ready ? std::move(error) : std::nullopt;
     begin_step("the server that the sentinels name is not ready, or cannot be reached");
     co_await loop().sleep_until(next, attempt.limits());  // the news of a failover ends the backoff

@@ -13,9 +13,12 @@ class ReconnectBackoff {
   static constexpr Millis min_delay{100}, max_delay{320};  // before jitter
   static constexpr Millis reset_after{1'000};              // without an attempt
 
-  // Returns when the next attempt may start, which is now or later, and counts it.
+  // When the next attempt may start, which is now or later.
+  Deadline next_start(Loop& loop) const noexcept { return std::max(loop.now(), next_); }
+
+  // Returns next_start(), and reserves that time for the caller's attempt.
   Deadline schedule(Loop& loop) noexcept {
-    const Deadline start = std::max(loop.now(), next_);
+    const Deadline start = next_start(loop);
     delay_ = start >= deadline_after(last_, reset_after) ? min_delay : std::min<Millis>(delay_ * 3 / 2, max_delay);
     last_ = start;
     next_ = start + loop.jittered(delay_);

@@ -11,6 +11,7 @@
 #include "background_timeout.hpp"
 #include "dialer.hpp"
 #include "primary_tracker.hpp"
+#include "reconnect_backoff.hpp"
 
 namespace redlease::inline v0::detail {
 
@@ -85,6 +86,7 @@ class PrimaryDialer final : public Dialer {
 
  private:
   const std::shared_ptr<Sentinels> sentinels_;
+  ReconnectBackoff backoff_;  // of all links that use this dialer
 };
 
 }  // namespace redlease::inline v0::detail
