@@ -130,6 +130,7 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
 
 void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
   asked_ = outage_ = true;
+  no_subscriber_count_ = 0;  // the outage explains why the server lacks the next subscription too
   if (failure.maybe_executed && (how() == QueueMode::queue || how() == QueueMode::reserve)) in_queue_ = true;
   over_ = near_end(now);
   reference_.reset();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "../../wire/server_errors.hpp"
+#include "../redis/scripts.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -57,7 +58,13 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
                     server(), text)};
   }
   if (who.append_only && !who.run_id.empty()) {
-    const auto encode_config = [](Encoder& out) { out.command({"CONFIG", "GET", "*appendfsync*"}); };
+    // A surplus error would pass for a refusal of CONFIG, and cost the server its vote after the next restart. The
+    // request ID of the script behind it detects that.
+    const auto encode_config = [](Encoder& out) {
+      out.command({"CONFIG", "GET", "*appendfsync*"});
+      out.must_run = true;
+      out.script(Scripts::time, 0, {});
+    };
     const auto config = co_await connection.call(encode_config, limits);
     if (!config.has_value()) co_return config.error();
     const Reply& settings = config.value().front();

@@ -130,8 +130,9 @@ Task<void> AckGroup::commit(Link& link) {
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();
   if (any_missing) link.disconnect();  // the address may lead to another server by now, which gets the commands
-  const std::optional<Error> error =
-      response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
+  std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
+  // An error has no request ID, so this one may be WAIT's own, behind a surplus reply.
+  if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
   while (Member* const member = untouched.front()) member->finish(response.error);
   while (Member* const member = touched.front()) member->finish(error);
 }

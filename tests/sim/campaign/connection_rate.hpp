@@ -17,7 +17,7 @@ class ConnectionRateCheck {
     if (scenario.acks > 0) links += 2 * 8;            // WAIT blocks its connection, in each of the two loops
     if (scenario.is(Topology::cluster)) links += 2;   // each loop reads the slot map
     if (scenario.is(Topology::sentinel)) links += 1;  // each link asks the sentinels, and so does their watcher
-    limit_ = 10 * links;
+    limit_ = 10 * 2 * links;                          // an attempt connects again if its handshake was cut
   }
 
   void operator()(const Host& client, const std::string& address) {
