@@ -141,7 +141,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
                                            in_quotes(context_.key.str()), backend_.server())};
   }
   // An unanswered request may have got a queue entry, or the lease, after the latest reply.
-  if (plan.in_queue() || doubt_.refused_after != Deadline::min()) co_await leave(waiter, !done, grace);
+  if (plan.in_queue() || doubt_.refused_after != Deadline::min())
+    co_await leave(waiter, done ? Leaving::at_the_end : Leaving::stopped, grace);
   co_return Unit{};
 }
 
@@ -234,20 +235,29 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   return counted_from.has_value();
 }
 
-Task<void> Wait::leave(Waiter& waiter, bool stopped, LeaseClock::duration grace) {
+Limits Wait::leave_limits(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
+  const bool stopped = stop_.stop_requested();
+  const LeaseClock::duration whole = context_.op_timeout;
+  const LeaseClock::duration brief = std::min(whole, leave_timeout(waiter.round_trip.known(), stopped) + grace);
+  if (attempts_ != 1 || stopped || waiter.in_queue) return {left_at_ + brief, {}};
+  // A first attempt has a whole op_timeout, which includes releasing a grant that does not count. A try has no more
+  // than that, unless the process was paused.
+  const LeaseClock::duration rest = std::min(whole, whole - (now() - begun_) + grace);
+  if (rest > brief) return {left_at_ + rest, stop_};
+  return {left_at_ + (may_wait() || why == Leaving::late_grant ? brief : rest), {}};
+}
+
+Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
   left_at_ = backend_.loop().now();
-  LeaseClock::duration timeout = leave_timeout(waiter.round_trip.known(), stopped) + grace;
-  // A first attempt has a whole op_timeout, which includes releasing a grant that does not count.
-  if (attempts_ == 1 && !stopped && !waiter.in_queue)
-    timeout = std::max(timeout, context_.op_timeout - (now() - begun_));
-  const Limits limits{left_at_ + std::min<LeaseClock::duration>(context_.op_timeout, timeout), {}};
+  const Limits limits = leave_limits(waiter, why, grace);
   Released left = co_await backend_.leave(waiter, limits);
   if (nothing_left(left.outcome)) co_return;
   const Error* const reason = std::get_if<Error>(&latest_);
   left.error.detail = fmt::format(
       "{}. The lease may still be granted, since what the call left at the server could not be withdrawn: {}",
-      reason != nullptr && !stopped ? reason->detail
-                                    : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str())),
+      reason != nullptr && why != Leaving::stopped
+          ? reason->detail
+          : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str())),
       left.error.detail);
   latest_ = InDoubt{std::move(left.error)};
 }
@@ -259,7 +269,7 @@ Task<void> Wait::release_late_grant(Waiter& waiter, LeaseClock::duration grace) 
             fmt::format("acquire {} at {}: the lease was granted, but its time was over when the answer was read, "
                         "perhaps after a pause of this process",
                         in_quotes(context_.key.str()), backend_.server())};
-  co_await leave(waiter, false, grace);
+  co_await leave(waiter, Leaving::late_grant, grace);
   if (Error* const error = std::get_if<Error>(&latest_)) error->detail += ". It was released";
   const auto report = [&] { report_attempt(latest_); };
   if (context_.core->observer) co_await backend_.loop().on_caller(report);

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <stop_token>
 
 #include "../plan/wait_plan.hpp"
@@ -31,6 +32,8 @@ class Wait {
   Refusal take_refusal();
 
  private:
+  enum class Leaving : std::uint8_t { at_the_end, stopped, late_grant };
+
   Deadline now() const noexcept { return context_.core->clock.now(); }
   Deadline on_loop(Deadline) const noexcept;
   Deadline deadline_of(const Granted&) const noexcept;
@@ -41,7 +44,8 @@ class Wait {
   void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
-  Task<void> leave(Waiter&, bool stopped, LeaseClock::duration grace);
+  Limits leave_limits(const Waiter&, Leaving, LeaseClock::duration grace) const;
+  Task<void> leave(Waiter&, Leaving, LeaseClock::duration grace);
   Task<void> release_late_grant(Waiter&, LeaseClock::duration grace);
 
   const LeaseContext context_;
