@@ -36,7 +36,7 @@ groups:
           summary: "{{ $labels.instance }} has not reached {{ $labels.server }} for 5 minutes"
       - alert: LeaseWaitersNotWoken
         # Each Client counts once, often before the first scrape, and increase() would not see that.
-        expr: sum by (job) (redlease_unheard_total) > 0
+        expr: sum by (job) (redlease_polling_total) > 0
         labels: {severity: warning}
         annotations:
           summary: "Waiters of {{ $labels.job }} can not be woken (see docs/acl.md), so each hand-over takes as long as they pause"

@@ -5,9 +5,9 @@ tests:
   - name: A service that waits at once has counted its only 1 before the first scrape.
     interval: 1m
     input_series:
-      - series: redlease_unheard_total{job="shop", instance="a"}
+      - series: redlease_polling_total{job="shop", instance="a"}
         values: 1x240
-      - series: redlease_unheard_total{job="bank", instance="a"}
+      - series: redlease_polling_total{job="bank", instance="a"}
         values: 0x240
     alert_rule_test:
       - eval_time: 3h

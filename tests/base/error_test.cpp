@@ -12,6 +12,8 @@
 namespace redlease {
 namespace {
 
+const std::error_category& category() { return make_error_code(Errc::busy).category(); }
+
 TEST(Errc, ErrcHasItsOwnErrorCategory) {
   const std::error_code code = Errc::denied;
   EXPECT_EQ(code.category(), category());

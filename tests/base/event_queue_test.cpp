@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,12 +10,15 @@ namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
+using Kind = Event::Kind;
+
 struct Listener : Observer {
-  void renewed(const Event& e) noexcept override { note("renewed", e); }
-  void lost(const Event& e) noexcept override { note("lost", e); }
-  void connected(const Event& e) noexcept override { note(e.error == nullptr ? "connected" : e.error->detail, e); }
-  void missed(const Event& e) noexcept override { missing += e.count; }
-  void note(const std::string& what, const Event& e) {
+  void on_event(const Event& e) noexcept override {
+    if (e.kind == Kind::dropped) {
+      missing += e.count;
+      return;
+    }
+    const std::string what(e.error != nullptr ? e.error->detail : to_string(e.kind));
     events.push_back(what + " " + std::string(e.key) + "@" + std::string(e.server));
     if (stop != nullptr) *stop = Deadline::min();
   }
@@ -29,14 +31,15 @@ const std::string long_name(300, 'n');
 
 TEST(EventQueueDelivery, EventsAreDeliveredOnceInOrderWithAllFields) {
   EventQueue first, second, third;
-  first.add(&Observer::lost, "a", {});
-  first.add(&Observer::connected, {}, {}, std::make_shared<const Error>(Error{Errc::connect_failed, "failed"}));
-  second.add(&Observer::renewed, long_name, {}, {}, true);
-  second.add(&Observer::lost, "", {});
+  first.add({.kind = Kind::lost, .key = "a"});
+  const Error failed{Errc::connect_failed, "failed"};
+  first.add({.kind = Kind::connect_failed, .error = &failed});
+  second.add({.kind = Kind::renewed, .key = long_name});
+  second.add({.kind = Kind::lost, .key = ""});
   third.take(first);
   third.take(second);
   EXPECT_TRUE(first.empty() && second.empty());
-  first.add(&Observer::lost, "b", {});
+  first.add({.kind = Kind::lost, .key = "b"});
   third.take(first);
   Listener listener;
   third.deliver(listener, "s", Deadline::max());
@@ -48,20 +51,50 @@ TEST(EventQueueDelivery, EventsAreDeliveredOnceInOrderWithAllFields) {
   EXPECT_EQ(listener.events.size(), 5U);
 }
 
+// The lease that an event is about may be gone when the event is delivered.
+TEST(EventQueueDelivery, TextsAndErrorsAreCopies) {
+  EventQueue first, second;
+  for (const std::string number : {"1", "2"}) {
+    std::string key = "key" + number, server = "server" + number, holder = "host:" + number, label = long_name + number;
+    Error error{Errc::lost, "error" + number};
+    EventQueue& queue = first.empty() ? first : second;
+    queue.add({.kind = Kind::lost,
+               .key = key,
+               .server = server,
+               .fence = FencingToken{7},
+               .holder = holder,
+               .label = label,
+               .error = &error,
+               .loss = LossCause::taken});
+    for (std::string* text : {&key, &server, &holder, &label, &error.detail}) text->assign(text->size(), '?');
+  }
+  second.add({.kind = Kind::released, .label = "no holder"});
+  first.take(second);
+
+  std::vector<std::string> lines;
+  Logger logger([&](Logger::Level, std::string_view line) { lines.emplace_back(line); });
+  first.deliver(logger, "default", Deadline::max());
+  const std::vector<std::string> expected{
+      R"(lost key="key1" server=server1 fence=7 holder=host:1 label=")" + long_name + R"(1" loss=taken error="error1")",
+      R"(lost key="key2" server=server2 fence=7 holder=host:2 label=")" + long_name + R"(2" loss=taken error="error2")",
+      R"(released server=default label="no holder")"};
+  EXPECT_EQ(lines, expected);
+}
+
 TEST(EventQueueDelivery, FullQueueDropsRenewalsFirstAndCountsDrops) {
   EventQueue queue;
-  for (std::size_t i = 0; i < EventQueue::max_renewals + 10; ++i) queue.add(&Observer::renewed, "r", {}, {}, true);
+  for (std::size_t i = 0; i < EventQueue::max_frequent + 10; ++i) queue.add({.kind = Kind::renewed, .key = "r"});
   EventQueue more;
-  for (int i = 0; i < 5; ++i) more.add(&Observer::renewed, "late", {}, {}, true);
-  more.add(&Observer::lost, "l", {});
+  for (int i = 0; i < 5; ++i) more.add({.kind = Kind::renewed, .key = "late"});
+  more.add({.kind = Kind::lost, .key = "l"});
   queue.take(more);
   Listener listener;
   queue.deliver(listener, "s", Deadline::max());
   EXPECT_EQ(listener.missing, 15U);
-  ASSERT_EQ(listener.events.size(), EventQueue::max_renewals + 1);
+  ASSERT_EQ(listener.events.size(), EventQueue::max_frequent + 1);
   EXPECT_EQ(listener.events.back(), "lost l@s");
 
-  for (std::size_t i = 0; i < EventQueue::max_events + 3; ++i) queue.add(&Observer::connected, {}, {});
+  for (std::size_t i = 0; i < EventQueue::max_events + 3; ++i) queue.add({.kind = Kind::lost});
   Listener other;
   queue.deliver(other, "s", Deadline::max());
   EXPECT_EQ(other.missing, 3U);
@@ -70,15 +103,15 @@ TEST(EventQueueDelivery, FullQueueDropsRenewalsFirstAndCountsDrops) {
 
 TEST(EventQueueDelivery, EventsUndeliveredAtDeadlineAreCounted) {
   struct Slow : Listener {
-    void lost(const Event& e) noexcept override {
-      Listener::lost(e);
+    void on_event(const Event& e) noexcept override {
+      Listener::on_event(e);
       *until = LeaseClock::now();
     }
     std::atomic<Deadline>* until{nullptr};
   };
   std::atomic<Deadline> until{Deadline::max()};
   EventQueue queue;
-  for (const std::string_view key : {"a", "b", "c"}) queue.add(&Observer::lost, key, {});
+  for (const std::string_view key : {"a", "b", "c"}) queue.add({.kind = Kind::lost, .key = key});
   Slow listener;
   listener.until = &until;
   queue.deliver(listener, "s", until);
@@ -89,8 +122,8 @@ TEST(EventQueueDelivery, EventsUndeliveredAtDeadlineAreCounted) {
 TEST(EventQueueDelivery, DeliveryStopsMidBatchAtDeadline) {
   std::atomic<Deadline> until{Deadline::max()};
   EventQueue queue;
-  queue.add(&Observer::lost, "a", {});
-  queue.add(&Observer::lost, "b", {});
+  queue.add({.kind = Kind::lost, .key = "a"});
+  queue.add({.kind = Kind::lost, .key = "b"});
   Listener listener;
   listener.stop = &until;
   queue.deliver(listener, "s", until);

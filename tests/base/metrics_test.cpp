@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/children.hpp"
 
@@ -16,6 +15,7 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
+using Kind = Event::Kind;
 
 std::uint64_t up_to(const MetricsSnapshot::Histogram& all, std::chrono::nanoseconds le) {
   for (const auto& bucket : all.buckets) {
@@ -33,7 +33,7 @@ class MetricsEndToEnd : public ::testing::Test {
 
 TEST_F(MetricsEndToEnd, MemoryStoreMetricsAreExactToTheNanosecond) {
   ManualClock clock;
-  Client client(std::make_shared<MemoryStore>(clock), {.drift = 0, .observer = metrics, .clock = &clock});
+  Client client("memory:", {.drift = 0, .observer = metrics, .clock = &clock});
   std::vector<Lease> five;
   for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire(name)));
   EXPECT_EQ(metrics->snapshot().held, 5U);
@@ -61,8 +61,8 @@ TEST_F(MetricsEndToEnd, MemoryStoreMetricsAreExactToTheNanosecond) {
   EXPECT_EQ(s.acquire_time.count, 7U);
   EXPECT_EQ(s.acquire_time.sum, 0ns);
   EXPECT_EQ(s.waiting, 0U);
-  EXPECT_EQ(s.wait_time.count, 1U);
-  EXPECT_EQ(s.wait_attempts, 1U);
+  EXPECT_EQ(s.wait_time.count, 0U) << "one try is no wait";
+  EXPECT_EQ(s.wait_attempts, 0U);
   EXPECT_EQ(s.held, 0U);
   EXPECT_EQ(s.renewed, 3U);
   EXPECT_EQ(s.renew_failed, 0U);
@@ -100,7 +100,7 @@ TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   EXPECT_EQ(metrics->snapshot().connected, 1U);
 
   proxy.withhold_replies();
-  claim_of(client.try_acquire("f", limited(200ms))).abandon();
+  unknown_of(client.try_acquire("f", limited(200ms)));
   proxy.refuse();
   proxy.cut_all();
   error_of(client.try_acquire("g", lasting));
@@ -146,15 +146,11 @@ TEST_F(MetricsEndToEnd, WaitIsCountedUntilItIsStopped) {
   EXPECT_GE(s.wait_time.sum, 20ms);
 }
 
-TEST_F(MetricsEndToEnd, WaitEndsOnExceptionAndNeverStartsWithInvalidOptions) {
-  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
-  store->before = [](std::string_view) { throw std::bad_alloc(); };
-  Client client(store, {.observer = metrics});
-  EXPECT_THROW((void)client.acquire("a"), std::bad_alloc);
+TEST_F(MetricsEndToEnd, WaitNeverStartsWithInvalidOptions) {
+  Client client("memory:", {.observer = metrics});
+  EXPECT_THROW((void)client.acquire("a", {.ttl = 0ms, .wait = 1s}), std::invalid_argument);
   EXPECT_EQ(metrics->snapshot().waiting, 0U);
-  EXPECT_EQ(metrics->snapshot().wait_time.count, 1U);
-  EXPECT_THROW((void)client.acquire("a", {.ttl = 0ms}), std::invalid_argument);
-  EXPECT_EQ(metrics->snapshot().wait_time.count, 1U);
+  EXPECT_EQ(metrics->snapshot().wait_time.count, 0U);
 }
 
 TEST_F(MetricsEndToEnd, AForkedChildStartsFromZero) {
@@ -176,14 +172,15 @@ TEST(MetricsEvents, ABoundBelongsToItsBucket) {
   ASSERT_GE(none.buckets.back().le, 60s);
   for (const auto& bucket : none.buckets) {
     const auto before = metrics.snapshot().acquire_time;
-    for (const auto elapsed : {bucket.le - 1ns, bucket.le, bucket.le + 1ns}) metrics.busy({.elapsed = elapsed});
+    for (const auto elapsed : {bucket.le - 1ns, bucket.le, bucket.le + 1ns})
+      metrics.on_event({.kind = Kind::busy, .elapsed = elapsed});
     const auto after = metrics.snapshot().acquire_time;
     EXPECT_EQ(up_to(after, bucket.le) - up_to(before, bucket.le), 2U) << bucket.le.count();
     EXPECT_EQ(after.count - before.count, 3U);
     EXPECT_EQ(after.sum - before.sum, 3 * bucket.le);
   }
-  metrics.busy({.elapsed = 0ns});
-  metrics.busy({.elapsed = -5s});
+  metrics.on_event({.kind = Kind::busy, .elapsed = 0ns});
+  metrics.on_event({.kind = Kind::busy, .elapsed = -5s});
   EXPECT_EQ(metrics.snapshot().acquire_time.buckets.front().count, 4U) << "less than nothing counts as nothing";
 }
 
@@ -192,22 +189,22 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
   const Error doubt{Errc::unknown_outcome, {}}, refused{Errc::connect_failed, {}};
   for (const LossCause cause : {LossCause::deadline, LossCause::gone, LossCause::gone, LossCause::taken,
                                 LossCause::taken, LossCause::taken, LossCause::max_hold}) {
-    metrics.lost({.held = 1s, .loss = cause});
+    metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = cause});
   }
-  metrics.unknown({.error = &doubt});
-  metrics.renew_failed({.error = &doubt});
-  metrics.renew_failed({.error = &refused});
-  metrics.release_failed({.held = 1s, .error = &doubt});
-  metrics.orphan_withdrawn({});
-  metrics.orphan_withdrawn({.error = &refused});
-  metrics.orphan_withdrawn({.error = &refused});
-  metrics.connected({});
-  metrics.connected({.error = &refused});
-  metrics.unheard({.error = &refused});
-  metrics.stalled({.elapsed = 3s});
-  metrics.stalled({.elapsed = 1500ms});
-  metrics.missed({.count = 3});
-  metrics.missed({.count = 4});
+  metrics.on_event({.kind = Kind::unknown, .error = &doubt});
+  metrics.on_event({.kind = Kind::renew_failed, .error = &doubt});
+  metrics.on_event({.kind = Kind::renew_failed, .error = &refused});
+  metrics.on_event({.kind = Kind::release_failed, .held = 1s, .error = &doubt});
+  metrics.on_event({.kind = Kind::withdrawn});
+  metrics.on_event({.kind = Kind::withdraw_failed, .error = &refused});
+  metrics.on_event({.kind = Kind::withdraw_failed, .error = &refused});
+  metrics.on_event({.kind = Kind::connected});
+  metrics.on_event({.kind = Kind::connect_failed, .error = &refused});
+  metrics.on_event({.kind = Kind::polling, .error = &refused});
+  metrics.on_event({.kind = Kind::stalled, .elapsed = 3s});
+  metrics.on_event({.kind = Kind::stalled, .elapsed = 1500ms});
+  metrics.on_event({.kind = Kind::dropped, .count = 3});
+  metrics.on_event({.kind = Kind::dropped, .count = 4});
   const MetricsSnapshot s = metrics.snapshot();
   EXPECT_EQ(s.lost_by_deadline, 1U);
   EXPECT_EQ(s.lost_gone, 2U);
@@ -219,7 +216,7 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
   EXPECT_EQ(s.orphans_dropped, 2U);
   EXPECT_EQ(s.connected, 1U);
   EXPECT_EQ(s.connect_failed, 1U);
-  EXPECT_EQ(s.unheard, 1U);
+  EXPECT_EQ(s.polling, 1U);
   EXPECT_EQ(s.stalls, 2U);
   EXPECT_EQ(s.stalled_time, 4500ms);
   EXPECT_EQ(s.dropped_events, 7U);
@@ -236,13 +233,16 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
         for (std::uint64_t round = 0; round < rounds; ++round) {
           for (int server = 0; server < 40; ++server) {
             const std::string name = "redis://server-" + std::to_string(server) + ":6379/0";
-            metrics.connected({.server = name, .error = server % 2 == 0 ? nullptr : &refused});
+            const bool fails = server % 2 == 1;
+            metrics.on_event({.kind = fails ? Kind::connect_failed : Kind::connected,
+                              .server = name,
+                              .error = fails ? &refused : nullptr});
           }
         }
       });
     }
   }
-  metrics.connected({.server = std::string(10'000, 'x')});
+  metrics.on_event({.kind = Kind::connected, .server = std::string(10'000, 'x')});
   const MetricsSnapshot s = metrics.snapshot();
   EXPECT_EQ(s.connected, 4 * 20 * rounds + 1);
   EXPECT_EQ(s.connect_failed, 4 * 20 * rounds);
@@ -259,18 +259,18 @@ TEST(MetricsEvents, ConnectsAreCountedByServer) {
 
 TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
   Metrics metrics;
-  for (int i = 0; i < 6; ++i) metrics.acquired({.elapsed = 1ms});
-  metrics.lost({.held = 1s, .loss = LossCause::deadline});
-  metrics.released({.elapsed = 1ms, .held = 1s, .loss = LossCause::deadline});
-  metrics.release_failed({.elapsed = 1ms, .held = 1s, .loss = LossCause::max_hold});
-  metrics.released({.elapsed = 1ms});  // adopted, never renewed
+  for (int i = 0; i < 6; ++i) metrics.on_event({.kind = Kind::acquired, .elapsed = 1ms});
+  metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::deadline});
+  metrics.on_event({.kind = Kind::released, .elapsed = 1ms, .held = 1s, .loss = LossCause::deadline});
+  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .held = 1s, .loss = LossCause::max_hold});
+  metrics.on_event({.kind = Kind::released, .elapsed = 1ms});  // adopted, never renewed
   EXPECT_EQ(metrics.snapshot().held, 5U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 1U);
-  metrics.abandoned({.held = 1s});
-  metrics.release_failed({.elapsed = 1ms, .held = 1s, .loss = LossCause::taken});
+  metrics.on_event({.kind = Kind::abandoned, .held = 1s});
+  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .held = 1s, .loss = LossCause::taken});
   EXPECT_EQ(metrics.snapshot().held, 3U);
   EXPECT_EQ(metrics.snapshot().hold_time.count, 3U);
-  metrics.release_failed({.elapsed = 1ms, .loss = LossCause::gone});  // adopted, never renewed
+  metrics.on_event({.kind = Kind::release_failed, .elapsed = 1ms, .loss = LossCause::gone});  // adopted, never renewed
   const MetricsSnapshot s = metrics.snapshot();
   EXPECT_EQ(s.held, 3U);
   EXPECT_EQ(s.lost_by_deadline, 1U);
@@ -281,13 +281,13 @@ TEST(MetricsEvents, LeaseEndCountsOnceDespiteEventsAfterLoss) {
 TEST(MetricsEvents, GaugeStaysAtZeroOnUnmatchedEnd) {
   Metrics metrics;
   for (int i = 0; i < 3; ++i) {
-    metrics.lost({.held = 1s, .loss = LossCause::gone});
-    metrics.waited({.elapsed = 1s});
+    metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::gone});
+    metrics.on_event({.kind = Kind::wait_ended, .elapsed = 1s});
   }
   EXPECT_EQ(metrics.snapshot().held, 0U);
   EXPECT_EQ(metrics.snapshot().waiting, 0U);
-  metrics.acquired({});
-  metrics.waiting({});
+  metrics.on_event({.kind = Kind::acquired});
+  metrics.on_event({.kind = Kind::wait_started});
   EXPECT_EQ(metrics.snapshot().held, 1U);
   EXPECT_EQ(metrics.snapshot().waiting, 1U);
 }
@@ -301,11 +301,11 @@ TEST(MetricsEvents, ConcurrentEventsAreAllCountedInConsistentSnapshots) {
     for (std::uint64_t i = 0; i < threads; ++i) {
       crew.emplace_back([&] {
         for (std::uint64_t round = 0; round < rounds; ++round) {
-          metrics.waiting({});
-          metrics.acquired({.elapsed = 1ms});
-          metrics.waited({.elapsed = 2ms, .attempts = 3});
-          metrics.renewed({.slack = 1s});
-          metrics.released({.elapsed = 1ms, .held = 1s});
+          metrics.on_event({.kind = Kind::wait_started});
+          metrics.on_event({.kind = Kind::acquired, .elapsed = 1ms});
+          metrics.on_event({.kind = Kind::wait_ended, .elapsed = 2ms, .attempts = 3});
+          metrics.on_event({.kind = Kind::renewed, .slack = 1s});
+          metrics.on_event({.kind = Kind::released, .elapsed = 1ms, .held = 1s});
         }
         --working;
       });

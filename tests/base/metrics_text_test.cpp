@@ -20,6 +20,7 @@ namespace redlease {
 namespace {
 
 using namespace std::chrono_literals;
+using Kind = Event::Kind;
 
 // 0 if promtool finds nothing wrong. A promtool that is missing is a failure too.
 int promtool(const std::string& check, const std::string& text) {
@@ -51,17 +52,19 @@ std::string replaced(const std::string& text, const std::string& pattern, const 
 // Some of everything.
 std::string some_text(std::string_view labels = {}) {
   Metrics metrics;
-  metrics.acquired({.elapsed = 1234567ns});
-  metrics.busy({.elapsed = 3h});
-  metrics.waiting({});
-  metrics.waited({.elapsed = 12345s, .attempts = 1234567});
-  metrics.lost({.held = 1s, .loss = LossCause::taken});
-  metrics.renewed({.slack = 20s});
-  metrics.connected({.server = "redis://a:6379/0"});
-  metrics.connected({.server = "unix:///run/\"\\\n\xff/b?db=0"});
-  metrics.unheard({});
-  metrics.stalled({.elapsed = 1500ms});
-  metrics.missed({.count = 70'000});
+  metrics.on_event({.kind = Kind::acquired, .elapsed = 1234567ns});
+  metrics.on_event({.kind = Kind::busy, .elapsed = 3h});
+  metrics.on_event({.kind = Kind::wait_started});
+  metrics.on_event({.kind = Kind::wait_ended, .elapsed = 12345s, .attempts = 1234567});
+  metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::taken});
+  metrics.on_event({.kind = Kind::renewed, .slack = 20s});
+  metrics.on_event({.kind = Kind::connected, .server = "redis://a:6379/0"});
+  const bool fails = server % 2 == 1;
+  metrics.on_event(
+      {.kind = fails ? Kind::connect_failed : Kind::connected, .server = name, .error = fails ? &refused : nullptr});
+  metrics.on_event({.kind = Kind::polling});
+  metrics.on_event({.kind = Kind::stalled, .elapsed = 1500ms});
+  metrics.on_event({.kind = Kind::dropped, .count = 70'000});
   return metrics.to_prometheus(labels);
 }
 
@@ -92,9 +95,9 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
            "redlease_server_connects_total{server=\"redis://a:6379/0\",outcome=\"ok\"} 1\n",
            "redlease_server_connects_total{server=\"redis://a:6379/0\",outcome=\"failed\"} 0\n",
            "redlease_server_connects_total{server=\"unix:///run/%22%5C%0A%FF/b?db=0\",outcome=\"ok\"} 1\n",
-           "redlease_unheard_total 1\n",
+           "redlease_polling_total 1\n",
            "redlease_stalled_seconds_total 1.5\n",
-           "redlease_missed_events_total 70000\n",
+           "redlease_dropped_events_total 70000\n",
            "# TYPE redlease_leases_held gauge\n",
            "redlease_leases_held 0\n",
        }) {

@@ -11,7 +11,6 @@ using namespace std::chrono_literals;
 
 constexpr auto sound = std::nullopt;
 constexpr auto ttl_error = "ttl must be between 10 ms and 24 h";
-constexpr auto wait_error = "wait must not be negative (0 tries once, forever has no limit)";
 constexpr auto op_timeout_error = "op_timeout must be between 1 ms and a third of ttl";
 constexpr auto min_hold_error = "min_hold must be positive and at most 24 h (leave it out for none)";
 constexpr auto max_hold_error = "max_hold must be positive (leave it out for no limit)";
@@ -32,11 +31,40 @@ TEST(LeaseOptions, TtlIs10MsTo24Hours) {
   }
 }
 
-TEST(LeaseOptions, WaitIsNotNegativeAndMayBeForever) {
-  EXPECT_EQ(validate(LeaseOptions{.wait = 0ms}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.wait = forever}), sound);
-  EXPECT_EQ(validate(LeaseOptions{.wait = -1ms}), wait_error);
-  EXPECT_EQ(validate(LeaseOptions{.wait = Millis::min()}), wait_error);
+Millis wait_of(const LeaseOptions& options) {
+  EXPECT_EQ(validate(options), sound);
+  return options.wait;
+}
+
+TEST(LeaseOptions, WaitTakesAnyDurationAndRoundsUp) {
+  EXPECT_EQ(wait_of({}), 0ms);
+  EXPECT_EQ(wait_of({.wait = 2min}), 120'000ms);
+  EXPECT_EQ(wait_of({.wait = 1.5s}), 1'500ms);
+  EXPECT_EQ(wait_of({.wait = 1ns}), 1ms) << "it would be no wait";
+  EXPECT_EQ(wait_of({.wait = 1'001us}), 2ms);
+  EXPECT_EQ(wait_of({.wait = std::chrono::duration<unsigned>(5'000'000)}), 5'000'000s);
+}
+
+TEST(LeaseOptions, NegativeWaitIsOneTry) {
+  EXPECT_EQ(wait_of({.wait = -1ns}), 0ms);
+  EXPECT_EQ(wait_of({.wait = Millis::min()}), 0ms);
+  EXPECT_EQ(wait_of({.wait = std::chrono::hours::min()}), 0ms);
+  EXPECT_EQ(wait_of({.wait = std::chrono::duration<double>(std::numeric_limits<double>::quiet_NaN())}), 0ms);
+}
+
+TEST(LeaseOptions, HugeWaitIsForeverAndDoesNotOverflow) {
+  EXPECT_EQ(wait_of({.wait = forever}), forever);
+  EXPECT_EQ(wait_of({.wait = std::chrono::hours::max()}), forever);
+  EXPECT_EQ(wait_of({.wait = std::chrono::duration<double>(std::numeric_limits<double>::infinity())}), forever);
+  EXPECT_GT(wait_of({.wait = std::chrono::nanoseconds::max()}), std::chrono::years(290));
+}
+
+// run_as_leader has another default, so a wait of zero must differ from none.
+TEST(LeaseOptions, WaitRemembersThatItWasSet) {
+  LeaseOptions options;
+  EXPECT_FALSE(LeaseOptions{.wait = options.wait}.wait.is_set);
+  options.wait = 0s;
+  EXPECT_TRUE(LeaseOptions{.wait = options.wait}.wait.is_set);
 }
 
 TEST(LeaseOptions, OpTimeoutIsAtMostAThirdOfTheTtl) {
@@ -88,11 +116,9 @@ TEST(LeaseOptions, LabelHasAtMost256Bytes) {
 }
 
 TEST(LeaseOptions, FirstInvalidOptionIsReported) {
-  LeaseOptions all{.ttl = 1ms, .wait = -1ms, .op_timeout = 0ms, .max_hold = 0ms, .stop_before = -1ms};
+  LeaseOptions all{.ttl = 1ms, .op_timeout = 0ms, .max_hold = 0ms, .stop_before = -1ms};
   EXPECT_EQ(validate(all), ttl_error);
   all.ttl = 1s;
-  EXPECT_EQ(validate(all), wait_error);
-  all.wait = 0ms;
   EXPECT_EQ(validate(all), op_timeout_error);
   all.op_timeout.reset();
   EXPECT_EQ(validate(all), max_hold_error);
@@ -101,25 +127,19 @@ TEST(LeaseOptions, FirstInvalidOptionIsReported) {
 }
 
 TEST(OpTimeout, OpTimeoutDefaultsToThirdOfTtlUpToOneSecond) {
-  EXPECT_EQ(op_timeout_of({.ttl = 10ms}), 3ms);
-  EXPECT_EQ(op_timeout_of({.ttl = 2999ms}), 999ms);
-  EXPECT_EQ(op_timeout_of({.ttl = 3s}), 1s);
-  EXPECT_EQ(op_timeout_of({.ttl = 24h}), 1s);
-  EXPECT_EQ(op_timeout_of({.ttl = 24h, .op_timeout = 8h}), Millis(8h));
-  EXPECT_EQ(op_timeout_of({.ttl = 6s}, true), 2s) << "appendfsync everysec takes its time";
-  EXPECT_EQ(op_timeout_of({.ttl = 24h}, true), 3s);
-  EXPECT_EQ(op_timeout_of({.ttl = Millis::max()}), 1s);
-  EXPECT_EQ(op_timeout_of({.ttl = Millis::min()}), 1ms) << "never 0, even for a ttl that validate() refuses";
+  EXPECT_EQ(LeaseOptions({.ttl = 10ms}).op_timeout_or_default(), 3ms);
+  EXPECT_EQ(LeaseOptions({.ttl = 2999ms}).op_timeout_or_default(), 999ms);
+  EXPECT_EQ(LeaseOptions({.ttl = 3s}).op_timeout_or_default(), 1s);
+  EXPECT_EQ(LeaseOptions({.ttl = 24h}).op_timeout_or_default(), 1s);
+  EXPECT_EQ(LeaseOptions({.ttl = 24h, .op_timeout = 8h}).op_timeout_or_default(), Millis(8h));
+  EXPECT_EQ(LeaseOptions({.ttl = 6s}).op_timeout_or_default(true), 2s) << "appendfsync everysec takes its time";
+  EXPECT_EQ(LeaseOptions({.ttl = 24h}).op_timeout_or_default(true), 3s);
+  EXPECT_EQ(LeaseOptions({.ttl = Millis::max()}).op_timeout_or_default(), 1s);
+  EXPECT_EQ(LeaseOptions({.ttl = Millis::min()}).op_timeout_or_default(), 1ms)
+      << "never 0, even for a ttl that validate() refuses";
 }
 
 TEST(ClientOptions, DefaultClientOptionsAreValid) { EXPECT_EQ(validate(ClientOptions{}), sound); }
-
-TEST(ClientOptions, AtLeastOneConnectionIsRequired) {
-  EXPECT_EQ(validate(ClientOptions{.max_connections = 1}), sound);
-  EXPECT_EQ(validate(ClientOptions{.max_connections = 0}), "max_connections must be between 1 and 65,535");
-  EXPECT_EQ(validate(ClientOptions{.max_connections = 65'535}), std::nullopt);
-  EXPECT_NE(validate(ClientOptions{.max_connections = std::size_t(-1)}), std::nullopt);
-}
 
 TEST(ClientOptions, NameMustBeValidForClientSetname) {
   for (const auto* name : {"", "!", "~", "billing-7/eu"})

@@ -8,6 +8,7 @@
 #include "lease/promise_support.hpp"
 #include "service/listener.hpp"
 #include "store/cluster/slots.hpp"
+#include "support/blocking_store.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -42,7 +43,7 @@ TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
     EXPECT_LE(watch.elapsed(), 300ms);
     EXPECT_TRUE(renewed_again(guard));
-    EXPECT_EQ(busy_of(client.try_acquire(key)).holder, client.inspect(key).value().holder);
+    EXPECT_EQ(busy_of(client.try_acquire(key)).holder, client.inspect(key).value().holders.at(0).holder);
   }
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
@@ -68,7 +69,7 @@ TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   cluster.finish_migration();
   EXPECT_TRUE(renewed_again(guard));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_EQ(client.try_acquire(names[1]).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire(names[1])), AcquireOutcome::acquired);
 }
 
 TEST_F(ClusterSlotMigration, AcquireWaitsForSlotMigration) {
@@ -144,7 +145,7 @@ TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
 
 TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
   Lease lease = taken(client, key, {.ttl = 60s});
-  std::jthread waiter([&] { EXPECT_EQ(client.acquire(key, {.wait = 2s}).outcome(), AcquireOutcome::busy); });
+  std::jthread waiter([&] { EXPECT_EQ(outcome_of(client.acquire(key, {.wait = 2s})), AcquireOutcome::busy); });
   EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   move_slot(1);
   waiter.join();
@@ -153,15 +154,19 @@ TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
   EXPECT_FALSE(stands(key));
 }
 
-TEST_F(ClusterSlotMigration, ClaimIsWithdrawnAtNewSlotOwner) {
+// A Client would send the withdrawal before the slot moves, so this test sends it by hand.
+TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
   ASSERT_TRUE(cluster.grants(client, 1s));  // a connection, and the script
+  const BlockingStore store(client);
+  const AcquireRequest request{.key = key, .token = "token", .ttl = 30s, .holder = "host:1"};
+  Doubt doubt;
   cluster.primary().host().pause();
-  Claim claim = claim_of(client.try_acquire(key, limited(200ms)));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(200ms), &doubt)));
   cluster.primary().host().resume();
   ASSERT_TRUE(eventually([&] { return stands(key); }));
   move_slot(1);
-  EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
-  EXPECT_EQ(std::move(claim).withdraw(2s), ReleaseOutcome::released);
+  EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
+  EXPECT_EQ(store.withdraw(request, doubt, within(2s)).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(stands(key));
 }
 
@@ -179,7 +184,7 @@ TEST_F(ClusterSlotMigration, SeedsThatAreDownDelayNobody) {
   const std::string up = cluster.primary(1).address();
   Client one("redis+cluster://" + down + "," + up);
   const Stopwatch watch;
-  EXPECT_EQ(one.try_acquire(key).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(one.try_acquire(key)), AcquireOutcome::acquired);
   EXPECT_LE(watch.elapsed(), 500ms);
   Client none("redis+cluster://" + down);
   const Error error = error_of(none.try_acquire(key));

@@ -107,7 +107,7 @@ TEST_F(ClusterNodes, ASeedThatHasLeftTheClusterDelaysNobody) {
   const RedisServer left({"cluster-enabled yes"});
   const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
   Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
-  EXPECT_EQ(one.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(one.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
   const Error error = error_of(Client(seed).try_acquire(key, limited(3s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "knows no node that has slots")) << error.detail;

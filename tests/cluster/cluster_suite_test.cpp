@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "redlease/store/cluster_store.hpp"
 #include "store/cluster/slots.hpp"
 #include "store/store_suite.hpp"
 #include "support/raw_client.hpp"
@@ -21,8 +20,8 @@ TestCluster& served() {
   return cluster;
 }
 
-struct OnACluster : RealTimeEnv<ClusterStore> {
-  OnACluster() : RealTimeEnv(parse_endpoint(served().url())) {}
+struct OnACluster : RealTimeEnv {
+  OnACluster() : RealTimeEnv(served().url()) {}
   static bool takes(std::string_view key) { return detail::fits_one_slot(key); }
 };
 
@@ -64,28 +63,28 @@ void make_documented_user() {
 }
 
 // As a user with exactly the rules of docs/acl.md and docs/cluster.md.
-struct AsDocumentedUser : RealTimeEnv<ClusterStore> {
-  AsDocumentedUser() : RealTimeEnv(endpoint()) {}
+struct AsDocumentedUser : RealTimeEnv {
+  AsDocumentedUser() : RealTimeEnv(url_with_login()) {}
   std::string key() { return "billing:" + RealTimeEnv::key(); }
   static bool takes(std::string_view key) { return key.starts_with("billing:") && detail::fits_one_slot(key); }
-  static Endpoint endpoint() {
+  static std::string url_with_login() {
     static const bool made = (make_documented_user(), true);
     (void)made;
     std::string url = served().url();
-    return parse_endpoint(url.insert(url.find("//") + 2, "billing:password@"));
+    return url.insert(url.find("//") + 2, "billing:password@");
   }
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Cluster, LeaseStoreSuite, OnACluster);
-INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, LeaseStoreSuite, AsDocumentedUser);
+INSTANTIATE_TYPED_TEST_SUITE_P(Cluster, StoreSuite, OnACluster);
+INSTANTIATE_TYPED_TEST_SUITE_P(ClusterWithTheDocumentedRules, StoreSuite, AsDocumentedUser);
 
 namespace {
 
 // Behind the suite.
 TEST(ClusterWithTheDocumentedRules, DocumentedAclDeniesNoCommand) {
-  (void)AsDocumentedUser::endpoint();
+  (void)AsDocumentedUser::url_with_login();
   for (std::size_t i = 0; i < served().size(); ++i) {
     const RawReply log = RawClient(served().node(i).unix_url()).command({"ACL", "LOG"});
     EXPECT_TRUE(log.elements.empty()) << to_string(log);

@@ -86,7 +86,7 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
   Lease lease = taken(client, key, limited(10s, 60s));
   for (const std::size_t to : {1U, 0U}) {
     cluster.move(key, to);
-    EXPECT_EQ(other.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(other.try_acquire(key, limited(10s))), AcquireOutcome::busy);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_TRUE(replica_has(lease, to));
   }
@@ -102,8 +102,8 @@ TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   cluster.node(0).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 1) == 3; }, 30s));
   Client without(cluster.url(), trusting());
-  EXPECT_EQ(without.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
-  EXPECT_EQ(without.try_acquire(lease.key(), limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire(lease.key(), limited(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(guard.held());
 }
 

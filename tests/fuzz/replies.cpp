@@ -54,12 +54,20 @@ void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_rep
     check(granted->fence > FencingToken{0} && granted->counted_from == sent, "a grant has a fence and a beginning");
   } else if (const auto* busy = std::get_if<Busy>(&outcome)) {
     check(!busy->remaining || *busy->remaining >= Millis(0), "no time is left, or some");
-  } else if (const auto* doubtful = std::get_if<InDoubt>(&outcome)) {
-    check(doubtful->error.code == Errc::unknown_outcome, "a doubt is called one");
-    check_failure(doubtful->error);
+  } else if (const auto* in_doubt = std::get_if<InDoubt>(&outcome)) {
+    check(in_doubt->error.code == Errc::unknown_outcome, "a doubt is called one");
+    check_failure(in_doubt->error);
   } else {
     check_failure(std::get<Error>(outcome));
   }
+}
+
+Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, const Limits& limits) {
+  OwnerToken owner{std::string(request.token)};
+  Doubt doubt;
+  Waiter waiter(backend.loop(), request, owner, doubt);
+  WaitReply reply = co_await backend.acquire(waiter, QueueMode::once, Millis(0), limits);
+  co_return std::move(reply.outcome);
 }
 
 // All three servers of a quorum give these replies to scripts, and repeat the last one.
@@ -84,8 +92,7 @@ void use_quorum(std::string_view lines, bool error_reply) {
   const bool only_errors = error_reply && lines.empty();
 
   const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
-  Doubt doubt;
-  const auto acquire = [&](Backend& backend, const Limits& limits) { return backend.acquire(request, doubt, limits); };
+  const auto acquire = [&](Backend& backend, const Limits& limits) { return acquire_once(backend, request, limits); };
   check_acquisition(call(acquire), clock.now(), only_errors);
   const RenewRequest adoption{.key = key, .token = token, .ttl = request.ttl, .adopt = true};
   const auto adopt = [&](Backend& backend, const Limits& limits) { return backend.renew(adoption, limits); };
@@ -121,9 +128,10 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   }
   check_result(decode_break(make_response()), error_reply);
   check_result(decode_fenced_set(make_response()), error_reply);
+  check_result(decode_fenced_get(make_response()), error_reply);
   const auto info = decode_inspect(make_response());
   check_result(info, error_reply);
-  if (info.has_value()) check(info.value().queue.size() == info.value().waiting.size(), "both lists are one queue");
+  if (info.has_value()) check(info.value().held != info.value().holders.empty(), "a lease that is held has a holder");
   for (const Acks acks : {Acks{1, false}, Acks{1, true}}) {
     const auto too_few = too_few_acks(*reply, acks, "server");
     check(too_few || !error_reply, "an error is no acknowledgement");

@@ -23,8 +23,8 @@ fuzz::FakeSystem::Server replying(std::string_view lines) {
 }
 
 void shake_hands(std::string_view lines) {
-  static const Endpoint endpoint = [] {
-    Endpoint with_all = parse_endpoint("redis://user:password@server/1");
+  static const ServerConfig endpoint = [] {
+    ServerConfig with_all = parse_server("redis://user:password@server/1");
     with_all.client_name = "name";
     return with_all;
   }();
@@ -38,7 +38,7 @@ void shake_hands(std::string_view lines) {
 }
 
 void ask_a_sentinel(std::string_view lines) {
-  static const Endpoint endpoint = parse_endpoint("redis://sentinel");
+  static const ServerConfig endpoint = parse_server("redis://sentinel");
   fuzz::FakeSystem system(replying(lines));
   const Limits limits = system.limits();
   Loop& loop = system.loop();

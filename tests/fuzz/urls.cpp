@@ -4,10 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "base/server_config.hpp"
 #include "fuzz/fuzz.hpp"
-#include "redlease/endpoint.hpp"
 
 using namespace redlease;
+using namespace redlease::detail;
 using fuzz::check;
 
 namespace {
@@ -25,23 +26,23 @@ std::string encoded(std::string_view text) {
   return out;
 }
 
-bool same_place(const Endpoint& one, const Endpoint& other) {
+bool same_place(const ServerConfig& one, const ServerConfig& other) {
   return one.kind == other.kind && one.host == other.host && one.port == other.port && one.path == other.path &&
          one.db == other.db && one.primary == other.primary && one.display == other.display &&
          std::ranges::equal(
              one.sentinels, other.sentinels,
-             [](const Endpoint& a, const Endpoint& b) { return a.host == b.host && a.port == b.port; }) &&
+             [](const ServerConfig& a, const ServerConfig& b) { return a.host == b.host && a.port == b.port; }) &&
          std::ranges::equal(one.cluster, other.cluster, same_place);
 }
 
-void check_shown(const Endpoint& endpoint) {
+void check_shown(const ServerConfig& endpoint) {
   const std::string& shown = endpoint.display;
-  const Endpoint again = parse_endpoint(shown);
+  const ServerConfig again = parse_server(shown);
   check(same_place(again, endpoint), "what is shown leads to the same place", shown);
   check(again.user.empty() && !again.password, "what is shown has no login", shown);
   std::string whole = shown;
   whole.insert(shown.find("://") + 3, encoded(endpoint.user) + ":" + encoded(endpoint.password.value_or("")) + "@");
-  const Endpoint with_login = parse_endpoint(whole);
+  const ServerConfig with_login = parse_server(whole);
   check(same_place(with_login, endpoint) && with_login.user == endpoint.user &&
             with_login.password == endpoint.password.value_or(""),
         "user and password can be written and read again", whole);
@@ -63,12 +64,12 @@ auto parsed(Parse parse, std::string_view url) -> decltype(parse(url)) {
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
   std::string_view url = fuzz::text_of(data, size);
   if (url.ends_with('\n')) url.remove_suffix(1);  // as editors leave it in the corpus
-  const Endpoint endpoint = parsed(parse_endpoint, url);
+  const ServerConfig endpoint = parsed(parse_server, url);
   if (!endpoint.display.empty()) check_shown(endpoint);
   if (!is_quorum(url)) return 0;
-  const std::vector<Endpoint> servers = parsed(parse_quorum, url);
+  const std::vector<ServerConfig> servers = parsed(parse_quorum, url);
   std::string shown = "quorum:";
-  for (const Endpoint& server : servers) {
+  for (const ServerConfig& server : servers) {
     check_shown(server);
     shown.append(shown.ends_with(':') ? "" : ",").append(server.display);
   }

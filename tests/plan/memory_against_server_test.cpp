@@ -1,4 +1,4 @@
-// A MemoryStore keeps the rules of a server: each call has the same outcome, and leaves the same behind.
+// The store of `memory:` keeps the rules of a server: each call has the same outcome, and leaves the same behind.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "against_server.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "store/redis/commands.hpp"
 #include "store/redis/queue_entry.hpp"
@@ -68,7 +67,7 @@ class MemoryModel {
     std::uint64_t what = dice.one_of(100);
     // A waiter asks when the lease ends. Until somebody asks, a server hands nothing over; this store also does so at
     // other calls.
-    const Result<LeaseInfo> info = store_->inspect(names[asker->name], ample());
+    const Result<LeaseInfo> info = store_.inspect(names[asker->name], ample());
     if (info.has_value() && first_waiter_fits(info.value())) {
       const std::string& first = info.value().waiting.front().label;
       asker = &*std::ranges::find(askers_, first, &Asker::label);
@@ -79,7 +78,8 @@ class MemoryModel {
                         : what < 75 ? release(server, *asker)
                         : what < 90 ? renew(server, *asker, dice.chance(50))
                         : what < 95 || asker->name == 0 ? take(server, names[asker->name])
-                                                        : write(server, dice);
+                        : dice.chance(60)               ? write(server, dice)
+                                                        : read(server);
     compared.asked = std::to_string((now_ - beginning) / 1'000) + " ms: " + compared.asked;
     return with_state(server, asker->name, std::move(compared));
   }
@@ -129,7 +129,7 @@ class MemoryModel {
   }
   // It waits again, with another token.
   void begin(Asker& asker) {
-    asker.waits = std::make_unique<BlockingWaiter>(*store_, request_of(asker), asker.share);
+    asker.waits = std::make_unique<BlockingWaiter>(store_, request_of(asker), asker.share);
     asker.token = asker.waits->token().str();
     asker.arrival = 0;
     asker.served = false;
@@ -159,7 +159,7 @@ class MemoryModel {
 
   Compared acquire(StillServer& server, Asker& asker) {
     add_acquire(server, asker, nullptr);
-    return {asker.label + " tries", explained(store_->acquire(request_of(asker), ample())),
+    return {asker.label + " tries", explained(store_.acquire(request_of(asker), ample())),
             [](StillServer& at) { return explained(decode_acquire(at.response()).outcome); }};
   }
 
@@ -189,8 +189,8 @@ class MemoryModel {
                    {names[asker.name], asker.token, ReleaseKind::release, min_hold, asker.entry});
     const std::string_view name = names[asker.name];
     const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
-                           : min_hold ? store_->release_after(name, asker.token, *min_hold, ample())
-                                      : store_->release(name, asker.token, ample());
+                           : min_hold                      ? store_.release_after(name, asker.token, *min_hold, ample())
+                                                           : store_.release(name, asker.token, ample());
     begin(asker);
     return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
             [](StillServer& at) { return text_of(decode_release(at.response(), ReleaseKind::release)); }};
@@ -200,14 +200,14 @@ class MemoryModel {
     if (reply.outcome == RenewOutcome::renewed) return "renewed";
     return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
-  // A lease with a min_hold is renewed by adopt, which knows what was given back.
+  // A lease with a min_hold is renewed by adopt, which knows what was released.
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
     adopts = adopts || asker.min_hold > Millis(0);
     const std::string_view name = names[asker.name];
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl}, true);
-    const Renewal reply = adopts ? store_->adopt(name, asker.token, asker.ttl, ample())
-                                 : store_->renew(name, asker.token, asker.ttl, ample());
+    const Renewal reply = adopts ? store_.adopt(name, asker.token, asker.ttl, ample())
+                                 : store_.renew(name, asker.token, asker.ttl, ample());
     return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply), [adopts](StillServer& at) {
               return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()));
             }};
@@ -218,7 +218,7 @@ class MemoryModel {
   }
   Compared take(StillServer& server, std::string_view name) {
     encode_break(server.script(), default_retention, name);
-    return {"somebody breaks " + std::string(name), text_of(store_->break_lease(name, ample())),
+    return {"somebody breaks " + std::string(name), text_of(store_.break_lease(name, ample())),
             [](StillServer& at) { return text_of(decode_break(at.response())); }};
   }
 
@@ -229,18 +229,28 @@ class MemoryModel {
   }
   Compared write(StillServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
-    encode_fenced_set(server.script(), names[1], "value", fence);
+    const std::string value = "value " + std::to_string(dice.one_of(100));
+    encode_fenced_set(server.script(), names[1], value, fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
-            text_of(store_->fenced_set(names[1], "value", fence, ample())),
+            text_of(store_.fenced_set(names[1], value, fence, ample())),
             [](StillServer& at) { return text_of(decode_fenced_set(at.response())); }};
+  }
+
+  static std::string text_of(const Result<std::optional<std::string>>& reply) {
+    if (!reply.has_value()) return "refused";
+    return reply.value() ? "read, " + *reply.value() : "nothing to read";
+  }
+  Compared read(StillServer& server) {
+    encode_fenced_get(server.script(), names[1]);
+    return {"somebody reads", text_of(store_.fenced_get(names[1], ample())),
+            [](StillServer& at) { return text_of(decode_fenced_get(at.response())); }};
   }
 
   static std::string text_of(const Result<LeaseInfo>& reply, Fences& fences) {
     if (!reply.has_value()) return "\n    no lease";
     const LeaseInfo& info = reply.value();
-    std::string text = info.held ? "\n    held by " + info.label + " for " + ms(info.remaining) + ", since " +
-                                       ms(info.held_for) + (info.released ? ", given back" : "")
-                                 : "\n    free";
+    std::string text =
+        info.held ? "\n    held for " + ms(info.remaining) + (info.released ? ", released" : "") : "\n    free";
     for (const LeaseInfo::Holder& each : info.holders) {
       text += fmt::format(" [{}: {} of {}, slot {}, for {}, since {}{}]", each.label, each.share.permits,
                           each.share.limit, each.slot ? std::to_string(*each.slot) : "none", ms(each.remaining),
@@ -252,7 +262,7 @@ class MemoryModel {
   }
   Compared with_state(StillServer& server, std::size_t which, Compared compared) {
     encode_inspect(server.script(), names[which]);
-    compared.expected += text_of(store_->inspect(names[which], ample()), fences_[which]);
+    compared.expected += text_of(store_.inspect(names[which], ample()), fences_[which]);
     compared.answered = [answered = std::move(compared.answered), fences = at_server_, which](StillServer& at) {
       std::string real = answered(at);
       return real + text_of(decode_inspect(at.response()), (*fences)[which]);
@@ -261,7 +271,7 @@ class MemoryModel {
   }
 
   std::unique_ptr<ManualClock> clock_{std::make_unique<ManualClock>()};
-  std::unique_ptr<MemoryStore> store_{std::make_unique<MemoryStore>(*clock_)};
+  BlockingStore store_{"memory:", {.clock = clock_.get()}};
   std::array<Asker, 5> askers_;
   std::array<Fences, names.size()> fences_;
   std::shared_ptr<std::array<Fences, names.size()>> at_server_{std::make_shared<std::array<Fences, names.size()>>()};
@@ -269,8 +279,9 @@ class MemoryModel {
 };
 
 TEST(ServerConformance, AMemoryStoreKeepsTheRulesOfAServer) {
-  AgainstServer<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
-                                           "queued", "refused", "released", "renewed", "written"});
+  AgainstServer<MemoryModel>().run(
+      2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break", "nothing to read", "queued", "read",
+              "refused", "released", "renewed", "written"});
 }
 
 }  // namespace

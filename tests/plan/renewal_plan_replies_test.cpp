@@ -18,16 +18,8 @@ TEST(RenewalPlan, AFailureOfARenewalThatIsNotInFlightChangesNothing) {
   EXPECT_EQ(plan.next().at, due);
   plan.sent(due);
   plan.on_failed(first, due + 1ms);
-  plan.on_unsent(first, due + 1ms);
   EXPECT_EQ(plan.next().step, Step::give_up);
   EXPECT_EQ(plan.next().at, due + 1s);
-}
-
-TEST(RenewalPlan, ARequestThatWasNotExecutedIsSentAgainAtOnce) {
-  RenewalPlan plan = fresh(config());
-  plan.on_unsent(plan.sent(start + 3s), start + 3s + 5ms);
-  EXPECT_EQ(plan.next().step, Step::renew);
-  EXPECT_EQ(plan.next().at, start + 3s + 5ms);
 }
 
 TEST(RenewalPlan, RenewalCountsFromRequestTimeMinusMargin) {
@@ -122,7 +114,6 @@ TEST(RenewalPlan, NothingChangesALostOrReleasedLease) {
     EXPECT_FALSE(plan.on_renewed(number, start + 3s, start + 3s + 1ms));
     EXPECT_FALSE(plan.on_not_ours(number, LossCause::gone, start + 3s + 1ms));
     plan.on_failed(number, start + 4s);
-    plan.on_unsent(number, start + 4s);
     plan.gave_up(start + 4s);
     plan.asked();
     EXPECT_EQ(plan.next().step, Step::nothing);

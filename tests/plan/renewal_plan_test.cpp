@@ -228,18 +228,16 @@ TEST(RenewalPlan, AMaxHoldShorterThanTheTtlEndsTheLeaseWithoutARenewal) {
 }
 
 TEST(RenewalPlan, NoRenewalIsTriedAgainOnceTheDeadlineIsTheEndOfMaxHold) {
-  for (const bool unsent : {true, false}) {
-    RenewalConfig t = config();
-    t.cap = start + 12s;
-    RenewalPlan plan = fresh(t);
-    const auto first = plan.sent(start + 4s);
-    plan.gave_up(start + 5s);
-    const auto second = plan.sent(start + 5s);
-    ASSERT_TRUE(plan.on_renewed(first, start + 4s, start + 5s + 1ms));
-    ASSERT_EQ(plan.deadline(), t.cap);
-    unsent ? plan.on_unsent(second, start + 5s + 2ms) : (void)plan.on_failed(second, start + 5s + 2ms);
-    EXPECT_EQ(plan.next().step, Step::lose);
-  }
+  RenewalConfig t = config();
+  t.cap = start + 12s;
+  RenewalPlan plan = fresh(t);
+  const auto first = plan.sent(start + 4s);
+  plan.gave_up(start + 5s);
+  const auto second = plan.sent(start + 5s);
+  ASSERT_TRUE(plan.on_renewed(first, start + 4s, start + 5s + 1ms));
+  ASSERT_EQ(plan.deadline(), t.cap);
+  plan.on_failed(second, start + 5s + 2ms);
+  EXPECT_EQ(plan.next().step, Step::lose);
 }
 
 TEST(RenewalPlan, StopIsRequestedBeforeDeadlineAndRenewalsContinue) {

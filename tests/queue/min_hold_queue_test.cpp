@@ -1,4 +1,4 @@
-// Who waits for a lease that was given back before its min_hold is over.
+// Who waits for a lease that was released before its min_hold is over.
 #include <algorithm>
 #include <iterator>
 

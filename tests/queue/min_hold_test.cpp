@@ -1,6 +1,4 @@
-// A lease with a min_hold is given back no sooner, however its work ends.
-#include "redlease/store/memory_store.hpp"
-#include "redlease/store/redis_store.hpp"
+// A lease with a min_hold is released no sooner, however its work ends.
 #include "service/renewer_support.hpp"
 
 namespace redlease {
@@ -24,7 +22,7 @@ class MinHold : public OnItsOwnServer {
     EXPECT_TRUE(info.released);
     EXPECT_TRUE(busy_of(client.try_acquire(key)).released);
   }
-  bool given_back() { return client.inspect(key).value().released; }
+  bool is_released() { return client.inspect(key).value().released; }
 
   Client client{server.url(), {.observer = events}};
 };
@@ -122,7 +120,7 @@ TEST_F(MinHold, MinHoldCountsFromGrantAfterHandOver) {
   EXPECT_EQ(second.release(), ReleaseOutcome::released);
   expect_still_held(token.str());
   Lease third = client.adopt(key, token);
-  EXPECT_EQ(third.release(), ReleaseOutcome::not_held) << "it was given back before";
+  EXPECT_EQ(third.release(), ReleaseOutcome::not_held) << "it was released before";
   EXPECT_EQ(client.adopt(key, token).renew(), RenewOutcome::lost);
   expect_still_held(token.str());
 }
@@ -147,9 +145,9 @@ TEST_F(MinHoldFaults, RetryOfUnsentReleaseRespectsMinHold) {
     proxy.refuse();
     proxy.cut_all();
   }
-  EXPECT_FALSE(given_back());
+  EXPECT_FALSE(is_released());
   proxy.refuse(false);
-  EXPECT_TRUE(eventually([&] { return given_back(); }));
+  EXPECT_TRUE(eventually([&] { return is_released(); }));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
   expect_still_held(token);
 }
@@ -168,7 +166,7 @@ TEST_F(MinHoldFaults, ReleaseOfLostLeaseRespectsMinHold) {
   proxy.cut_all();
   ASSERT_TRUE(eventually([&] { return guard.loss() == LossCause::deadline; }));
   proxy.refuse(false);
-  EXPECT_TRUE(eventually([&] { return given_back(); }));
+  EXPECT_TRUE(eventually([&] { return is_released(); }));
   expect_still_held(guard.token().str());
 }
 
@@ -177,7 +175,7 @@ TEST_F(MinHoldFaults, WithdrawnAcquireIgnoresMinHold) {
   proxy.withhold_replies();
   LeaseOptions options = short_job();
   options.op_timeout = 1s;
-  (void)claim_of(cut_off.try_acquire(key, options));
+  unknown_of(cut_off.try_acquire(key, options));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
   EXPECT_FALSE(truth.exists(key));
   proxy.heal();
@@ -209,31 +207,6 @@ TEST_F(MinHoldFaults, GuardLosesLeaseReleasedElsewhereWithItsToken) {
   EXPECT_EQ(same.release(), ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return guard.loss().has_value(); }));
   EXPECT_EQ(guard.loss(), LossCause::gone);
-}
-
-// A renewal that is executed after the release would extend the key. adopt does not.
-TEST_F(MinHold, ALeaseOfAnotherClientIsTakenOverByAdopting) {
-  Lease lease = taken(client, key, short_job());
-  const auto spy = std::make_shared<SpyStore>(std::make_shared<RedisStore>(parse_endpoint(server.unix_url())));
-  int renewals = 0;
-  spy->before = [&](std::string_view verb) { renewals += verb == "renew" ? 1 : 0; };
-  Client other(spy);
-  const LeaseGuard guard(other, std::move(lease), short_job());
-  EXPECT_TRUE(guard.held());
-  EXPECT_EQ(renewals, 0);
-}
-
-// A store of the program's own, which knows nothing of it.
-TEST(MinHoldUnsupported, StoreWithoutMinHoldSupportLeavesKeyToExpire) {
-  const auto memory = std::make_shared<MemoryStore>();
-  Client client(std::make_shared<SpyStore>(memory));
-  EXPECT_EQ(taken(client, "key", short_job()).release(), ReleaseOutcome::released);
-  EXPECT_GT(memory->inspect("key", {}).value().remaining.value_or(0ms), minimum / 2);
-  EXPECT_TRUE(client.break_lease("key").value());
-  Lease lease = taken(client, "key", short_job(30s, 50ms));
-  pause_for(100ms);
-  EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(memory->inspect("key", {}).value().held);
 }
 
 }  // namespace

@@ -12,8 +12,6 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/endpoint.hpp"
-#include "redlease/store/redis_store.hpp"
 #include "store/redis/key_names.hpp"
 #include "store/redis/scripts.hpp"
 #include "support/blocking_waiter.hpp"
@@ -53,7 +51,7 @@ Wanted only(const WaitReply& reply) {
 // A BlockingWaiter and what its request points to.
 class TestWaiter {
  public:
-  TestWaiter(LeaseStore& store, std::string key, std::string label, Millis ttl = 30s, std::uint64_t floor = 0)
+  TestWaiter(const BlockingStore& store, std::string key, std::string label, Millis ttl = 30s, std::uint64_t floor = 0)
       : key_(std::move(key)), label_(std::move(label)) {
     const AcquireRequest request{
         .key = key_, .token = {}, .ttl = ttl, .floor = FencingToken{floor}, .holder = "host:1", .label = label_};
@@ -183,7 +181,7 @@ class QueueTest : public ::testing::Test {
   const std::string key{fresh_key()};
   const std::string meta{helper_name(key, meta_suffix)}, queue{helper_name(key, queue_suffix)},
       seen{helper_name(key, seen_suffix)};
-  RedisStore store{parse_endpoint(server.url())};
+  BlockingStore store{server.url()};
 };
 
 using Tokens = std::vector<std::string>;

@@ -77,9 +77,10 @@ TEST_F(QueueCost, InspectListsWaitersInOrderWithHolderAndLabel) {
   b.enqueue();
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 2U);
-  const std::vector<std::string> labels{"host:1 label of a", "host:1"};
-  EXPECT_EQ(info.queue, labels);
   ASSERT_EQ(info.waiting.size(), 2U);
+  for (const LeaseInfo::Waiter& waiter : info.waiting) EXPECT_EQ(waiter.holder, "host:1");
+  EXPECT_EQ(info.waiting[0].label, "label of a");
+  EXPECT_EQ(info.waiting[1].label, "");
   EXPECT_GE(info.waiting[0].waited, info.waiting[1].waited);
   EXPECT_LT(info.waiting[0].waited, 10s);
 }
@@ -99,17 +100,16 @@ TEST_F(QueueCost, InspectListsFirstHundredWaitersAndCountsAll) {
   fill(150);
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 150U);
-  ASSERT_EQ(info.queue.size(), 100U);
-  EXPECT_EQ(info.waiting.size(), 100U);
-  EXPECT_EQ(info.queue[0], "host:1 w1");
-  EXPECT_EQ(info.queue[99], "host:1 w100");
+  ASSERT_EQ(info.waiting.size(), 100U);
+  EXPECT_EQ(info.waiting[0].label, "w1");
+  EXPECT_EQ(info.waiting[99].label, "w100");
 }
 
 TEST_F(QueueCost, InspectToleratesMalformedEntries) {
   for (const std::string odd : {"", " ", "x", "a b c", "a b c d e ", "a b c d e f g h"}) plant(odd, seconds_ago(1));
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_EQ(info.waiters, 6U);
-  EXPECT_EQ(info.queue.size(), 6U);
+  EXPECT_EQ(info.waiting.size(), 6U);
 }
 
 TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
@@ -118,10 +118,9 @@ TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
     return "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$0\r\n\r\n$16\r\n1760000005000000\r\n$0\r\n\r\n:1\r\n"
            "*2\r\n$23\r\nt 30000 60000 0 - h:1 l\r\n$8\r\n1.76e+15\r\n";
   });
-  RedisStore store(parse_endpoint(server.url()));
+  BlockingStore store(server.url());
   const auto info = store.inspect("k", ample());
   ASSERT_TRUE(info.has_value()) << info.error().detail;
-  EXPECT_EQ(info.value().queue, std::vector<std::string>{"h:1 l"});
   ASSERT_EQ(info.value().waiting.size(), 1U);
   EXPECT_EQ(info.value().waiting[0].holder, "h:1");
   EXPECT_EQ(info.value().waiting[0].label, "l");

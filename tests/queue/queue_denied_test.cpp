@@ -10,9 +10,10 @@ namespace {
 
 using namespace testing_support;
 
-struct Unheard : Observer {
+struct PollingObserver : Observer {
   std::atomic<int> notified{0};
-  void unheard(const Event& event) noexcept override {
+  void on_event(const Event& event) noexcept override {
+    if (event.kind != Event::Kind::polling) return;
     ++notified;
     with_error = event.error != nullptr && event.error->code == Errc::denied;
   }
@@ -37,7 +38,7 @@ class QueueAclDenials : public QueueFaults, public ::testing::WithParamInterface
     if (is("subscribe")) raw.command({"CLIENT", "KILL", "TYPE", "pubsub"});
   }
   static bool is(std::string_view command) { return command == GetParam().command; }
-  const std::shared_ptr<Unheard> observer{std::make_shared<Unheard>()};
+  const std::shared_ptr<PollingObserver> observer{std::make_shared<PollingObserver>()};
   const std::string url{url_with_rule("+@all")};
   Client restricted{url, {.observer = observer}};
 };

@@ -10,7 +10,7 @@ using QueueFairness = QueueFaults;
 
 TEST_F(QueueFairness, ConstantWaitersAcquireEquallyOften) {
   work_time = 2ms;
-  const Crew crew(5, [&](int seat) { take_turn(seat % 2 == 0 ? client : holder); });
+  const Crew crew(5, [&](int index) { take_turn(index % 2 == 0 ? client : holder); });
   EXPECT_TRUE(eventually([&] { return crew.minimum() >= 40; }));
   EXPECT_LE(crew.maximum() - crew.minimum(), 1);
 }

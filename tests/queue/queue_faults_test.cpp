@@ -168,14 +168,14 @@ TEST_F(QueueRequestFaults, QueueSurvivesScriptFlushAtAnyMoment) {
 
 TEST_F(QueueRequestFaults, QueueWorksWithoutScriptLoad) {
   RedisServer old({"rename-command SCRIPT \"\""});
-  RedisStore at_old(parse_endpoint(old.url()));
+  BlockingStore at_old(old.url());
   ASSERT_TRUE(std::holds_alternative<Granted>(at_old.acquire({.key = key, .token = "first", .ttl = 60s}, ample())));
   TestWaiter a(at_old, key, "a"), b(at_old, key, "b");
   a.enqueue();
   EXPECT_EQ(b.enqueue().position.ahead, 1U);
   EXPECT_EQ(at_old.release(key, "first", ample()).outcome, ReleaseOutcome::released);
   EXPECT_TRUE(a.receive());
-  EXPECT_EQ(at_old.inspect(key, ample()).value().label, "a");
+  EXPECT_EQ(at_old.inspect(key, ample()).value().holders.at(0).label, "a");
   EXPECT_EQ(b.steps().leave(ample()).outcome, ReleaseOutcome::not_held);
   EXPECT_EQ(at_old.release(key, a.token(), ample()).outcome, ReleaseOutcome::released);
 }

@@ -31,9 +31,9 @@ class QueueForeignClients : public QueueFaults {
 
 TEST_F(QueueForeignClients, WaitersProgressDespiteBargingForeignClients) {
   const auto first = foreigner(2ms), second = foreigner(3ms);
-  const Crew crew(3, [&](int seat) {
+  const Crew crew(3, [&](int index) {
     EXPECT_EQ(take_turn(client).outcome, AcquireOutcome::acquired);
-    std::this_thread::sleep_for(10ms + seat * 3ms);  // while one of ours waits, the lease is never free
+    std::this_thread::sleep_for(10ms + index * 3ms);  // while one of ours waits, the lease is never free
   });
   EXPECT_TRUE(eventually([&] { return crew.minimum() >= 10 && foreign_turns >= 20; }));
 }
@@ -42,9 +42,9 @@ TEST_F(QueueForeignClients, WaitersProgressDespiteBargingForeignClients) {
 TEST_F(QueueForeignClients, TryAcquireDoesNotStarveForeignClients) {
   std::atomic<int> ours{0};
   const auto first = foreigner(2ms), second = foreigner(3ms);
-  const Crew crew(2, [&](int seat) {
+  const Crew crew(2, [&](int index) {
     ours += take_turn(client, {.wait = 0ms}).outcome == AcquireOutcome::acquired;
-    std::this_thread::sleep_for(2ms + seat * 1ms);
+    std::this_thread::sleep_for(2ms + index * 1ms);
   });
   EXPECT_TRUE(eventually([&] { return ours >= 50 && foreign_turns >= 50; }));
   EXPECT_LE(std::max<int>(ours, foreign_turns), 200);

@@ -1,4 +1,4 @@
-// Who gets a lease that is given back, what that one receives, and in which order it is done.
+// Who gets a lease that is released, what that one receives, and in which order it is done.
 #include "queue_at_server.hpp"
 
 namespace redlease {
@@ -32,9 +32,9 @@ TEST_F(QueueHandOver, AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel) 
   EXPECT_EQ(fence(), floor + 1);
   const LeaseInfo info = store.inspect(key, ample()).value();
   EXPECT_TRUE(info.held);
-  EXPECT_EQ(info.holder, "host:1");
-  EXPECT_EQ(info.label, "label of a");
-  EXPECT_LT(info.held_for.value_or(1h), 10s);
+  EXPECT_EQ(info.holders.at(0).holder, "host:1");
+  EXPECT_EQ(info.holders.at(0).label, "label of a");
+  EXPECT_LT(info.holders.at(0).held_for.value_or(1h), 10s);
   const Tokens rest{b.token()};
   EXPECT_EQ(queued_tokens(), rest);
 }

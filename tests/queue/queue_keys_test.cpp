@@ -174,12 +174,12 @@ TEST_F(QueueKeys, NamesWithBracesHaveQueuesOfTheirOwn) {
     EXPECT_EQ(store.release(names[i], "holder", ample()).outcome, ReleaseOutcome::released);
     EXPECT_EQ(truth.get(names[i]), waiters[i]->token());
     EXPECT_TRUE(waiters[i]->receive()) << names[i];
-    EXPECT_EQ(store.inspect(names[i], ample()).value().label, names[i]);
+    EXPECT_EQ(store.inspect(names[i], ample()).value().holders.at(0).label, names[i]);
   }
 }
 
 TEST_F(QueueKeys, TheSameNameInTwoDatabasesHasTwoQueues) {
-  RedisStore elsewhere(parse_endpoint(server.url() + "/1"));
+  BlockingStore elsewhere(server.url() + "/1");
   hold();
   ASSERT_TRUE(std::holds_alternative<Granted>(elsewhere.acquire({.key = key, .token = "holder", .ttl = 60s}, ample())));
   TestWaiter here(store, key, "here"), there(elsewhere, key, "there");

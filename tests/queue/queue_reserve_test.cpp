@@ -11,14 +11,13 @@ using namespace testing_support;
 class QueueReserve : public QueueTest {
  protected:
   // A store whose user may do everything with keys, but for what the rules take away.
-  std::unique_ptr<RedisStore> limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
+  BlockingStore limited(const std::vector<std::string>& rules, std::shared_ptr<Observer> observer = {}) {
     std::vector<std::string> command{"ACL", "SETUSER", "waiting", "reset", "on", ">" + secret, "~*", "+@all"};
     if (truth.command({"ACL", "SETUSER", "waiting", "&*"}).text == "OK") command.push_back("&*");  // not Redis 6.0
     command.insert(command.end(), rules.begin(), rules.end());
     if (truth.command(command).text != "OK") throw std::runtime_error("ACL SETUSER was refused");
-    return std::make_unique<RedisStore>(
-        parse_endpoint("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port())), 16,
-        std::move(observer));
+    return BlockingStore("redis://waiting:" + secret + "@127.0.0.1:" + std::to_string(server.port()),
+                         {.observer = std::move(observer)});
   }
   void expect_reserved_for(const TestWaiter& waiter) {
     EXPECT_EQ(holder(), waiter.token());
@@ -37,7 +36,7 @@ class QueueReserve : public QueueTest {
     EXPECT_GT(truth.pttl(key), ttl.count() - 20'000);
   }
   // Three wait, somebody who cannot tell them gives back, and each makes its turn whole.
-  void expect_served_in_order_by(RedisStore& releaser) {
+  void expect_served_in_order_by(const BlockingStore& releaser) {
     hold();
     TestWaiter a(store, key, "a", 120s), b(store, key, "b", 120s), c(store, key, "c", 120s);
     a.enqueue();
@@ -56,7 +55,8 @@ class QueueReserve : public QueueTest {
   struct PollingObserver final : Observer {
     int times{0};
     std::string why;
-    void unheard(const Event& event) noexcept override {
+    void on_event(const Event& event) noexcept override {
+      if (event.kind != Event::Kind::polling) return;
       ++times;
       why = event.error->detail;
     }
@@ -127,19 +127,19 @@ TEST_F(QueueReserve, LeavingGivesAReservationToTheNext) {
   EXPECT_EQ(holder(), b.token());
 }
 
-TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(*limited({"-publish"})); }
+TEST_F(QueueReserve, UserDeniedPublishReservesInOrder) { expect_served_in_order_by(limited({"-publish"})); }
 
 TEST_F(QueueReserve, UserDeniedChannelReservesInOrder) {
-  expect_served_in_order_by(*limited({"resetchannels", "&other:*"}));
+  expect_served_in_order_by(limited({"resetchannels", "&other:*"}));
 }
 
-TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) { expect_served_in_order_by(*limited({"-pubsub"})); }
+TEST_F(QueueReserve, UserDeniedSubscriberCountReservesInOrder) { expect_served_in_order_by(limited({"-pubsub"})); }
 
 TEST_F(QueueReserve, UserDeniedSubscriberCountSendsReservationHint) {
   hold();
   TestWaiter a(store, key, "a", 120s);
   a.enqueue();
-  limited({"-pubsub"})->release(key, "holder", ample());
+  limited({"-pubsub"}).release(key, "holder", ample());
   expect_reserved_for(a);
   const auto hint = a.receive();
   ASSERT_TRUE(hint);
@@ -151,7 +151,7 @@ TEST_F(QueueReserve, UserDeniedTimeFreesLeaseAndKeepsWaiters) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
-  EXPECT_EQ(limited({"-time"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(limited({"-time"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(members().size(), 1U);
   EXPECT_GT(truth.pttl(queue), 0);
@@ -163,7 +163,7 @@ TEST_F(QueueReserve, UserDeniedWritesFreesLeaseAndKeepsWaiterOrder) {
   TestWaiter a(store, key, "a"), b(store, key, "b");
   a.enqueue();
   b.enqueue();
-  EXPECT_EQ(limited({"-set"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(limited({"-set"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
   const Tokens in_order{a.token(), b.token()};
   EXPECT_EQ(queued_tokens(), in_order);
@@ -173,7 +173,7 @@ TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
   hold();
   TestWaiter a(store, key, "a");
   a.enqueue();
-  EXPECT_EQ(limited({"-zpopmin"})->release(key, "holder", ample()).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(limited({"-zpopmin"}).release(key, "holder", ample()).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(members().size(), 1U);
   only<Granted>(a.ask());
@@ -184,7 +184,7 @@ TEST_F(QueueReserve, UserDeniedEnqueuePollsAndIsNotifiedOnce) {
   const auto refused = limited({"-zadd"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
-    TestWaiter waiter(*refused, key, label);
+    TestWaiter waiter(refused, key, label);
     waiter.subscribe();
     only<Busy>(waiter.ask());
     only<Busy>(waiter.ask());
@@ -198,7 +198,7 @@ TEST_F(QueueReserve, UnverifiableSubscriptionIsReportedOnceAndWaitContinues) {
   const auto observer = std::make_shared<PollingObserver>();
   const auto unsure = limited({"-pubsub"}, observer);
   hold();
-  TestWaiter a(*unsure, key, "a"), b(*unsure, key, "b");
+  TestWaiter a(unsure, key, "a"), b(unsure, key, "b");
   EXPECT_TRUE(a.enqueue().position.subscribed) << "for all that is known";
   b.enqueue();
   a.ask();
@@ -213,7 +213,7 @@ TEST_F(QueueReserve, DeniedSubscribeIsReportedOnce) {
   const auto deaf = limited({"-subscribe"}, observer);
   hold();
   for (const char* label : {"a", "b"}) {
-    TestWaiter waiter(*deaf, key, label, 120s);
+    TestWaiter waiter(deaf, key, label, 120s);
     EXPECT_EQ(waiter.steps().subscribe(ample()), Subscribed::refused);
     only<Queued>(waiter.ask(QueueMode::reserve));
     waiter.steps().leave(ample());
@@ -238,7 +238,7 @@ TEST_F(QueueReserve, WaiterDetectsLostSubscriptionOnNextRequest) {
 TEST_F(QueueReserve, SubscriptionAtAnotherServerDoesNotCount) {
   RedisServer other;
   FaultProxy proxy(server.url());
-  RedisStore moving(parse_endpoint(proxy.url()));
+  BlockingStore moving(proxy.url());
   hold();
   TestWaiter a(moving, key, "a");
   only<Busy>(a.ask(QueueMode::once));  // opens the connection for the requests

@@ -42,21 +42,22 @@ TEST_F(ManyWaiters, UserWithoutUnsubscribeServesAllWaitersAndLeaksNoChannel) {
 
 TEST_F(ManyWaiters, SharedSubscriptionEndsWithWaitersEvenIfServerIsDown) {
   struct Connects : Observer {
-    void connected(const Event&) noexcept override { ++count; }
-    std::atomic<int> count{0};
+    void on_event(const Event& event) noexcept override {
+      count += event.kind == Event::Kind::connected || event.kind == Event::Kind::connect_failed;
+      given_up += event.kind == Event::Kind::withdraw_failed;
+    }
+    std::atomic<int> count{0}, given_up{0};
   };
   const auto connects = std::make_shared<Connects>();
   Client counted(server.url(), {.observer = connects});
   hold().abandon();
   {
-    const std::jthread waiter([&](const std::stop_token& stop) {
-      auto claim = counted.acquire(key, long_wait, stop).claim();
-      if (claim) std::move(*claim).abandon();  // else its withdrawal is tried again and again
-    });
+    const std::jthread waiter([&](const std::stop_token& stop) { unknown_of(counted.acquire(key, long_wait, stop)); });
     ASSERT_TRUE(await_queued(1));
     server.kill();
     ASSERT_TRUE(eventually([&] { return connects->count >= 5; }));
   }
+  ASSERT_TRUE(eventually([&] { return connects->given_up == 1; }, 1min));  // until then the withdrawal connects too
   std::this_thread::sleep_for(2s);
   const int before = connects->count;
   std::this_thread::sleep_for(1min);

@@ -109,16 +109,15 @@ TEST_F(QueueCancellation, WaiterGivingUpWhileWritesFailIsNotGrantedLater) {
   }
 }
 
-TEST_F(QueueCancellation, AClaimThatIsRetriedWaitsNoLonger) {
+TEST_F(QueueCancellation, UnknownOutcomeLeavesTheQueueAndSparesTheHolder) {
   const Lease lease = hold();
-  auto waiter = std::async(std::launch::async, [&] { return client.acquire(key, long_wait, source.get_token()); });
-  ASSERT_TRUE(await_queued(1));
+  auto waiter = enqueue(client, long_wait, source.get_token());
   server.pause();
-  source.request_stop();
-  Claim claim = claim_of(waiter.get());
+  EXPECT_EQ(stop(waiter).outcome, AcquireOutcome::unknown);
   server.resume();
-  EXPECT_EQ(std::move(claim).retry(deadline_in(5s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
   EXPECT_EQ(queued(), 0);
+  EXPECT_EQ(raw.get(key), lease.token().str());
 }
 
 }  // namespace

@@ -27,17 +27,17 @@ inline LeaseOptions wait_options(Millis ttl, Millis wait, std::optional<Millis> 
 
 inline Millis since(Deadline begun) { return std::chrono::duration_cast<Millis>(LeaseClock::now() - begun); }
 
-// Threads that take turns, each with a seat, until the crew is gone or its time is over.
+// Threads that take turns, each with its index, until the crew is gone or its time is over.
 class Crew {
  public:
-  using Turn = std::function<void(int seat)>;
+  using Turn = std::function<void(int index)>;
 
   Crew(int count, const Turn& turn) : turns_(static_cast<std::size_t>(count)) {
-    for (int seat = 0; seat < count; ++seat) {
-      threads_.emplace_back([this, seat, turn] {
+    for (int index = 0; index < count; ++index) {
+      threads_.emplace_back([this, index, turn] {
         while (!over_) {
-          turn(seat);
-          ++turns_[static_cast<std::size_t>(seat)];
+          turn(index);
+          ++turns_[static_cast<std::size_t>(index)];
         }
       });
     }
@@ -87,7 +87,7 @@ class QueueFaults : public ::testing::Test {
   }
 
   // Waits for the lease, works, and releases it.
-  WaitEnd take_turn(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+  WaitEnd take_turn(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
     AcquireResult result = of.acquire(key, options, std::move(stop));
     WaitEnd end{result.outcome(), LeaseClock::now()};
     if (const auto* unavailable = result.unavailable()) end.cancelled = unavailable->error.code == Errc::cancelled;
@@ -97,17 +97,18 @@ class QueueFaults : public ::testing::Test {
     }
     return end;
   }
-  std::future<WaitEnd> start_waiter(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+  std::future<WaitEnd> start_waiter(const Client& of, const LeaseOptions& options = long_wait,
+                                    std::stop_token stop = {}) {
     return std::async(std::launch::async, [=, this, &of] { return take_turn(of, options, stop); });
   }
   // Returns when the waiter is in the queue.
-  std::future<WaitEnd> enqueue(Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
+  std::future<WaitEnd> enqueue(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
     const long long before = queued();
     auto waiter = start_waiter(of, options, std::move(stop));
     EXPECT_TRUE(await_queued(before + 1));
     return waiter;
   }
-  Waiters enqueue_many(std::size_t count, Client& of, const LeaseOptions& options = long_wait) {
+  Waiters enqueue_many(std::size_t count, const Client& of, const LeaseOptions& options = long_wait) {
     Waiters waiters(count);
     for (auto& waiter : waiters) waiter = enqueue(of, options);
     return waiters;
@@ -132,7 +133,7 @@ class QueueFaults : public ::testing::Test {
 
   // No wait may fail, and in the end each thread has had `turns`. Calls `fault` again and again meanwhile.
   void take_turns(
-      Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
+      const Client& of, int threads, int turns, const std::function<void()>& fault = [] {}) {
     const Crew crew(threads, [&](int) { EXPECT_EQ(take_turn(of).outcome, AcquireOutcome::acquired); });
     while (crew.minimum() < turns && !HasFailure()) {
       std::this_thread::sleep_for(7ms);

@@ -19,16 +19,16 @@ class QueueThreads : public QueueFaults {
 };
 
 TEST_F(QueueThreads, MutualExclusionSurvivesCutsStopsForeignLocksAndQueueLoss) {
-  Client one(server.unix_url(), {.max_connections = 1, .name = "one"}), two(server.url(), {.name = "two"});
+  Client one(server.unix_url(), {.name = "one"}), two(server.url(), {.name = "two"});
   const auto history = [&] { return judge(read_history(server.dir()), key); };
   const auto has_seen_all = [](const History& seen) { return seen.handed_over >= 100 && seen.released > 0; };
   raw.command({"SET", key, "foreign", "PX", "50"});
-  Crew crew(8, [&](int seat) {
-    LeaseOptions options = wait_options(500ms, seat == 6 ? 25ms : 400ms);
-    if (seat == 7) options.min_hold = 30ms;
+  Crew crew(8, [&](int index) {
+    LeaseOptions options = wait_options(500ms, index == 6 ? 25ms : 400ms);
+    if (index == 7) options.min_hold = 30ms;
     std::stop_source source;
-    const auto waiter = start_waiter(seat % 2 == 0 ? one : two, options, source.get_token());
-    if (seat < 2 && waiter.wait_for(3ms) == std::future_status::timeout) source.request_stop();
+    const auto waiter = start_waiter(index % 2 == 0 ? one : two, options, source.get_token());
+    if (index < 2 && waiter.wait_for(3ms) == std::future_status::timeout) source.request_stop();
   });
   for (int round = 0; round < 30 || (round < 1'000 && !has_seen_all(history())); ++round) {
     std::this_thread::sleep_for(50ms);

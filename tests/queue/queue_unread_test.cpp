@@ -19,7 +19,7 @@ class QueueUnreadReplies : public QueueTest {
   }
 
   FaultProxy proxy{server.url()};
-  RedisStore far{parse_endpoint(proxy.url())};
+  BlockingStore far{proxy.url()};
 };
 
 TEST_F(QueueUnreadReplies, LeavingWaiterReleasesRacingGrant) {

@@ -1,6 +1,5 @@
-// Waiting over links that take their time, and with few connections.
+// Waiting over links that take their time.
 #include "queue_support.hpp"
-#include "redlease/store/redis_store.hpp"
 
 namespace redlease {
 namespace {
@@ -14,7 +13,7 @@ class SlowLink : public QueueFaults {
     return proxy.url();
   }
 
-  void expect_busy_at_deadline(Client far, Millis each_way, std::size_t count) {
+  void expect_busy_at_deadline(const Client& far, Millis each_way, std::size_t count) {
     const Lease lease = hold();
     const Deadline deadline = deadline_in(1'200ms);
     Waiters waiters(count);
@@ -35,15 +34,8 @@ TEST_F(SlowLink, WaitReturnsBusyWithinDeadline) {
   for (const Millis each_way : {12ms, 30ms}) expect_busy_at_deadline(Client(url_over(each_way)), each_way, 1);
 }
 
-TEST_F(SlowLink, CustomStoreWaitReturnsBusyWithinDeadline) {
-  for (const Millis each_way : {12ms, 30ms}) {
-    const auto store = std::make_shared<RedisStore>(parse_endpoint(url_over(each_way)));
-    expect_busy_at_deadline(Client(std::make_shared<SpyStore>(store)), each_way, 1);
-  }
-}
-
 TEST_F(SlowLink, ManyWaitersOnOneConnectionReturnBusyAtDeadline) {
-  expect_busy_at_deadline(Client(url_over(15ms), {.max_connections = 1}), 15ms, 40);
+  expect_busy_at_deadline(Client(url_over(15ms)), 15ms, 40);
 }
 
 TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
@@ -59,7 +51,7 @@ TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
 }
 
 TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
-  Client far(url_over(20ms), {.max_connections = 1});
+  Client far(url_over(20ms));
   Crew crew(60, [&](int) {
     EXPECT_EQ(lease_of(far.acquire(key, wait_options(3s, 20s))).release(), ReleaseOutcome::released);
   });

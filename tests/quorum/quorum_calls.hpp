@@ -36,7 +36,7 @@ class MachineDelay {
 inline std::string failure_of(AcquireResult result) {
   return std::move(result).match(
       [](Lease) { return std::string(); }, [](const Busy&) { return std::string("busy"); },
-      [](const Claim& claim) { return "unknown: " + claim.error().code.message() + ": " + claim.error().detail; },
+      [](const Unknown& why) { return "unknown: " + why.error.code.message() + ": " + why.error.detail; },
       [](const Unavailable& why) { return "unavailable: " + why.error.code.message() + ": " + why.error.detail; });
 }
 

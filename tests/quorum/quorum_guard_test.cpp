@@ -130,7 +130,8 @@ TEST(QuorumGuardOfAnotherClient, GuardOfAnotherClientRestoresLease) {
   Client second(servers.url(), without_quarantine({.clock = &clock}));
   Lease lease = acquire(first, "job");
   ASSERT_TRUE(servers.renew_until_all_hold(lease));
-  const LeaseGuard guard(second, std::move(lease), lasting);
+  lease.abandon();
+  const LeaseGuard guard(second, second.adopt("job", lease.token(), lasting), lasting);
   const auto all_have_it = [&] {
     if (guard.deadline() > clock.now() + 2 * lasting_renewal) clock.advance(lasting_renewal);
     return servers.holding("job", guard.token().str()) == servers.size();

@@ -5,12 +5,13 @@
 #include <variant>
 
 #include "quorum_servers.hpp"
-#include "redlease/store/quorum_store.hpp"
 #include "store/quorum/quorum_grants.hpp"
 #include "support/blocking_waiter.hpp"
 
 namespace redlease {
 namespace {
+
+using namespace testing_support;
 
 Limits soon() { return {LeaseClock::now() + std::chrono::seconds(5), {}}; }
 
@@ -20,10 +21,10 @@ AcquireRequest request(std::string_view token, Millis ttl) {
 
 TEST(QuorumLimits, NoLeaseIsLengthenedBeyondTheQuarantine) {
   QuorumServers servers(3);
-  QuorumStore store(servers.endpoints(), Millis(0));
+  BlockingStore store(servers.url(), without_quarantine());
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("mine", Millis(10'000)), soon())));
 
-  QuorumStore careful(servers.endpoints(), Millis(20'000));
+  BlockingStore careful(servers.url(), {.quarantine = Millis(20'000)});
   EXPECT_EQ(careful.renew("job", "mine", Millis(20'000), soon()).outcome, RenewOutcome::renewed);
   const std::string too_long = "ClientOptions::quarantine";
   for (const Renewal& renewal :
@@ -55,9 +56,9 @@ TEST(QuorumLimits, OnlyLeasesThatMayBeHeldAreRemembered) {
 // The withdrawal of an earlier request may arrive when the next one has been granted.
 TEST(QuorumLimits, WaiterUsesFreshTokenForEachRequest) {
   QuorumServers servers(3);
-  QuorumStore store(servers.endpoints(), Millis(0));
+  BlockingStore store(servers.url(), without_quarantine());
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request("another's", Millis(10'000)), soon())));
-  testing_support::BlockingWaiter waiter(store, request({}, Millis(10'000)));
+  BlockingWaiter waiter(store, request({}, Millis(10'000)));
   const std::string first(waiter.token().str());
   ASSERT_TRUE(std::holds_alternative<Busy>(waiter.request(detail::QueueMode::once, {}, soon()).outcome));
   EXPECT_EQ(waiter.token().str(), first);

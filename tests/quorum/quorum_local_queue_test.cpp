@@ -43,8 +43,9 @@ FutureFence wait_in_thread(Client& client, Millis limit = 50s, const std::stop_t
 // Counts the waits, and the threads whose requests were refused.
 class WaitCounter final : public Observer {
  public:
-  void waiting(const Event&) noexcept override { ++waits_; }
-  void busy(const Event&) noexcept override {
+  void on_event(const Event& event) noexcept override {
+    if (event.kind == Event::Kind::wait_started) ++waits_;
+    if (event.kind != Event::Kind::busy) return;
     const std::scoped_lock lock(mutex_);
     requesters_.insert(std::this_thread::get_id());
   }

@@ -102,7 +102,7 @@ class QuorumWrongUptime : public ::testing::Test {
   }
   void call_all() {
     auto& backend = static_cast<detail::QuorumBackend&>(*engine.calls);
-    const Limits limits{deadline_in(Millis(10'000)), {}};
+    const detail::Limits limits{deadline_in(Millis(10'000)), {}};
     backend.loop().run([&] { return backend.inspect_each("job", limits, detail::VoteCount::Until::all); });
   }
   bool quarantined_after_a_restart() {
@@ -114,7 +114,8 @@ class QuorumWrongUptime : public ::testing::Test {
 
   static constexpr Millis quarantine{1'000};
   QuorumServers servers{3};
-  const std::shared_ptr<detail::Quorum> quorum{std::make_shared<detail::Quorum>(servers.endpoints(), quarantine)};
+  const std::shared_ptr<detail::Quorum> quorum{
+      std::make_shared<detail::Quorum>(detail::parse_quorum(servers.url()), quarantine)};
   detail::Engine engine;
 };
 

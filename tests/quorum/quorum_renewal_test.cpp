@@ -8,15 +8,17 @@
 #include <variant>
 
 #include "quorum_calls.hpp"
-#include "redlease/store/quorum_store.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "store/engine.hpp"
+#include "store/backend.hpp"
+#include "support/blocking_store.hpp"
 
 namespace redlease::inline v0 {
 namespace {
 
-RenewOutcome renew_in_background(QuorumStore& store, Millis timeout = Millis(10'000)) {
-  detail::Backend& backend = *detail::Engine::of(store)->renewals;
+using namespace testing_support;
+
+RenewOutcome renew_in_background(BlockingStore& store, Millis timeout = Millis(10'000)) {
+  detail::Backend& backend = store.renewal_backend();
   const detail::RenewRequest request{
       .key = "job", .token = "mine", .ttl = Millis(60'000), .late_until = deadline_in(Millis(30'000))};
   const Limits limits{deadline_in(timeout), {}};
@@ -56,9 +58,7 @@ class QuorumBatchLateRefusal : public ::testing::Test {
   static constexpr Millis timeout{1'000};
   QuorumServers servers{3};
   std::array<FaultProxy, 2> proxies{FaultProxy(servers[1].unix_url()), FaultProxy(servers[2].unix_url())};
-  QuorumStore store{
-      {parse_endpoint(servers[0].unix_url()), parse_endpoint(proxies[0].url()), parse_endpoint(proxies[1].url())},
-      Millis(0)};
+  BlockingStore store{quorum_of({servers[0].unix_url(), proxies[0].url(), proxies[1].url()}), without_quarantine()};
   std::future<RenewOutcome> late;
 };
 
@@ -77,7 +77,7 @@ TEST_F(QuorumBatchLateRefusal, LateRefusalWithdrawsNothingAfterLaterRenewal) {
 
 TEST(QuorumBatch, AnAdoptedLeaseIsRenewedIfAMajorityHasIt) {
   QuorumServers servers(3);
-  QuorumStore store(servers.endpoints(), Millis(0));
+  BlockingStore store(servers.url(), without_quarantine());
   const auto adopted_if_held_at = [&](std::size_t count) {
     for (std::size_t i = 0; i < servers.size(); ++i) {
       RawClient(servers[i].unix_url()).command({"SET", "job", i < count ? "mine" : "other", "PX", "20000"});
@@ -93,8 +93,7 @@ TEST(QuorumBatch, ATaskThatNoServerCanDecideIsUnavailable) {
   QuorumServers servers(2);
   const std::string gone = servers[1].unix_url();
   servers[1].kill();
-  QuorumStore store({parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[0].url()), parse_endpoint(gone)},
-                    Millis(0));
+  BlockingStore store(quorum_of({servers[0].unix_url(), servers[0].url(), gone}), without_quarantine());
   EXPECT_EQ(renew_in_background(store), RenewOutcome::unavailable);
 }
 
@@ -103,14 +102,12 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   QuorumServers servers(3);
   FaultProxy slow(servers[2].unix_url());
   slow.stall();
-  QuorumStore store(
-      {parse_endpoint(servers[0].unix_url()), parse_endpoint(servers[1].unix_url()), parse_endpoint(slow.url())},
-      Millis(0));
+  BlockingStore store(quorum_of({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
   const Limits limits{deadline_in(Millis(30'000)), {}};
   ASSERT_TRUE(
       std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));
 
-  detail::Backend& backend = *detail::Engine::of(store)->renewals;
+  detail::Backend& backend = store.renewal_backend();
   const auto on_majority = [&](const Renewal&) { slow.heal(); };
   const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
   EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, limits); }).outcome, RenewOutcome::renewed);
@@ -123,8 +120,7 @@ TEST(QuorumBatch, SlowHandshakeCausesNoSecondConnection) {
   FaultProxy slow(servers[0].unix_url()), slower(servers[1].unix_url());
   slow.delay(Millis(15));
   slower.delay(Millis(100));
-  QuorumStore store({parse_endpoint(slow.url()), parse_endpoint(slower.url()), parse_endpoint(servers[2].unix_url())},
-                    Millis(0));
+  BlockingStore store(quorum_of({slow.url(), slower.url(), servers[2].unix_url()}), without_quarantine());
   EXPECT_EQ(renew_in_background(store), RenewOutcome::lost);
   EXPECT_TRUE(eventually([&] { return slower.connections() > 0 && slower.stats(0).down > 0; }));
   EXPECT_EQ(slower.connections(), 1U);

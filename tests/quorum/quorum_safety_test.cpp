@@ -18,7 +18,7 @@ constexpr int contenders = 8;
 constexpr Millis interval{300};
 constexpr Millis duration{20'000};
 
-// What is a violation at a single server only. A token whose request may still arrive is marked as given back before it
+// What is a violation at a single server only. A token whose request may still arrive is marked as released before it
 // has come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
 bool is_usual_in_a_quorum(const std::string& violation) {
   static const std::regex same_fence("fence (\\d+) does not grow: \\1 was before it");
@@ -32,7 +32,7 @@ class QuorumContention : public ::testing::Test {
     config.op_timeout = Millis(300);
     config.resource = "ledger";
     config.witness = witness.unix_url();
-    return Contest(contenders, [this](int seat) { contend(servers.url(), config, board, seat); });
+    return Contest(contenders, [this](int contender) { contend(servers.url(), config, board, contender); });
   }
 
   void expect_exclusion(Contest& contest) {
@@ -40,7 +40,7 @@ class QuorumContention : public ::testing::Test {
     EXPECT_FALSE(contest.anyone_ended());
     EXPECT_EQ(contest.finish(board), "");
     std::int64_t total = 0;
-    for (int seat = 0; seat < contenders; ++seat) total += board.done(seat);
+    for (int contender = 0; contender < contenders; ++contender) total += board.done(contender);
     std::cout << "sections: " << total << ", the least of a process: " << board.min_done(contenders)
               << ", busy: " << board.count(Board::busy) << ", unknown: " << board.count(Board::unknown)
               << ", unavailable: " << board.count(Board::unavailable)

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "redlease/endpoint.hpp"
 #include "redlease/lease.hpp"
 #include "redlease/options.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -29,11 +28,6 @@ class QuorumServers {
   }
   RedisServer& operator[](std::size_t i) { return *servers_[i]; }
   std::size_t size() const { return servers_.size(); }
-  std::vector<Endpoint> endpoints() const {
-    std::vector<Endpoint> all;
-    for (const auto& server : servers_) all.push_back(parse_endpoint(server->unix_url()));
-    return all;
-  }
   std::string url() const {
     std::vector<std::string> urls;
     for (const auto& server : servers_) urls.push_back(server->unix_url());

@@ -56,7 +56,7 @@ TEST_F(QuorumSplit, ClientsThatReachDifferentMajoritiesExcludeEachOther) {
     Lease lease = lease_of(holder->client().acquire("job", options));
     EXPECT_GT(*lease.fencing_token(), last);
     last = *lease.fencing_token();
-    EXPECT_EQ(other->client().acquire("job", options).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(other->client().acquire("job", options)), AcquireOutcome::busy);
     EXPECT_TRUE(lease.held());
     lease.release();
     std::swap(holder, other);
@@ -75,7 +75,7 @@ TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
   ASSERT_TRUE(eventually([&] { return stopped_at.load() != Deadline::max(); }));
   EXPECT_LT(stopped_at.load(), acquired_at);
   EXPECT_GT(next.fencing_token(), guard.fencing_token());
-  EXPECT_NE(here.client().try_acquire("job", {.op_timeout = 300ms}).outcome(), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(here.client().try_acquire("job", {.op_timeout = 300ms})), AcquireOutcome::acquired);
 }
 
 TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {

@@ -4,26 +4,30 @@
 #include <thread>
 
 #include "quorum_servers.hpp"
-#include "redlease/store/quorum_store.hpp"
+#include "store/quorum/quorum_backend.hpp"
 #include "store/store_suite.hpp"
 
 namespace redlease {
 namespace {
 
-std::vector<Endpoint> three() {
+std::string three() {
   static QuorumServers servers(3);
-  return servers.endpoints();
+  return servers.url();
 }
 
 // The first lease would miss a server that is slow to connect, and a repeated acquire would then get a higher fence.
-struct ConnectedQuorum : RealTimeEnv<QuorumStore> {
-  ConnectedQuorum() : RealTimeEnv(three(), Millis(0)) {
-    (void)static_cast<QuorumStore&>(store()).inspect_each("any", {});
+struct ConnectedQuorum : RealTimeEnv {
+  static constexpr bool refuses_fenced_get = true;
+
+  ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
+    auto& backend = static_cast<detail::QuorumBackend&>(store().backend());
+    const Limits none;
+    backend.loop().run([&] { return backend.inspect_each("any", none, detail::VoteCount::Until::all); });
   }
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, LeaseStoreSuite, ConnectedQuorum);
+INSTANTIATE_TYPED_TEST_SUITE_P(QuorumOfThree, StoreSuite, ConnectedQuorum);
 
 }  // namespace redlease

@@ -8,13 +8,15 @@
 #include <vector>
 
 #include "quorum_calls.hpp"
-#include "redlease/store/quorum_store.hpp"
-#include "store/engine.hpp"
+#include "store/backend.hpp"
 #include "store/quorum/quorum_nodes.hpp"
+#include "support/blocking_store.hpp"
 #include "support/temp_dir.hpp"
 
 namespace redlease::inline v0 {
 namespace {
+
+using namespace testing_support;
 
 TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
   QuorumServers servers(4);
@@ -84,7 +86,7 @@ class QuorumUrlVotes : public ::testing::Test {
   bool votes(std::size_t url) const { return !nodes.no_vote(url); }
 
   const Deadline now{LeaseClock::now()};
-  detail::QuorumNodes nodes{std::vector<Endpoint>(5), Millis(1'000)};
+  detail::QuorumNodes nodes{std::vector<detail::ServerConfig>(5), Millis(1'000)};
 };
 
 TEST_F(QuorumUrlVotes, DuplicateServerRegainsNoVoteDuringRecheck) {
@@ -121,15 +123,13 @@ TEST_F(QuorumUrlVotes, CorrectedUrlIsNotQuarantined) {
 TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   QuorumServers servers(4);
   ChangingUrl name(servers[0]);
-  QuorumStore store(
-      {parse_endpoint(name.url()), parse_endpoint(servers[2].unix_url()), parse_endpoint(servers[3].unix_url())},
-      Millis(0));
+  BlockingStore store(quorum_of({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
   servers[3].kill();  // so that each call needs the first URL
   const Limits limits{deadline_in(Millis(10'000)), {}};
   ASSERT_TRUE(store.ping(limits).has_value());
 
   name.lead_to(servers[1]);
-  auto& renewals = static_cast<detail::ServerBackend&>(*detail::Engine::of(store)->renewals);
+  detail::Backend& renewals = store.renewal_backend();
   ASSERT_TRUE(renewals.loop().run([&] { return renewals.ping(limits); }).has_value());
   EXPECT_TRUE(
       std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));

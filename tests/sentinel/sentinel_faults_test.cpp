@@ -42,7 +42,7 @@ TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
   const ClosedPort closed;
   Client client(url_of({closed.port(), hung.port(), well.server.port()}));
   const Stopwatch watch;
-  EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("job")), AcquireOutcome::acquired);
   EXPECT_LE(watch.elapsed(), 500ms);
 }
 
@@ -108,7 +108,7 @@ TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   const ScriptedServer silent([](const auto&) { return std::string(); });
   Client client(url_of({nearest.server.port(), silent.port()}));
   const Stopwatch watch;
-  EXPECT_EQ(client.try_acquire("job").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("job")), AcquireOutcome::acquired);
   EXPECT_GE(watch.elapsed(), 50ms);
   EXPECT_LE(watch.elapsed(), 500ms);
 }
@@ -128,7 +128,7 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
     sentinel.epoch = 2;
     sentinel.port = primary.port();
   });
-  EXPECT_EQ(client.try_acquire("job", limited(5s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(5s))), AcquireOutcome::acquired);
 }
 
 // What `REPLICAOF` does by hand: the connections stay open.
@@ -143,7 +143,7 @@ TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
     sentinel.port = next.port();
   });
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  EXPECT_EQ(client.try_acquire("another").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("another")), AcquireOutcome::acquired);
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held());
 }
@@ -156,7 +156,7 @@ TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
   RedisServer sentinel({.config = {watch, lines.sentinel[0], lines.sentinel[1]}, .arguments = {"--sentinel"}});
   const std::string host = "127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";
   Client client("redis+sentinel://:data-" + secret + "@" + host + "?sentinel_password=" + secret);
-  EXPECT_EQ(client.try_acquire("job", limited(10s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(10s))), AcquireOutcome::acquired);
   Client without("redis+sentinel://:data-" + secret + "@" + host);
   const Error error = error_of(without.try_acquire("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::denied);
@@ -174,7 +174,7 @@ TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
     Client client(url_of({sentinel.server.port()}));
     Lease lease = taken(client, "parent", limited(10s));
     const auto inner = run_children(1, [&](int) {
-      if (client.try_acquire("child", limited(10s)).outcome() != AcquireOutcome::acquired)
+      if (outcome_of(client.try_acquire("child", limited(10s))) != AcquireOutcome::acquired)
         throw std::runtime_error("no lease");
     });
     if (inner[0] != 0 || lease.renew() != RenewOutcome::renewed) throw std::runtime_error("not both work");

@@ -24,10 +24,10 @@ TEST(SentinelContention, MutualExclusionSurvivesFailoversIfAllReplicasAcknowledg
   SentinelGroup group(1, {.data = {"min-replicas-to-write 1", "min-replicas-max-lag 2"}});
   const ContestConfig config{.acks = 1, .ttl = Millis(1'500), .op_timeout = Millis(400)};
   Board board;
-  Contest contest(contenders, [&](int seat) { contend(group.url(), config, board, seat); });
+  Contest contest(contenders, [&](int contender) { contend(group.url(), config, board, contender); });
   const auto total = [&] {
     std::int64_t sum = 0;
-    for (int seat = 0; seat < contenders; ++seat) sum += board.done(seat);
+    for (int contender = 0; contender < contenders; ++contender) sum += board.done(contender);
     return sum;
   };
   for (int i = 0; i < failovers(); ++i) {

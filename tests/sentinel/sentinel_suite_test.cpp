@@ -1,23 +1,22 @@
 #include <gtest/gtest.h>
 
-#include "redlease/store/redis_store.hpp"
 #include "sentinel_group.hpp"
 #include "store/store_suite.hpp"
 
 namespace redlease {
 namespace {
 
-Endpoint watched() {
+std::string watched() {
   static SentinelGroup group(1);
-  return parse_endpoint(group.url());
+  return group.url();
 }
 
-struct UnderSentinels : RealTimeEnv<RedisStore> {
+struct UnderSentinels : RealTimeEnv {
   UnderSentinels() : RealTimeEnv(watched()) {}
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Sentinels, LeaseStoreSuite, UnderSentinels);
+INSTANTIATE_TYPED_TEST_SUITE_P(Sentinels, StoreSuite, UnderSentinels);
 
 }  // namespace redlease

@@ -10,5 +10,5 @@ redlease_test(faults_test
     # What a real server does.
     Acl.* ServerState.* LoadingServer.* TlsAdvice.* *.TheSameNameInTwoDatabases* *.SlowReplicaConfirms*
     # Real threads.
-    *.ManyThreadsStayWithin* *.TwoHundredContenders* *.MissingLeaseFailsNoOther* *.CallersGetOwnReplies*)
+    *.ManyThreadsShareOne* *.TwoHundredContenders* *.MissingLeaseFailsNoOther* *.CallersGetOwnReplies*)
 target_compile_definitions(faults_test_objects PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -22,7 +22,7 @@ class ReplicaAckRules : public ScriptedStore {
 
   const std::string whole{":60000\r\n"};
   ManualClock clock;
-  RedisStore acked{parse_endpoint(proxy.url()), 1, nullptr, clock, 1};
+  BlockingStore acked{proxy.url(), {.acks = 1, .clock = &clock}};
 };
 
 // After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
@@ -46,7 +46,7 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
 // The release may still be on its way.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
   set_replies({granted, whole, closed, one});
-  EXPECT_EQ(std::get<Error>(acked.acquire(request, within(10s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(acked.client().try_acquire("key", limited(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
@@ -80,8 +80,8 @@ class GroupCommit : public ::testing::Test {
         30s));
   }
   // Returns when the server has granted it, and the store has read that.
-  std::future<Acquisition> start_acquire(const std::string& key, Millis limit = 50s) {
-    auto result = std::async(std::launch::async, [=, this] { return store.acquire(request_for(key), within(limit)); });
+  std::future<Acquisition> start_acquire(const std::string& key) {
+    auto result = std::async(std::launch::async, [=, this] { return store.acquire(request_for(key), within(50s)); });
     EXPECT_TRUE(eventually([&] { return truth.exists(key); }));
     EXPECT_TRUE(store.ping(within(10s)).has_value());
     return result;
@@ -90,7 +90,7 @@ class GroupCommit : public ::testing::Test {
   RedisServer primary, replica;
   RawClient truth{primary.url()};
   FaultProxy proxy{primary.url()};
-  RedisStore store{parse_endpoint(proxy.url()), 1, nullptr, Clock::real(), 1};
+  BlockingStore store{proxy.url(), {.acks = 1}};
 };
 
 TEST_F(GroupCommit, ManyCallersShareOneWaitOffTheCommandConnection) {
@@ -125,7 +125,7 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
 TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   replica.pause();
   auto long_timeout = start_acquire("patient");
-  EXPECT_EQ(std::get<Error>(start_acquire("hasty", 3s).get()).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(store.client().try_acquire("hasty", limited(3s))).code, Errc::too_few_acks);
   EXPECT_FALSE(truth.exists("hasty"));
   replica.resume();
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
@@ -151,7 +151,7 @@ TEST_F(GroupCommit, AckConnectionToWrongServerIsReplaced) {
   ASSERT_TRUE(store.ping(within(10s)).has_value());
   const RedisServer other;
   proxy.retarget(other.url());
-  EXPECT_EQ(std::get<Error>(store.acquire(request_for("first"), within(2s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(store.client().try_acquire("first", limited(2s))).code, Errc::too_few_acks);
   proxy.retarget(primary.url());
   EXPECT_TRUE(std::holds_alternative<Granted>(start_acquire("second").get()));
 }

@@ -84,7 +84,7 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   truth.command({"ACL", "LOG", "RESET"});
   Client user(as_limited, {.name = "", .key_prefix = "app:", .call_timeout = 10s});
   Lease lease = taken(user, key, limited(10s));
-  EXPECT_EQ(user.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(user.try_acquire(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(user.inspect(key).value().held);
   Lease adopted = user.adopt(key, lease.token(), limited(10s));
@@ -123,8 +123,8 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
   struct PollingObserver final : Observer {
     std::atomic<int> times{0};
     std::string why;
-    void unheard(const Event& event) noexcept override {
-      if (times++ == 0) why = event.error->detail;
+    void on_event(const Event& event) noexcept override {
+      if (event.kind == Event::Kind::polling && times++ == 0) why = event.error->detail;
     }
   };
   const auto observer = std::make_shared<PollingObserver>();
@@ -150,8 +150,11 @@ TEST_F(Acl, DeniedClientCommandOnlyLeavesNameUnset) {
 TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
   make_user({"+eval", "+evalsha", "+hget", "+hset", "+exists", "+ping"});
   EXPECT_TRUE(fenced_set(client, key, "v", FencingToken{1}).value().accepted);
+  EXPECT_EQ(fenced_get(client, key).value(), "v");
+  EXPECT_EQ(fenced_get(client, key + "missing").value(), std::nullopt);
   EXPECT_TRUE(client.ping().has_value());
   make_user(no_queue);
+  expect_denied(fenced_get(client, key).error(), "HGET");
   const auto refused = fenced_set(client, key, "w", FencingToken{2});
   ASSERT_FALSE(refused.has_value());
   expect_denied(refused.error(), "HGET");

@@ -138,7 +138,7 @@ TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   expect_reply(
       release, ":1\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
   expect_reply(
-      release, ":2\r\n", [](const Released& r) { return r.unheard; }, doubt);
+      release, ":2\r\n", [](const Released& r) { return r.notify_failed; }, doubt);
   expect_reply(
       release, ":3\r\n", [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
   expect_reply(
@@ -175,6 +175,19 @@ TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
       doubt);
 }
 
+// A read changes nothing, so no reply leaves it in doubt.
+TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
+  using Read = Result<std::optional<std::string>>;
+  const auto failed = [](const Read& r) { return !r.has_value() && r.error().code != Errc::unknown_outcome; };
+  expect_reply(
+      decode_fenced_get, "*2\r\n:1\r\n$1\r\nv\r\n", [](const Read& r) { return r.value() == "v"; }, failed);
+  expect_reply(
+      decode_fenced_get, "*1\r\n:0\r\n", [](const Read& r) { return !r.value(); }, failed);
+  expect_reply(
+      decode_fenced_get, "*1\r\n:-4\r\n", [](const Read& r) { return r.error().code == Errc::not_a_lease; }, failed);
+  expect_reply(decode_fenced_get, "+OK\r\n", failed, failed);
+}
+
 TEST(Commands, InspectReadsHolderAndWaiters) {
   const auto doubt = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
   const std::string reply =
@@ -184,7 +197,8 @@ TEST(Commands, InspectReadsHolderAndWaiters) {
       decode_inspect, reply,
       [](const Result<LeaseInfo>& r) {
         const LeaseInfo& info = r.value();
-        return info.held && info.holder == "h:1" && info.label == "a job" && info.held_for == 4s &&
+        const LeaseInfo::Holder& first = info.holders.at(0);
+        return info.held && first.holder == "h:1" && first.label == "a job" && first.held_for == 4s &&
                info.remaining == 1s && info.waiting.at(0).holder == "h:2" && info.waiting.at(0).label == "me" &&
                info.waiting.at(0).waited == 2s;
       },

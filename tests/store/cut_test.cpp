@@ -3,7 +3,6 @@
 #include <set>
 
 #include "lease/promise_support.hpp"
-#include "support/foreground.hpp"
 
 namespace redlease {
 namespace {
@@ -43,9 +42,6 @@ class CutConnection : public OverBothWays {
     faults.reset = cut.bytes % 2 == 1;
     return faults;
   }
-  // Some are retried and not dropped; not all, since to withdraw elsewhere takes the time until the server refuses.
-  static bool retried(const Cut& cut) { return cut.bytes % 61 == 7; }
-  LeaseOptions options_for(const Cut& cut) const { return retried(cut) ? limited(300ms, 50s) : options; }
 
   void cut_newest_at(const Cut& cut) { proxy.on_newest(faults_of(cut, {proxy.newest().up, proxy.newest().down})); }
 
@@ -70,7 +66,8 @@ class CutConnection : public OverBothWays {
   }
 
   // After a cut, with the server done: is what was told true, and will it stay true?
-  void check(AcquireResult result, const std::string& of, const Cut& cut) {
+  void acquire_and_check(const Client& client, const std::string& of, const Cut& cut) {
+    AcquireResult result = client.try_acquire(of, options);
     ASSERT_TRUE(proxy.settled());
     const auto on_server = truth.get(of);
     const std::string where = describe(result) + text(cut);
@@ -92,24 +89,22 @@ class CutConnection : public OverBothWays {
         never.insert(of);
         break;
       case AcquireOutcome::unknown: {
-        std::optional<Claim> claim = claim_of(std::move(result));
-        if (on_server) {
-          EXPECT_EQ(on_server, claim->token().str()) << where;
-        }
-        expect_for_people(claim->error(), of, "");
-        on_server ? ++executed : ++not_executed;
-        if (retried(cut)) {
-          const OwnerToken old = claim->token();
-          AcquireResult again = std::move(*claim).retry(deadline_in(5s));
-          while (again.outcome() == AcquireOutcome::unknown) again = claim_of(std::move(again)).retry(deadline_in(5s));
-          const Lease lease = lease_of(std::move(again));
-          EXPECT_NE(lease.token(), old) << where;
-          EXPECT_EQ(truth.get(of), lease.token().str()) << where;
-        }
-        std::move(*claim).abandon();  // what withdraws it otherwise is not this test's
-        truth.del(of);
+        expect_for_people(result.error(), of, "");
+        proxy.heal();
+        expect_withdrawn(client, of, cut);
       }
     }
+  }
+
+  // Returns when the Client has ended its withdrawal, so that none of it meets the next cut.
+  void expect_withdrawn(const Client& client, const std::string& of, const Cut& cut) {
+    truth.exists(meta_of(of)) ? ++executed : ++not_executed;  // the fence outlasts the withdrawal
+    // Sometimes the caller tries again, and a withdrawal must not end that lease.
+    std::optional<Lease> next;
+    if (cut.bytes % 61 == 7) next = lease_of(client.acquire(of, {.ttl = 50s, .wait = 5s}));
+    std::this_thread::sleep_for(not_after);
+    EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn >= metrics->snapshot().unknown; }));
+    EXPECT_EQ(truth.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
   }
 
   // What was told as not executed stays so when its time is over.
@@ -123,7 +118,8 @@ class CutConnection : public OverBothWays {
   static constexpr Millis op_timeout = 2s, not_after = op_timeout + 200ms;
   const LeaseOptions options = limited(op_timeout, 50s);
   FaultProxy proxy{url};
-  Client cut_off{std::make_shared<Foreground>(proxy.url())};
+  const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
+  Client cut_off{proxy.url(), {.observer = metrics}};
   int names{1000};
   std::array<int, 4> seen{};
   int executed{0}, not_executed{0};
@@ -142,7 +138,7 @@ TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
     warm_up();
     const std::string of = name();
     cut_newest_at(cut);
-    check(cut_off.try_acquire(of, options_for(cut)), of, cut);
+    acquire_and_check(cut_off, of, cut);
   }
   EXPECT_GT(count(AcquireOutcome::acquired), 0);
   EXPECT_GT(count(AcquireOutcome::unknown), 0);
@@ -154,7 +150,7 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
   lease_of(cut_off.try_acquire(name(), options)).release();
   const auto connected = proxy.connections();
   const std::string measured = name();
-  Client first(std::make_shared<Foreground>(proxy.url()));
+  Client first(proxy.url());
   lease_of(first.try_acquire(measured, options)).abandon();
   ASSERT_EQ(proxy.connections(), connected + 1);
   const auto whole = proxy.newest();
@@ -163,8 +159,8 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
     proxy.heal();
     // What is closed in its introduction is connected to once more.
     for (int connections = 0; connections < 2; ++connections) proxy.on_next(faults_of(cut));
-    Client fresh(std::make_shared<Foreground>(proxy.url()));
-    check(fresh.try_acquire(of, options_for(cut)), of, cut);
+    Client fresh(proxy.url(), {.observer = metrics});
+    acquire_and_check(fresh, of, cut);
   }
   EXPECT_GT(count(AcquireOutcome::acquired), 0);
   EXPECT_GT(count(AcquireOutcome::unknown), 0);
@@ -185,7 +181,7 @@ TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
     truth.command({"SCRIPT", "FLUSH"});
     const std::string of = name();
     cut_newest_at(cut);
-    check(cut_off.try_acquire(of, options_for(cut)), of, cut);
+    acquire_and_check(cut_off, of, cut);
   }
   EXPECT_GT(executed, 0);
   EXPECT_GT(not_executed, 0);
@@ -198,10 +194,9 @@ TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
   for (const Cut& cut : cuts(whole)) {
     warm_up();
     cut_newest_at(cut);
-    AcquireResult result = cut_off.try_acquire(key, options);
+    const AcquireResult result = cut_off.try_acquire(key, options);
     ++seen[static_cast<std::size_t>(result.outcome())];
     ASSERT_TRUE(proxy.settled());
-    { const AcquireResult dropped = std::move(result); }
     ASSERT_EQ(truth.get(key), "another") << text(cut);
   }
   EXPECT_EQ(count(AcquireOutcome::acquired), 0);

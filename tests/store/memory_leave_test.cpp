@@ -1,4 +1,4 @@
-// The queue of a MemoryStore, waiter by waiter: those that leave it, and those that cannot be served.
+// The queue of `memory:`, waiter by waiter: those that leave it, and those that cannot be served.
 #include <cstdint>
 #include <stop_token>
 #include <string>

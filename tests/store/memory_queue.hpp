@@ -1,5 +1,5 @@
 #pragma once
-// What the tests of the queue of a MemoryStore stand on.
+// The fixture for tests of the queue of `memory:`.
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -9,7 +9,6 @@
 #include <string_view>
 #include <variant>
 
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/blocking_waiter.hpp"
 
@@ -62,7 +61,7 @@ class MemoryQueue : public testing::Test {
 
   const std::string key{"k"};
   ManualClock clock;
-  MemoryStore store{clock};
+  BlockingStore store{"memory:", {.clock = &clock}};
 };
 
 }  // namespace redlease::testing_support

@@ -1,4 +1,4 @@
-// The queue of a MemoryStore, waiter by waiter, on a clock that the test moves: whose turn it is.
+// The queue of `memory:`, waiter by waiter, on a clock that the test moves: whose turn it is.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -152,11 +152,12 @@ TEST_F(MemoryQueue, InspectShowsWaiters) {
   clock.advance(1s);
   const LeaseInfo seen = info();
   EXPECT_EQ(seen.waiters, 120U);
-  ASSERT_EQ(seen.queue.size(), 100U);
   ASSERT_EQ(seen.waiting.size(), 100U);
-  EXPECT_EQ(seen.queue.front(), "h:1");
+  EXPECT_EQ(seen.waiting.front().holder, "h:1");
+  EXPECT_EQ(seen.waiting.front().label, "");
   EXPECT_EQ(seen.waiting.front().waited, 4s) << "since it came, not since it asked";
-  EXPECT_EQ(seen.queue.back(), "h:1 job");
+  EXPECT_EQ(seen.waiting.back().holder, "h:1");
+  EXPECT_EQ(seen.waiting.back().label, "job");
   EXPECT_EQ(seen.waiting.back().waited, 1s);
 }
 

@@ -1,9 +1,8 @@
-#include "redlease/store/memory_store.hpp"
-
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <limits>
+#include <optional>
 #include <stdexcept>
 #include <string>
 
@@ -11,6 +10,7 @@
 #include "redlease/client.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "store_suite.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease {
 namespace {
@@ -19,30 +19,32 @@ using namespace std::chrono_literals;
 
 class MemoryEnv {
  public:
-  LeaseStore& store() { return store_; }
+  static constexpr bool never_waits = true;
+
+  BlockingStore& store() { return store_; }
   std::string key() { return "key-" + std::to_string(++keys_); }
   void advance(Millis by) { clock_.advance(by); }
   Deadline now() { return clock_.now(); }
 
  private:
   ManualClock clock_;
-  MemoryStore store_{clock_};
+  BlockingStore store_{"memory:", {.clock = &clock_}};
   int keys_{0};
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, MemoryEnv);
+INSTANTIATE_TYPED_TEST_SUITE_P(Memory, StoreSuite, MemoryEnv);
 
 namespace {
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
-Acquisition take(LeaseStore& store, std::string_view key, std::string_view token, Millis ttl = 1min,
+Acquisition take(const BlockingStore& store, std::string_view key, std::string_view token, Millis ttl = 1min,
                  std::optional<FencingToken> floor = {}) {
   return store.acquire({.key = key, .token = token, .ttl = ttl, .floor = floor, .holder = "h:1", .label = {}}, {});
 }
-bool takes(LeaseStore& store, std::string_view key, std::string_view token) {
+bool takes(const BlockingStore& store, std::string_view key, std::string_view token) {
   return std::holds_alternative<Granted>(take(store, key, token));
 }
 std::uint64_t fence_of(const Acquisition& acquisition) {
@@ -51,14 +53,14 @@ std::uint64_t fence_of(const Acquisition& acquisition) {
 
 TEST(MemoryStore, ALeaseEndsExactlyWithItsTtl) {
   ManualClock clock;
-  MemoryStore store(clock);
+  BlockingStore store("memory:", {.clock = &clock});
   const auto granted = take(store, "k", "a", 10s);
   EXPECT_EQ(std::get<Granted>(granted).counted_from, clock.now());
   clock.advance(10s - 1ns);
   const auto busy = take(store, "k", "b");
   ASSERT_TRUE(std::holds_alternative<Busy>(busy));
   EXPECT_EQ(std::get<Busy>(busy).remaining, 1ms) << "never 0 while it is held";
-  EXPECT_EQ(store.inspect("k", {}).value().held_for, 9'999ms);
+  EXPECT_EQ(store.inspect("k", {}).value().holders.at(0).held_for, 9'999ms);
   clock.advance(1ns);
   EXPECT_FALSE(store.inspect("k", {}).value().held);
   EXPECT_TRUE(takes(store, "k", "b"));
@@ -66,17 +68,17 @@ TEST(MemoryStore, ALeaseEndsExactlyWithItsTtl) {
 
 TEST(MemoryStore, ARenewalCountsFromNow) {
   ManualClock clock;
-  MemoryStore store(clock);
+  BlockingStore store("memory:", {.clock = &clock});
   take(store, "k", "a", 10s);
   clock.advance(4s);
   EXPECT_EQ(store.renew("k", "a", 10s, {}).counted_from, clock.now());
   EXPECT_EQ(store.inspect("k", {}).value().remaining, 10s);
-  EXPECT_EQ(store.inspect("k", {}).value().held_for, 4s) << "since the grant, not the renewal";
+  EXPECT_EQ(store.inspect("k", {}).value().holders.at(0).held_for, 4s) << "since the grant, not the renewal";
 }
 
 TEST(MemoryStore, InfiniteTtlDoesNotOverflow) {
   ManualClock clock;
-  MemoryStore store(clock);
+  BlockingStore store("memory:", {.clock = &clock});
   take(store, "k", "a", forever);
   clock.advance(24h);
   EXPECT_TRUE(store.inspect("k", {}).value().held);
@@ -85,7 +87,7 @@ TEST(MemoryStore, InfiniteTtlDoesNotOverflow) {
 
 TEST(MemoryStore, AFirstFenceIsTheWallClock) {
   using std::chrono::system_clock;
-  MemoryStore store;
+  BlockingStore store("memory:");
   const auto before = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
   const auto fence = fence_of(take(store, "k", "a"));
   const auto after = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
@@ -95,7 +97,7 @@ TEST(MemoryStore, AFirstFenceIsTheWallClock) {
 
 TEST(MemoryStore, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   ManualClock clock;
-  MemoryStore store(clock);
+  BlockingStore store("memory:", {.clock = &clock});
   EXPECT_EQ(fence_of(take(store, "k", "a", 1min, FencingToken{highest - 1})), highest);
   EXPECT_EQ(fence_of(take(store, "k", "a")), highest) << "ours already needs no new fence";
   store.release("k", "a", {});
@@ -112,7 +114,7 @@ TEST(MemoryStore, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
 
 TEST(MemoryStore, FreeNamesAreForgottenButFencesStillGrow) {
   ManualClock clock;
-  MemoryStore store(clock);
+  BlockingStore store("memory:", {.clock = &clock});
   const std::uint64_t raised = highest - 100;
   take(store, "held", "a", 24h);
   take(store, "raised", "a", 1s, FencingToken{raised});
@@ -134,65 +136,86 @@ TEST(MemoryStore, FreeNamesAreForgottenButFencesStillGrow) {
 }
 
 TEST(MemoryStore, ErrorsNameTheKeyTheStoreAndWhatToDo) {
-  MemoryStore store;
+  BlockingStore store("memory:");
   ASSERT_TRUE(store.fenced_set("k\n", "v", FencingToken{1}, {}).value().accepted);
   EXPECT_EQ(
       std::get<Error>(take(store, "k\n", "a")).detail,
       "the key \"k\\x0a\" in memory: holds a fenced value, not a lease; nothing was changed. Choose another name");
-  const auto late = store.ping({.deadline = deadline_in(-1ms), .stop = {}});
-  EXPECT_EQ(late.error().detail, "a call to memory: was not begun; nothing was changed");
+  const auto late = store.acquire({.key = "k", .token = "a", .ttl = 1min}, {.deadline = deadline_in(-1ms), .stop = {}});
+  EXPECT_EQ(std::get<Error>(late).detail, "the limit had passed before anything was sent to memory:");
 }
 
 TEST(MemoryStore, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
-  MemoryStore store;
+  BlockingStore store("memory:");
   ASSERT_TRUE(takes(store, "k", "a"));
   expect_well_in_child([&] { require(takes(store, "k", "b"), "the parent holds it"); });
   EXPECT_EQ(store.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
 }
 
 TEST(SharedMemoryStore, OneNameIsOneStore) {
-  const auto one = MemoryStore::shared("jobs");
-  const auto same = MemoryStore::shared("jobs");
-  const auto other = MemoryStore::shared("mail");
-  ASSERT_TRUE(takes(*one, "k", "a"));
-  EXPECT_FALSE(takes(*same, "k", "b"));
-  EXPECT_TRUE(takes(*other, "k", "b"));
-  MemoryStore own;
+  const BlockingStore one("memory:jobs");
+  const BlockingStore same("memory:jobs");
+  const BlockingStore other("memory:mail");
+  ASSERT_TRUE(takes(one, "k", "a"));
+  EXPECT_FALSE(takes(same, "k", "b"));
+  EXPECT_TRUE(takes(other, "k", "b"));
+  const BlockingStore own("memory:");
   EXPECT_TRUE(takes(own, "k", "b"));
 }
 
 TEST(SharedMemoryStore, SharedStoreLivesWhileReferenced) {
-  auto first = MemoryStore::shared("passing");
-  auto second = MemoryStore::shared("passing");
+  std::optional<BlockingStore> first("memory:passing"), second("memory:passing");
   ASSERT_TRUE(takes(*first, "k", "a"));
   first.reset();
   EXPECT_FALSE(takes(*second, "k", "b"));
   second.reset();
-  EXPECT_TRUE(takes(*MemoryStore::shared("passing"), "k", "b"));
+  EXPECT_TRUE(takes(BlockingStore("memory:passing"), "k", "b"));
 }
 
 TEST(SharedMemoryStore, InAForkedChildOneNameIsStillOneStore) {
-  const auto inherited = MemoryStore::shared("forked");
-  ASSERT_TRUE(takes(*inherited, "k", "a"));
+  const BlockingStore inherited("memory:forked");
+  ASSERT_TRUE(takes(inherited, "k", "a"));
   expect_well_in_child([&] {
-    require(takes(*inherited, "k", "b"), "the parent holds it");
-    require(!takes(*MemoryStore::shared("forked"), "k", "c"), "there are two stores");
+    require(takes(inherited, "k", "b"), "the parent holds it");
+    require(!takes(BlockingStore("memory:forked"), "k", "c"), "there are two stores");
   });
+}
+
+TEST(SharedMemoryStore, ClientsOfOneNameShareOneClock) {
+  ManualClock clock;
+  const Client one("memory:timed", {.clock = &clock}), other("memory:timed", {.clock = &clock});
+  const auto lease = one.try_acquire("k", {.ttl = 1h});
+  clock.advance(59min);
+  EXPECT_TRUE(lease->held());
+  EXPECT_EQ(other.inspect("k").value().remaining, 1min);
+  EXPECT_EQ(outcome_of(other.try_acquire("k")), AcquireOutcome::busy);
+  clock.advance(1min);
+  EXPECT_FALSE(lease->held());
+  EXPECT_EQ(outcome_of(other.try_acquire("k")), AcquireOutcome::acquired);
+}
+
+TEST(SharedMemoryStore, AnotherClockIsRefusedWhileTheNameIsInUse) {
+  ManualClock clock, another;
+  {
+    const Client first("memory:timed", {.clock = &clock});
+    EXPECT_THROW(Client("memory:timed", {.clock = &another}), std::invalid_argument);
+    EXPECT_THROW(Client{"memory:timed"}, std::invalid_argument) << "the real clock is another one too";
+    EXPECT_NO_THROW(Client("memory:elsewhere", {.clock = &another}));
+    EXPECT_NO_THROW(Client("memory:", {.clock = &another}));
+  }
+  EXPECT_NO_THROW(Client("memory:timed", {.clock = &another}));
 }
 
 TEST(MemoryUrl, MemoryUrlWithMoreThanANameIsRejected) {
   for (const char* url : {"memory:/jobs", "memory://jobs", "memory:jobs?ttl=1"}) {
     EXPECT_THROW(Client{url}, std::invalid_argument) << url;
   }
-  ManualClock clock;
-  EXPECT_THROW(Client("memory:jobs", {.clock = &clock}), std::invalid_argument) << "others would share this clock";
-  EXPECT_NO_THROW(Client("memory:", {.clock = &clock}));
   EXPECT_NO_THROW(Client{"memory:jobs"});
 }
 
 TEST(MemoryStore, StoreReportsItsLocation) {
-  EXPECT_EQ(MemoryStore().server(), "memory:");
-  EXPECT_EQ(MemoryStore::shared("jobs")->server(), "memory:jobs");
+  EXPECT_EQ(Client("memory:").server(), "memory:");
+  EXPECT_EQ(Client("memory:jobs").server(), "memory:jobs");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Client::acquire with a wait, over a MemoryStore.
+// Client::acquire with a wait, over `memory:`.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {
@@ -90,10 +89,10 @@ TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
     EXPECT_EQ(fence_of(next), floor + 1);
     EXPECT_GT(next.remaining(), 15min);
     EXPECT_GT(info().remaining, 19min);
-    EXPECT_EQ(info().label, "nightly");
+    EXPECT_EQ(info().holders.at(0).label, "nightly");
   });
   ASSERT_TRUE(wait_for_waiters(1));
-  EXPECT_TRUE(info().queue.front().ends_with(" nightly"));
+  EXPECT_EQ(info().waiting.at(0).label, "nightly");
   lease.release();
 }
 
@@ -122,7 +121,7 @@ class ManualClockMemoryWait : public testing::Test {
 
   const LeaseKey key{"k"};
   ManualClock clock;
-  Client client{std::make_shared<MemoryStore>(clock), {.clock = &clock}};
+  Client client{"memory:", {.clock = &clock}};
 };
 
 TEST_F(ManualClockMemoryWait, WaiterAcquiresWhenManualClockExpiresLease) {
@@ -179,7 +178,7 @@ TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
     // Every other one ends by its deadline, whose last request is sent 20 ms before it.
     const bool by_stop = i % 2 == 0;
     std::jthread waiter([&](const std::stop_token& stop) {
-      const AcquireOutcome outcome = client.acquire(key, long_wait(by_stop ? forever : 22ms), stop).outcome();
+      const AcquireOutcome outcome = outcome_of(client.acquire(key, long_wait(by_stop ? forever : 22ms), stop));
       EXPECT_NE(outcome, AcquireOutcome::unknown);
       acquired.at(by_stop) += outcome == AcquireOutcome::acquired;
     });

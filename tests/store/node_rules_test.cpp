@@ -5,7 +5,6 @@
 
 #include "scripted_store.hpp"
 #include "support/blocking_waiter.hpp"
-#include "support/foreground.hpp"
 #include "wire/encoder.hpp"
 
 namespace redlease {
@@ -27,7 +26,9 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   set_replies({granted, closed});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   const Limits limits = within(5s);
-  EXPECT_GE(std::get<InDoubt>(store.acquire(request, limits)).doubt.refused_after, limits.deadline + 300ms);
+  Doubt doubt;
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, limits, &doubt)));
+  EXPECT_GE(doubt.refused_after, limits.deadline + 300ms);
 }
 
 // The server's clock may run slower than ours until the end.
@@ -78,55 +79,46 @@ TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
 
 class InDoubtAcquireRules : public ScriptedStore {
  protected:
-  Acquisition acquire(const Limits& limits) {
-    return backend.loop().run([&] { return backend.acquire(request, doubt, limits); });
-  }
-  ReleaseOutcome withdraw(const Limits& limits) {
-    return backend.loop().run([&] { return backend.withdraw(request.key, request.token, doubt, limits); }).outcome;
-  }
+  Acquisition acquire(const Limits& limits) { return store.acquire(request, limits, &doubt); }
+  ReleaseOutcome withdraw(const Limits& limits) { return store.withdraw(request, doubt, limits).outcome; }
   // On the proxy's second connection.
-  Claim claim() {
+  void try_without_reply() {
     EXPECT_TRUE(reachable(client));
-    return claim_of(client.try_acquire("key", limited(300ms)));
+    unknown_of(client.try_acquire("key", limited(300ms)));
   }
 
-  Backend& backend{*Engine::of(store)->calls};
   Doubt doubt;
-  Client client{std::make_shared<Foreground>(proxy.url())};
+  Client client{proxy.url()};
 };
 
 TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
   const Deadline later = doubt.refused_after = deadline_in(1h);
-  EXPECT_EQ(std::get<InDoubt>(acquire(within(300ms))).doubt.refused_after, later);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(300ms))));
+  EXPECT_EQ(doubt.refused_after, later);
 }
 
 // Some servers drop the commands of a closed connection.
-TEST_F(InDoubtAcquireRules, AbandonedInDoubtAcquireLeavesConnectionOpen) {
-  claim().abandon();
+TEST_F(InDoubtAcquireRules, InDoubtAcquireLeavesConnectionOpen) {
+  try_without_reply();
   ASSERT_TRUE(reachable(client));
   EXPECT_TRUE(proxy.stats(1).open);
-  EXPECT_EQ(scripts(), 1) << "nothing is withdrawn";
 }
 
-TEST_F(InDoubtAcquireRules, DroppedInDoubtAcquireIsWithdrawnBehindItsRequest) {
-  (void)claim();
+TEST_F(InDoubtAcquireRules, InDoubtAcquireIsWithdrawnBehindItsRequest) {
+  try_without_reply();
   EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
   EXPECT_EQ(proxy.connections(), 2U);
 }
 
+// The connection is closed, so the first withdrawal may overtake the acquire.
 TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
-  set_replies({zero});
-  const Deadline refused_after = doubt.refused_after = deadline_in(300ms);
-  EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::not_held);
+  set_replies({closed, zero});
+  const Deadline refused_after = deadline_in(300ms);
+  try_without_reply();
+  EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
+  EXPECT_LT(LeaseClock::now(), refused_after);
+  EXPECT_TRUE(eventually([&] { return scripts() == 3; }));
   EXPECT_GE(LeaseClock::now(), refused_after);
-}
-
-TEST_F(InDoubtAcquireRules, WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline) {
-  set_replies({zero});
-  doubt.refused_after = deadline_in(1h);
-  const Limits limits = within(20s);
-  EXPECT_EQ(withdraw(limits), ReleaseOutcome::unknown);
-  EXPECT_LT(LeaseClock::now(), limits.deadline);
 }
 
 TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {

@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "scripted_store.hpp"
-#include "support/foreground.hpp"
 
 namespace redlease {
 namespace {
@@ -37,7 +36,7 @@ class SharedConnection : public ::testing::Test {
     std::vector<std::future<Acquisition>> results(callers);
     for (std::size_t i = 0; i < callers; ++i) {
       const Limits limits{deadline_in(30s), i % 2 == 1 ? stop : std::stop_token()};
-      results[i] = start([=, this] { return store->acquire(request_for(key(i)), limits); });
+      results[i] = start([=, this] { return store.acquire(request_for(key(i)), limits); });
     }
     return results;
   }
@@ -49,8 +48,9 @@ class SharedConnection : public ::testing::Test {
   RedisServer server;
   RawClient truth{server.url()};
   FaultProxy proxy{server.url()};
-  const std::shared_ptr<LeaseStore> store{std::make_shared<Foreground>(proxy.url())};
-  Client client{store};
+  const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
+  Client client{proxy.url(), {.observer = metrics}};
+  const BlockingStore store{client};
 };
 
 TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
@@ -61,7 +61,7 @@ TEST_F(SharedConnection, CallersGetOwnRepliesAfterOthersGaveUp) {
   for (std::size_t i = 1; i < callers; i += 2) EXPECT_TRUE(std::holds_alternative<InDoubt>(results[i].get()));
   proxy.heal();
   for (std::size_t i = 0; i < callers; i += 2) expect_own_grant(i, results[i].get());
-  EXPECT_TRUE(store->ping(within(20s)).has_value());
+  EXPECT_TRUE(store.ping(within(20s)).has_value());
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
@@ -73,13 +73,15 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   auto stopped =
       start([&] { return client.acquire("stopped", {.ttl = 100s, .wait = 30s, .op_timeout = 30s}, stop.get_token()); });
   auto results = start_acquires();
-  stop.request_stop();
-  Claim claim = claim_of(stopped.get());
-  auto withdrawal = start([&] { return std::move(claim).withdraw(deadline_in(20s)); });
+  start([&] {
+    stop.request_stop();
+    unknown_of(stopped.get());
+  }).get();  // the request that has reached the proxy is the withdrawal
   proxy.heal();
-  EXPECT_EQ(withdrawal.get(), ReleaseOutcome::not_held);
+  EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn == 1; }));
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
   EXPECT_FALSE(client.inspect("stopped").value().held);
+  EXPECT_FALSE(truth.exists(meta_of("stopped"))) << "it was granted";
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
@@ -112,8 +114,8 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
 TEST_F(SharedConnection, StalledConnectionIsReplacedAndStillDeliversReplies) {
   proxy.withhold_requests();
   auto results = start_acquires();
-  EXPECT_FALSE(store->ping(within(1s)).has_value());
-  EXPECT_TRUE(store->ping(within(10s)).has_value());
+  EXPECT_FALSE(store.ping(within(1s)).has_value());
+  EXPECT_TRUE(store.ping(within(10s)).has_value());
   proxy.heal();
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
 }

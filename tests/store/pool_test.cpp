@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
-#include "support/foreground.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -24,15 +23,15 @@ TEST_P(ClientConnections, ClientConnectsLazilyAndOnce) {
   EXPECT_EQ(proxy.connections(), 1U);
 }
 
-TEST_P(ClientConnections, ManyThreadsStayWithinConnectionLimit) {
-  Client bounded(proxy.url(), {.max_connections = 3});
+TEST_P(ClientConnections, ManyThreadsShareOneConnection) {
+  Client shared(proxy.url());
   std::atomic<int> done{0};
   {
     std::vector<std::jthread> crew;
     for (int t = 0; t < 12; ++t) {
       crew.emplace_back([&, t] {
         for (int i = 0; i < 25; ++i) {
-          Lease lease = taken(bounded, key + std::to_string(t), limited(10s, 60s));
+          Lease lease = taken(shared, key + std::to_string(t), limited(10s, 60s));
           if (lease.renew() == RenewOutcome::renewed && lease.release() == ReleaseOutcome::released) ++done;
         }
       });
@@ -43,9 +42,9 @@ TEST_P(ClientConnections, ManyThreadsStayWithinConnectionLimit) {
 }
 
 TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
-  Client bounded(proxy.url(), {.max_connections = 1});
+  Client shared(proxy.url());
   proxy.stall();
-  std::jthread occupant([&] { (void)bounded.inspect(key); });
+  std::jthread occupant([&] { (void)shared.inspect(key); });
   ASSERT_TRUE(eventually([&] { return proxy.connections() > 0; }));
   std::stop_source source;
   std::jthread stopper([&] {
@@ -54,7 +53,7 @@ TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
   });
   const Stopwatch watch;
   const AcquireResult result =
-      bounded.acquire(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
+      shared.acquire(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
   EXPECT_LE(watch.elapsed_ms(), 60ms) << "it waited for its op_timeout";
   EXPECT_EQ(error_of(result).code, Errc::cancelled) << describe(result);
 }
@@ -68,7 +67,7 @@ TEST_P(ClientConnections, ClosedConnectionsAreReplacedBeforeWriting) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   std::this_thread::sleep_for(1s);
   close_idle();
-  EXPECT_EQ(client.try_acquire(key + "2").outcome(), AcquireOutcome::acquired) << "an acquire is never resent";
+  EXPECT_EQ(outcome_of(client.try_acquire(key + "2")), AcquireOutcome::acquired) << "an acquire is never resent";
 }
 
 TEST_P(ClientConnections, ConnectionsCloseWithClient) {
@@ -81,21 +80,22 @@ TEST_P(ClientConnections, ConnectionsCloseWithClient) {
 }
 
 TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
-  Client doubtful(std::make_shared<Foreground>(proxy.url(), 4));
-  for (int i = 0; i < 5; ++i) {
+  constexpr std::size_t bound = 9;  // the current connection, and Link::Options::max_draining
+  Client doubtful(proxy.url());
+  for (std::size_t i = 0; i <= bound; ++i) {
     ASSERT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
     const std::string of = key + std::to_string(i);
-    { const Claim claim = claim_of(doubtful.try_acquire(of, limited(300ms))); }
+    unknown_of(doubtful.try_acquire(of, limited(300ms)));
     EXPECT_TRUE(eventually([&] { return !truth.exists(of); })) << "withdrawn behind it";
   }
-  EXPECT_EQ(proxy.connections(), 5U);
+  EXPECT_EQ(proxy.connections(), bound + 1);
   EXPECT_TRUE(eventually([&] { return !proxy.stats(0).open; }));
   EXPECT_TRUE(proxy.stats(1).open) << "closed while a reply was pending";
   proxy.heal();
   EXPECT_TRUE(eventually([&] {
     if (!doubtful.ping().has_value()) return false;
-    for (std::size_t i = 0; i < 4; ++i) {
+    for (std::size_t i = 0; i < bound; ++i) {
       if (proxy.stats(i).open) return false;
     }
     return true;
@@ -114,9 +114,9 @@ TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
     if (by_ping) {
       EXPECT_FALSE(moved.ping().has_value());
     } else {
-      EXPECT_EQ(moved.try_acquire(key, limited(500ms)).outcome(), AcquireOutcome::unknown);
+      EXPECT_EQ(outcome_of(moved.try_acquire(key, limited(500ms))), AcquireOutcome::unknown);
     }
-    EXPECT_EQ(moved.try_acquire(key, limited(10s, 60s)).outcome(), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(moved.try_acquire(key, limited(10s, 60s))), AcquireOutcome::acquired);
   }
 }
 

@@ -66,7 +66,9 @@ TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
 TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
   struct PollingObserver final : Observer {
     std::promise<std::string> why;
-    void unheard(const Event& event) noexcept override { why.set_value(event.error->detail); }  // once for a Client
+    void on_event(const Event& event) noexcept override {
+      if (event.kind == Event::Kind::polling) why.set_value(event.error->detail);  // once for a Client
+    }
   };
   const auto observer = std::make_shared<PollingObserver>();
   Client client(proxy.url(), {.observer = observer});

@@ -1,13 +1,13 @@
-#include "redlease/store/redis_store.hpp"
-
 #include <gtest/gtest.h>
 
+#include <stdexcept>
 #include <string>
 #include <thread>
 
-#include "redlease/endpoint.hpp"
+#include "redlease/fenced.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "store_suite.hpp"
+#include "support/raw_client.hpp"
 
 namespace redlease {
 namespace {
@@ -17,12 +17,45 @@ RedisServer& shared_server() {
   return server;
 }
 
-struct TcpEnv : RealTimeEnv<RedisStore> {
-  TcpEnv() : RealTimeEnv(parse_endpoint(shared_server().url())) {}
+struct TcpEnv : RealTimeEnv {
+  TcpEnv() : RealTimeEnv(shared_server().url()) {}
 };
 
 }  // namespace
 
-INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, LeaseStoreSuite, TcpEnv);
+INSTANTIATE_TYPED_TEST_SUITE_P(RedisByTcp, StoreSuite, TcpEnv);
+
+namespace {
+
+TEST(FencedGet, ValueIsReadUnderTheClientsPrefix) {
+  const Client plain(shared_server().url()), prefixed(shared_server().url(), {.key_prefix = "app:"});
+  ASSERT_TRUE(fenced_set(prefixed, "stock", "7", FencingToken{1}).value().accepted);
+  EXPECT_EQ(fenced_get(prefixed, "stock").value(), "7");
+  EXPECT_EQ(fenced_get(plain, "app:stock").value(), "7");
+  EXPECT_EQ(fenced_get(plain, "stock").value(), std::nullopt);
+  EXPECT_THROW((void)fenced_get(plain, ""), std::invalid_argument);
+}
+
+TEST(FencedGet, ForeignDataIsNoFencedValue) {
+  RawClient raw(shared_server().url());
+  raw.command({"RPUSH", "list", "x"});
+  raw.command({"HSET", "no-fence", "value", "x"});
+  raw.command({"HSET", "no-value", "fence", "1"});
+  const Client client(shared_server().url());
+  for (const std::string key : {"list", "no-fence", "no-value"}) {
+    const Error error = fenced_get(client, key).error();
+    EXPECT_EQ(error.code, Errc::not_a_lease) << error.detail;
+    EXPECT_TRUE(error.detail.starts_with("fenced_get \"" + key + "\"")) << error.detail;
+  }
+}
+
+TEST(FencedGet, LargestDocumentedValueIsRead) {
+  const Client client(shared_server().url(), {.call_timeout = Millis(60'000)});
+  const std::string value(15U << 20, 'x');
+  ASSERT_TRUE(fenced_set(client, "large", value, FencingToken{1}).value().accepted);
+  EXPECT_TRUE(fenced_get(client, "large").value() == value);
+}
+
+}  // namespace
 
 }  // namespace redlease

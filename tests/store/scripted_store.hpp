@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/store/redis_store.hpp"
+#include "support/blocking_store.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease::testing_support {
@@ -62,7 +62,7 @@ class ScriptedStore : public ::testing::Test {
   std::vector<std::string> scripted{silence}, pushed;
   ScriptedServer server{[this](const ScriptedServer::Command& command) { return reply_to(command); }};
   FaultProxy proxy{server.url()};
-  RedisStore store{parse_endpoint(proxy.url())};
+  BlockingStore store{proxy.url()};
 };
 
 }  // namespace redlease::testing_support

@@ -159,10 +159,9 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
     const Stopwatch watch;
-    Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));
+    const Error error = unknown_of(client.try_acquire("some-key", limited(5s)));
     EXPECT_LE(watch.elapsed_ms(), 10ms) << "it was waited for: " << reply;
-    expect_for_people(claim.error(), "some-key", "127.0.0.1:" + std::to_string(server.port()));
-    std::move(claim).abandon();
+    expect_for_people(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
   }
 }
 
@@ -178,8 +177,8 @@ TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {
   // Runs scripts, but not ours: in doubt each time, and a wait ends with the doubt.
   const ScriptedServer server(answering("-ERR syntax error\r\n"));
   Client client(server.url());
-  Claim claim = claim_of(client.try_acquire("some-key", limited(5s)));
-  EXPECT_TRUE(contains(claim.error().detail, "ERR syntax error")) << claim.error().detail;
+  const Error error = unknown_of(client.try_acquire("some-key", limited(5s)));
+  EXPECT_TRUE(contains(error.detail, "ERR syntax error")) << error.detail;
 }
 
 }  // namespace

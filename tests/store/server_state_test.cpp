@@ -38,7 +38,7 @@ TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::renewed);
   EXPECT_EQ(released, ReleaseOutcome::released);
-  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
@@ -147,7 +147,7 @@ TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   const Error error = error_of(result);
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(refused.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(refused.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
@@ -232,7 +232,7 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   Lease lease = taken(client, "job", {.ttl = 20s});
   replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
   (void)client.try_acquire("another");  // the first who asks learns of it
-  EXPECT_EQ(client.try_acquire("another").outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("another")), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held());
@@ -257,7 +257,7 @@ TEST(ServerRestart, WaitReportsLoadingOrOutlastsIt) {
   const Stopwatch watch;
   EXPECT_TRUE(contains(error_of(client.acquire("job", {.wait = 300ms})).detail, "LOADING"));
   EXPECT_LE(watch.elapsed_ms(), 300ms);
-  EXPECT_EQ(client.acquire("job", {.wait = 2s}).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.acquire("job", {.wait = 2s})), AcquireOutcome::acquired);
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 #pragma once
-// What every LeaseStore guarantees its callers, as tests that run against any of them. Write an Env as
+// What every Backend guarantees its callers, as tests that run against any of them. Write an Env as
 // store_suite_fixture.hpp asks for it, and in namespace redlease:
 //
-//   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, LeaseStoreSuite, Env);
+//   INSTANTIATE_TYPED_TEST_SUITE_P(Memory, StoreSuite, Env);
 #include "store_suite_acquire.hpp"
 #include "store_suite_keep.hpp"
 #include "store_suite_min_hold.hpp"
@@ -10,18 +10,21 @@
 
 namespace redlease {
 
-REGISTER_TYPED_TEST_SUITE_P(
-    LeaseStoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall, AHeldKeyIsBusyForEveryOtherToken,
-    TheSameTokenIsGrantedTheSameFenceAgain, AcquiringAgainLengthens, AcquiringAgainNeverShortens,
-    AnExpiredTokenThatComesBackIsANewGrant, OneOfManyConcurrentAcquiresIsGranted,
-    FencesGrowThroughReleaseExpiryAndBreak, TheFenceIsAboveTheFloorAndStaysThere, ALowFloorChangesNothing,
-    LabelsOfAnyBytesAreShown, NamesOfAnyBytesAreDistinct, TheBoundsOfTheTtlWork, NothingIsExecutedAfterStopOrDeadline,
-    RenewalLengthensAndCountsFromBeforeTheCall, RenewalNeverShortens, RenewalNeverCreatesAndDistinguishesGoneFromTaken,
-    ALateRenewalDoesNotRevive, ReleaseDistinguishesGoneFromTaken, AdoptReturnsFenceOfGrant, AdoptComparesAsRenewDoes,
-    InspectShowsTheHolder, InspectOfAFreeKeyShowsNobody, BreakFreesTheKeyForTheNext,
-    EarlyReleaseStaysBusyForRestOfMinHold, EarlyReleaseFreesKeyAfterMinHold, ReleaseAfterMinHoldFreesKeyImmediately,
-    MinHoldCountsFromGrantEvenBeyondTtl, TokenReleasedEarlyCannotBeReused, ReleaseWithoutMinHoldFreesKeyImmediately,
-    BreakEndsMinHoldImmediately, AFencedValueRefusesOlderFences, FencedValuesAndLeasesDoNotMix,
-    PingSucceedsAndServerHasName);
+REGISTER_TYPED_TEST_SUITE_P(StoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall, AHeldKeyIsBusyForEveryOtherToken,
+                            TheSameTokenIsGrantedTheSameFenceAgain, AcquiringAgainLengthens,
+                            AcquiringAgainNeverShortens, AnExpiredTokenThatComesBackIsANewGrant,
+                            OneOfManyConcurrentAcquiresIsGranted, FencesGrowThroughReleaseExpiryAndBreak,
+                            TheFenceIsAboveTheFloorAndStaysThere, ALowFloorChangesNothing, LabelsOfAnyBytesAreShown,
+                            NamesOfAnyBytesAreDistinct, TheBoundsOfTheTtlWork, NothingIsExecutedAfterStopOrDeadline,
+                            RenewalLengthensAndCountsFromBeforeTheCall, RenewalNeverShortens,
+                            RenewalNeverCreatesAndDistinguishesGoneFromTaken, ALateRenewalDoesNotRevive,
+                            ReleaseDistinguishesGoneFromTaken, AdoptReturnsFenceOfGrant, AdoptComparesAsRenewDoes,
+                            InspectShowsTheHolder, InspectOfAFreeKeyShowsNobody, BreakFreesTheKeyForTheNext,
+                            EarlyReleaseStaysBusyForRestOfMinHold, EarlyReleaseFreesKeyAfterMinHold,
+                            ReleaseAfterMinHoldFreesKeyImmediately, MinHoldCountsFromGrantEvenBeyondTtl,
+                            TokenReleasedEarlyCannotBeReused, ReleaseWithoutMinHoldFreesKeyImmediately,
+                            BreakEndsMinHoldImmediately, AFencedValueRefusesOlderFences, FencedValuesAndLeasesDoNotMix,
+                            FencedGetFindsNothingUnderAFreeName, FencedGetReadsTheLastAcceptedValue,
+                            FencedGetReadsTwoMebibytes, FencedGetRefusesALease, PingSucceedsAndServerHasName);
 
 }  // namespace redlease

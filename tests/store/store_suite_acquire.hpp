@@ -9,7 +9,7 @@
 
 namespace redlease {
 
-TYPED_TEST_P(LeaseStoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
+TYPED_TEST_P(StoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
   const Deadline before = this->env.now();
   const auto acquisition = this->acquire("a");
   const Deadline after = this->env.now();
@@ -19,9 +19,9 @@ TYPED_TEST_P(LeaseStoreSuite, AFreeKeyIsGrantedAndCountedFromBeforeTheCall) {
   EXPECT_LE(std::get<Granted>(acquisition).counted_from, after);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AHeldKeyIsBusyForEveryOtherToken) {
+TYPED_TEST_P(StoreSuite, AHeldKeyIsBusyForEveryOtherToken) {
   this->grant("a");
-  for (const auto* other : {"b", "A", "aa", ""}) {
+  for (const auto* other : {"b", "A", "aa"}) {
     const auto busy = this->busy(other);
     ASSERT_TRUE(busy) << other;
     ASSERT_TRUE(busy->remaining);
@@ -31,31 +31,31 @@ TYPED_TEST_P(LeaseStoreSuite, AHeldKeyIsBusyForEveryOtherToken) {
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, TheSameTokenIsGrantedTheSameFenceAgain) {
+TYPED_TEST_P(StoreSuite, TheSameTokenIsGrantedTheSameFenceAgain) {
   const FencingToken first = this->grant("a");
   EXPECT_EQ(this->grant("a"), first);
   EXPECT_EQ(this->grant("a", this->minute), first);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AcquiringAgainLengthens) {
+TYPED_TEST_P(StoreSuite, AcquiringAgainLengthens) {
   this->grant("a", this->minute);
   this->grant("a", this->hour);
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AcquiringAgainNeverShortens) {
+TYPED_TEST_P(StoreSuite, AcquiringAgainNeverShortens) {
   this->grant("a", this->hour);
   this->grant("a", this->minute);
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AnExpiredTokenThatComesBackIsANewGrant) {
+TYPED_TEST_P(StoreSuite, AnExpiredTokenThatComesBackIsANewGrant) {
   const FencingToken first = this->grant("a", this->brief);
   this->env.advance(this->past_brief);
   EXPECT_GT(this->grant("a"), first);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
+TYPED_TEST_P(StoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
   std::atomic<int> grants{0};
   std::atomic<int> refusals{0};
   {
@@ -72,7 +72,7 @@ TYPED_TEST_P(LeaseStoreSuite, OneOfManyConcurrentAcquiresIsGranted) {
   EXPECT_EQ(refusals, 7);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
+TYPED_TEST_P(StoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
   FencingToken last{0};
   for (int round = 0; round < 3; ++round) {
     const FencingToken after_break = this->grant("a");
@@ -87,7 +87,7 @@ TYPED_TEST_P(LeaseStoreSuite, FencesGrowThroughReleaseExpiryAndBreak) {
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, TheFenceIsAboveTheFloorAndStaysThere) {
+TYPED_TEST_P(StoreSuite, TheFenceIsAboveTheFloorAndStaysThere) {
   const FencingToken floor{(std::uint64_t{1} << 52) - 1};
   auto request = this->request("a");
   request.floor = floor;
@@ -97,7 +97,7 @@ TYPED_TEST_P(LeaseStoreSuite, TheFenceIsAboveTheFloorAndStaysThere) {
   EXPECT_GT(this->grant("b"), first) << "without a floor of its own";
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ALowFloorChangesNothing) {
+TYPED_TEST_P(StoreSuite, ALowFloorChangesNothing) {
   const FencingToken first = this->grant("a");
   this->expect_released("a");
   auto request = this->request("b");
@@ -105,7 +105,7 @@ TYPED_TEST_P(LeaseStoreSuite, ALowFloorChangesNothing) {
   EXPECT_GT(this->granted(this->store.acquire(request, {})), first);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, LabelsOfAnyBytesAreShown) {
+TYPED_TEST_P(StoreSuite, LabelsOfAnyBytesAreShown) {
   const std::string binary("\0\n\xff %s:1 \r\n", 11);
   for (const std::string& label : {std::string("plain"), std::string(" with  spaces "), std::string("two\nlines\r\n"),
                                    binary, std::string(256, 'x'), std::string(256, '\0')}) {
@@ -113,8 +113,8 @@ TYPED_TEST_P(LeaseStoreSuite, LabelsOfAnyBytesAreShown) {
     request.label = label;
     this->granted(this->store.acquire(request, {}));
     const LeaseInfo info = this->inspect();
-    EXPECT_EQ(info.holder, this->holder);
-    EXPECT_EQ(info.label, label);
+    EXPECT_EQ(info.holders.at(0).holder, this->holder);
+    EXPECT_EQ(info.holders.at(0).label, label);
     const auto busy = this->busy("b");
     ASSERT_TRUE(busy);
     EXPECT_EQ(busy->holder, std::string(this->holder) + " " + label);
@@ -122,7 +122,7 @@ TYPED_TEST_P(LeaseStoreSuite, LabelsOfAnyBytesAreShown) {
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, NamesOfAnyBytesAreDistinct) {
+TYPED_TEST_P(StoreSuite, NamesOfAnyBytesAreDistinct) {
   const std::string k = this->key;
   std::vector<std::string> names{k + " a b",
                                  k + "\n",
@@ -153,7 +153,7 @@ TYPED_TEST_P(LeaseStoreSuite, NamesOfAnyBytesAreDistinct) {
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, TheBoundsOfTheTtlWork) {
+TYPED_TEST_P(StoreSuite, TheBoundsOfTheTtlWork) {
   this->grant("a", Millis{10});
   this->env.advance(Millis{50});
   EXPECT_FALSE(this->inspect().held);
@@ -163,7 +163,7 @@ TYPED_TEST_P(LeaseStoreSuite, TheBoundsOfTheTtlWork) {
   EXPECT_GT(this->remaining(), day - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, NothingIsExecutedAfterStopOrDeadline) {
+TYPED_TEST_P(StoreSuite, NothingIsExecutedAfterStopOrDeadline) {
   std::stop_source source;
   source.request_stop();
   const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};
@@ -171,6 +171,7 @@ TYPED_TEST_P(LeaseStoreSuite, NothingIsExecutedAfterStopOrDeadline) {
   this->grant("a", this->minute);
   for (const auto& [limits, code] : {std::pair(stopped, Errc::cancelled), std::pair(late, Errc::timed_out)}) {
     EXPECT_EQ(this->refused(this->store.acquire(this->request("b"), limits)), code);
+    if (this->never_waits) continue;
     for (const auto& renewal : {this->store.renew(this->key, "a", this->hour, limits),
                                 this->store.adopt(this->key, "a", this->hour, limits)}) {
       EXPECT_EQ(to_string(renewal.outcome), "unavailable");
@@ -182,6 +183,8 @@ TYPED_TEST_P(LeaseStoreSuite, NothingIsExecutedAfterStopOrDeadline) {
     EXPECT_EQ(this->refused(this->store.inspect(this->key, limits)), code);
     EXPECT_EQ(this->refused(this->store.break_lease(this->key, limits)), code);
     EXPECT_EQ(this->refused(this->store.fenced_set(this->env.key(), "v", FencingToken{1}, limits)), code);
+    EXPECT_EQ(this->refused(this->store.fenced_get(this->env.key(), limits)),
+              this->refuses_fenced_get ? Errc::unsupported : code);
     EXPECT_EQ(this->refused(this->store.ping(limits)), code);
   }
   EXPECT_TRUE(this->busy("b"));

@@ -2,11 +2,12 @@
 // What the tests of store_suite.hpp stand on. An Env brings the store:
 //
 //   struct Env {
-//     LeaseStore& store();
+//     BlockingStore& store();
 //     std::string key();       // a name that nobody has used yet
 //     void advance(Millis);    // time passes: moves a fake clock, or sleeps
 //     Deadline now();          // of the clock that counted_from is read from
-//     static constexpr bool fenced_values = false;  // only if the store has none
+//     static constexpr bool refuses_fenced_get = true;  // only if the store does
+//     static constexpr bool never_waits = true;  // only if the store looks at no limits but those of an acquire
 //     static bool takes(std::string_view key);  // only if the store refuses some names
 //   };
 //
@@ -23,17 +24,16 @@
 #include <utility>
 #include <variant>
 
-#include "redlease/store/lease_store.hpp"
+#include "support/blocking_store.hpp"
 
 namespace redlease {
+using namespace testing_support;
 
 // An Env of a store with real servers.
-template <class Store>
 class RealTimeEnv {
  public:
-  template <class... Arguments>
-  explicit RealTimeEnv(Arguments... arguments) : store_(std::move(arguments)...) {}
-  LeaseStore& store() { return store_; }
+  explicit RealTimeEnv(std::string_view url, const ClientOptions& options = {}) : store_(url, options) {}
+  BlockingStore& store() { return store_; }
   std::string key() {
     static int keys = 0;
     return "key-" + std::to_string(++keys);
@@ -42,18 +42,19 @@ class RealTimeEnv {
   Deadline now() { return LeaseClock::now(); }
 
  private:
-  Store store_;
+  BlockingStore store_;
 };
 
 template <class Env>
-class LeaseStoreSuite : public ::testing::Test {
+class StoreSuite : public ::testing::Test {
  protected:
   static constexpr Millis hour{3'600'000};
   static constexpr Millis minute{60'000};
   static constexpr Millis brief{50};
   static constexpr Millis past_brief{120};
   static constexpr std::string_view holder = "host:17";
-  static constexpr bool fenced_values = !requires { Env::fenced_values; };
+  static constexpr bool refuses_fenced_get = requires { Env::refuses_fenced_get; };
+  static constexpr bool never_waits = requires { Env::never_waits; };
 
   AcquireRequest request(std::string_view token, Millis ttl = hour) {
     return {.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = holder, .label = {}};
@@ -103,9 +104,17 @@ class LeaseStoreSuite : public ::testing::Test {
     EXPECT_EQ(released.cause, std::nullopt);
   }
 
-  void expect_no_fenced_values() {
-    EXPECT_EQ(refused(store.fenced_set(key, "value", FencingToken{17}, {})), Errc::unsupported);
-    EXPECT_EQ(remaining(), Millis{-1});
+  bool writes(std::string_view value, std::uint64_t fence) {
+    return store.fenced_set(key, value, FencingToken{fence}, {}).value().accepted;
+  }
+  void expect_value(const std::optional<std::string>& value) {
+    const auto read = store.fenced_get(key, {});
+    if (refuses_fenced_get) {
+      EXPECT_EQ(refused(read), Errc::unsupported);
+    } else {
+      // EXPECT_EQ would print megabytes.
+      EXPECT_TRUE(read.value() == value) << read.value().value_or("nothing").substr(0, 100);
+    }
   }
 
   void expect_released_after(std::string_view token, Millis min_hold) {
@@ -115,10 +124,10 @@ class LeaseStoreSuite : public ::testing::Test {
   }
 
   Env env;
-  LeaseStore& store{env.store()};
+  BlockingStore& store{env.store()};
   std::string key{env.key()};
 };
 
-TYPED_TEST_SUITE_P(LeaseStoreSuite);
+TYPED_TEST_SUITE_P(StoreSuite);
 
 }  // namespace redlease

@@ -1,10 +1,10 @@
 #pragma once
-// Part of store_suite.hpp: keeping a lease, giving it back, handing it over, looking at it.
+// Part of store_suite.hpp: keeping a lease, releasing it, handing it over, looking at it.
 #include "store_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(LeaseStoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
+TYPED_TEST_P(StoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
   this->grant("a", this->minute);
   for (int i = 0; i < 10; ++i) {
     const Deadline before = this->env.now();
@@ -18,13 +18,13 @@ TYPED_TEST_P(LeaseStoreSuite, RenewalLengthensAndCountsFromBeforeTheCall) {
   EXPECT_LE(this->remaining(), this->hour) << "renewals are not added up";
 }
 
-TYPED_TEST_P(LeaseStoreSuite, RenewalNeverShortens) {
+TYPED_TEST_P(StoreSuite, RenewalNeverShortens) {
   this->grant("a", this->hour);
   EXPECT_EQ(to_string(this->renew("a", this->minute).outcome), "renewed");
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
+TYPED_TEST_P(StoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) {
   this->expect_lost(this->renew("a"), LossCause::gone);
   EXPECT_FALSE(this->inspect().held);
   this->grant("b", this->minute);
@@ -35,7 +35,7 @@ TYPED_TEST_P(LeaseStoreSuite, RenewalNeverCreatesAndDistinguishesGoneFromTaken) 
   EXPECT_FALSE(this->inspect().held);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ALateRenewalDoesNotRevive) {
+TYPED_TEST_P(StoreSuite, ALateRenewalDoesNotRevive) {
   this->grant("a", this->brief);
   this->env.advance(this->past_brief);
   this->expect_lost(this->renew("a"), LossCause::gone);
@@ -45,7 +45,7 @@ TYPED_TEST_P(LeaseStoreSuite, ALateRenewalDoesNotRevive) {
   EXPECT_EQ(to_string(this->renew("b").outcome), "renewed");
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ReleaseDistinguishesGoneFromTaken) {
+TYPED_TEST_P(StoreSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::gone);
   this->grant("a");
   this->expect_released("a");
@@ -57,7 +57,7 @@ TYPED_TEST_P(LeaseStoreSuite, ReleaseDistinguishesGoneFromTaken) {
   this->expect_not_held(this->release("a"), LossCause::taken);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AdoptReturnsFenceOfGrant) {
+TYPED_TEST_P(StoreSuite, AdoptReturnsFenceOfGrant) {
   const FencingToken fence = this->grant("a", this->minute);
   const Deadline before = this->env.now();
   const Renewal adopted = this->store.adopt(this->key, "a", this->hour, {});
@@ -69,7 +69,7 @@ TYPED_TEST_P(LeaseStoreSuite, AdoptReturnsFenceOfGrant) {
   EXPECT_EQ(this->renew("a").fence, std::nullopt) << "adopt only";
 }
 
-TYPED_TEST_P(LeaseStoreSuite, AdoptComparesAsRenewDoes) {
+TYPED_TEST_P(StoreSuite, AdoptComparesAsRenewDoes) {
   this->expect_lost(this->store.adopt(this->key, "a", this->hour, {}), LossCause::gone);
   this->grant("b", this->hour);
   this->expect_lost(this->store.adopt(this->key, "a", this->hour, {}), LossCause::taken);
@@ -77,33 +77,33 @@ TYPED_TEST_P(LeaseStoreSuite, AdoptComparesAsRenewDoes) {
   EXPECT_GT(this->remaining(), this->hour - this->minute) << "adopt must not shorten";
 }
 
-TYPED_TEST_P(LeaseStoreSuite, InspectShowsTheHolder) {
+TYPED_TEST_P(StoreSuite, InspectShowsTheHolder) {
   auto request = this->request("a");
   request.label = "nightly run";
   const FencingToken fence = this->granted(this->store.acquire(request, {}));
   this->env.advance(Millis{20});
   const LeaseInfo info = this->inspect();
   EXPECT_TRUE(info.held);
-  EXPECT_EQ(info.holder, this->holder);
-  EXPECT_EQ(info.label, "nightly run");
+  ASSERT_EQ(info.holders.size(), 1U);
+  const LeaseInfo::Holder& first = info.holders.front();
+  EXPECT_EQ(first.holder, this->holder);
+  EXPECT_EQ(first.label, "nightly run");
   EXPECT_EQ(info.fence, fence);
-  ASSERT_TRUE(info.remaining && info.held_for);
+  ASSERT_TRUE(info.remaining && first.held_for);
   EXPECT_LT(*info.remaining, this->hour);
   EXPECT_GT(*info.remaining, this->hour - this->minute);
-  EXPECT_GE(*info.held_for, Millis{15});
-  EXPECT_LT(*info.held_for, this->minute);
+  EXPECT_GE(*first.held_for, Millis{15});
+  EXPECT_LT(*first.held_for, this->minute);
   EXPECT_EQ(info.waiters, 0U);
-  EXPECT_TRUE(info.queue.empty());
+  EXPECT_TRUE(info.waiting.empty());
 }
 
-TYPED_TEST_P(LeaseStoreSuite, InspectOfAFreeKeyShowsNobody) {
+TYPED_TEST_P(StoreSuite, InspectOfAFreeKeyShowsNobody) {
   const auto expect_nobody = [&](FencingToken fence) {
     const LeaseInfo info = this->inspect();
     EXPECT_FALSE(info.held);
-    EXPECT_EQ(info.holder, "");
-    EXPECT_EQ(info.label, "");
+    EXPECT_TRUE(info.holders.empty());
     EXPECT_EQ(info.remaining, std::nullopt);
-    EXPECT_EQ(info.held_for, std::nullopt);
     EXPECT_EQ(info.fence, fence);
   };
   expect_nobody(FencingToken{0});
@@ -115,7 +115,7 @@ TYPED_TEST_P(LeaseStoreSuite, InspectOfAFreeKeyShowsNobody) {
   expect_nobody(second);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, BreakFreesTheKeyForTheNext) {
+TYPED_TEST_P(StoreSuite, BreakFreesTheKeyForTheNext) {
   EXPECT_FALSE(this->store.break_lease(this->key, {}).value());
   const FencingToken fence = this->grant("a");
   EXPECT_TRUE(this->store.break_lease(this->key, {}).value());

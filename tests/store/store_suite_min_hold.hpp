@@ -1,10 +1,10 @@
 #pragma once
-// Part of store_suite.hpp: a lease that is given back before its min_hold is over.
+// Part of store_suite.hpp: a lease that is released before its min_hold is over.
 #include "store_suite_fixture.hpp"
 
 namespace redlease {
 
-TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
+TYPED_TEST_P(StoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   const auto busy = this->busy("b");
@@ -14,16 +14,16 @@ TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseStaysBusyForRestOfMinHold) {
   const LeaseInfo info = this->inspect();
   EXPECT_TRUE(info.held);
   EXPECT_TRUE(info.released);
-  EXPECT_EQ(info.holder, this->holder);
+  EXPECT_EQ(info.holders.at(0).holder, this->holder);
   EXPECT_EQ(info.fence, fence);
-  EXPECT_TRUE(info.held_for);
+  EXPECT_TRUE(info.holders.at(0).held_for);
   for (const auto remaining : {info.remaining, busy->remaining}) {
     EXPECT_LE(remaining.value_or(this->hour), this->minute);
     EXPECT_GT(remaining.value_or(Millis{}), this->minute / 2);
   }
 }
 
-TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
+TYPED_TEST_P(StoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
   const Deadline before = this->env.now();
   const FencingToken fence = this->grant("a", this->hour);
   this->expect_released_after("a", this->past_brief);
@@ -33,7 +33,7 @@ TYPED_TEST_P(LeaseStoreSuite, EarlyReleaseFreesKeyAfterMinHold) {
   EXPECT_FALSE(this->inspect().released);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
+TYPED_TEST_P(StoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   this->grant("a", this->hour);
   this->env.advance(this->past_brief);
   this->expect_released_after("a", this->brief);
@@ -42,7 +42,7 @@ TYPED_TEST_P(LeaseStoreSuite, ReleaseAfterMinHoldFreesKeyImmediately) {
   EXPECT_FALSE(this->busy("c")->released);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
+TYPED_TEST_P(StoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
   this->grant("a", this->minute);
   this->env.advance(this->brief);
   this->expect_released_after("a", this->hour);
@@ -50,7 +50,7 @@ TYPED_TEST_P(LeaseStoreSuite, MinHoldCountsFromGrantEvenBeyondTtl) {
   EXPECT_GT(this->remaining(), this->hour - this->minute);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, TokenReleasedEarlyCannotBeReused) {
+TYPED_TEST_P(StoreSuite, TokenReleasedEarlyCannotBeReused) {
   this->grant("a", this->hour);
   this->expect_released_after("a", this->minute);
   for (const Millis min_hold : {Millis{}, this->hour}) {
@@ -63,14 +63,14 @@ TYPED_TEST_P(LeaseStoreSuite, TokenReleasedEarlyCannotBeReused) {
   this->expect_not_held(this->store.release_after(this->key, "b", this->minute, {}), LossCause::taken);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, ReleaseWithoutMinHoldFreesKeyImmediately) {
+TYPED_TEST_P(StoreSuite, ReleaseWithoutMinHoldFreesKeyImmediately) {
   this->expect_not_held(this->store.release_after(this->key, "a", this->minute, {}), LossCause::gone);
   this->grant("a");
   this->expect_released_after("a", Millis{});
   EXPECT_FALSE(this->inspect().held);
 }
 
-TYPED_TEST_P(LeaseStoreSuite, BreakEndsMinHoldImmediately) {
+TYPED_TEST_P(StoreSuite, BreakEndsMinHoldImmediately) {
   this->grant("a");
   this->expect_released_after("a", this->minute);
   EXPECT_TRUE(this->store.break_lease(this->key, {}).value());

@@ -4,8 +4,7 @@
 
 namespace redlease {
 
-TYPED_TEST_P(LeaseStoreSuite, AFencedValueRefusesOlderFences) {
-  if (!this->fenced_values) return this->expect_no_fenced_values();
+TYPED_TEST_P(StoreSuite, AFencedValueRefusesOlderFences) {
   const auto set = [&](std::uint64_t fence) {
     const auto reply = this->store.fenced_set(this->key, "value", FencingToken{fence}, {});
     EXPECT_TRUE(reply.has_value()) << reply.error().detail;
@@ -22,8 +21,7 @@ TYPED_TEST_P(LeaseStoreSuite, AFencedValueRefusesOlderFences) {
   EXPECT_EQ(set(highest), std::pair(true, highest));
 }
 
-TYPED_TEST_P(LeaseStoreSuite, FencedValuesAndLeasesDoNotMix) {
-  if (!this->fenced_values) return this->expect_no_fenced_values();
+TYPED_TEST_P(StoreSuite, FencedValuesAndLeasesDoNotMix) {
   const FencingToken fence = this->grant("a");
   EXPECT_EQ(this->refused(this->store.fenced_set(this->key, "v", FencingToken{9}, {})), Errc::not_a_lease);
   EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
@@ -45,7 +43,39 @@ TYPED_TEST_P(LeaseStoreSuite, FencedValuesAndLeasesDoNotMix) {
   EXPECT_EQ(still.highest_seen, FencingToken{9});
 }
 
-TYPED_TEST_P(LeaseStoreSuite, PingSucceedsAndServerHasName) {
+TYPED_TEST_P(StoreSuite, FencedGetFindsNothingUnderAFreeName) {
+  this->expect_value(std::nullopt);
+  this->grant("a", this->brief);
+  this->env.advance(this->past_brief);
+  this->expect_value(std::nullopt);
+}
+
+TYPED_TEST_P(StoreSuite, FencedGetReadsTheLastAcceptedValue) {
+  for (const std::string& value : {std::string("first"), std::string(), std::string("\0\xff\r\n", 4)}) {
+    ASSERT_TRUE(this->writes(value, 17));
+    this->expect_value(value);
+  }
+  ASSERT_TRUE(this->writes("newer", 23));
+  ASSERT_FALSE(this->writes("stale", 17));
+  this->expect_value("newer");
+}
+
+// Other replies must be much smaller than this.
+TYPED_TEST_P(StoreSuite, FencedGetReadsTwoMebibytes) {
+  std::string value;
+  while (value.size() < 2U << 20) value += std::to_string(value.size());
+  ASSERT_TRUE(this->writes(value, 1));
+  this->expect_value(value);
+}
+
+TYPED_TEST_P(StoreSuite, FencedGetRefusesALease) {
+  const FencingToken fence = this->grant("a");
+  EXPECT_EQ(this->refused(this->store.fenced_get(this->key, {})),
+            this->refuses_fenced_get ? Errc::unsupported : Errc::not_a_lease);
+  EXPECT_EQ(this->grant("a"), fence) << "the lease was left alone";
+}
+
+TYPED_TEST_P(StoreSuite, PingSucceedsAndServerHasName) {
   EXPECT_TRUE(this->store.ping({}).has_value());
   EXPECT_FALSE(this->store.server().empty());
 }

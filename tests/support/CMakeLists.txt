@@ -1,4 +1,5 @@
 add_library(redlease_test_support STATIC
+  blocking_store.cpp
   children.cpp
   monitor.cpp
   raw_client.cpp
@@ -7,7 +8,7 @@ add_library(redlease_test_support STATIC
   shared_page.cpp
   still_server.cpp)
 target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
-target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE hiredis::hiredis)
+target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE fmt::fmt hiredis::hiredis)
 
 # Loaded into servers, which may have another libc, and know no sanitizer.
 function(redlease_server_shim name source)

@@ -1,11 +1,15 @@
 #pragma once
-#include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
-#include <utility>
 
-#include "lease/core.hpp"
+#include "base/limits.hpp"
 #include "redlease/client.hpp"
+#include "store/requests.hpp"
+
+namespace redlease::inline v0::detail {
+class Backend;
+}
 
 namespace redlease::testing_support {
 
@@ -15,7 +19,6 @@ using detail::Doubt;
 using detail::Granted;
 using detail::InDoubt;
 using detail::Limits;
-using detail::QueueMode;
 using detail::Released;
 using detail::Renewal;
 
@@ -28,14 +31,21 @@ class BlockingStore {
 
   // The Client that shares its connections.
   const Client& client() const noexcept { return client_; }
-  detail::Backend& backend() const { return detail::Core::of(client_)->backend(); }
+  detail::Backend& backend() const;
+  // The Backend that renews guards, which has connections of its own.
+  detail::Backend& renewal_backend() const;
   std::string_view server() const noexcept { return client_.server(); }
 
   // Sends one request, without joining the queue. `doubt` learns what may be left of it.
-  Acquisition acquire(const AcquireRequest& request, const Limits& limits, Doubt* doubt = nullptr) const {
-    Doubt ignored;
-    return backend().loop().run([&] { return acquire_once(request, doubt != nullptr ? *doubt : ignored, limits); });
-  }
+  Acquisition acquire(const AcquireRequest&, const Limits&, Doubt* doubt = nullptr) const;
+  Renewal renew(const detail::RenewRequest&, const Limits&) const;
+  Released release(const detail::ReleaseRequest&, const Limits&) const;
+  Result<LeaseInfo> inspect(std::string_view key, const Limits&) const;
+  Result<bool> break_lease(std::string_view key, const Limits&) const;
+  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) const;
+  Result<std::optional<std::string>> fenced_get(std::string_view key, const Limits&) const;
+  Result<Unit> ping(const Limits&) const;
+
   Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) const {
     return renew({key, token, ttl}, limits);
   }
@@ -45,44 +55,15 @@ class BlockingStore {
   Released release(std::string_view key, std::string_view token, const Limits& limits) const {
     return release({key, token}, limits);
   }
-  Released hand_over(std::string_view key, std::string_view token, const Limits& limits) const {
-    return release({key, token, detail::ReleaseKind::hand_over}, limits);
-  }
   Released release_after(std::string_view key, std::string_view token, Millis min_hold, const Limits& limits) const {
     return release({key, token, detail::ReleaseKind::release, min_hold}, limits);
   }
-  Result<LeaseInfo> inspect(std::string_view key, const Limits& limits) const {
-    return backend().loop().run([&] { return backend().inspect(key, limits); });
-  }
-  Result<bool> break_lease(std::string_view key, const Limits& limits) const {
-    return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, limits); });
-  }
-  Result<bool> break_holder(std::string_view key, FencingToken fence, const Limits& limits) const {
-    return backend().loop().run([&] { return backend().break_lease(key, fence, limits); });
-  }
-  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                            const Limits& limits) const {
-    return backend().loop().run([&] { return backend().fenced_set(key, value, fence, limits); });
-  }
-  Result<Unit> ping(const Limits& limits) const {
-    return backend().loop().run([&] { return backend().ping(limits); });
-  }
-
-  Renewal renew(const detail::RenewRequest& request, const Limits& limits) const {
-    return backend().loop().run([&] { return backend().renew(request, limits); });
-  }
-  Released release(const detail::ReleaseRequest& request, const Limits& limits) const {
-    return backend().loop().run([&] { return backend().release(request, limits); });
+  // Sends one withdrawal, behind the requests that are in doubt.
+  Released withdraw(const AcquireRequest& of, Doubt& doubt, const Limits& limits) const {
+    return release({.key = of.key, .token = of.token, .kind = detail::ReleaseKind::withdraw, .doubt = &doubt}, limits);
   }
 
  private:
-  detail::Task<Acquisition> acquire_once(const AcquireRequest& request, Doubt& doubt, const Limits& limits) const {
-    OwnerToken token{std::string(request.token)};
-    detail::Waiter waiter(backend().loop(), request, token, doubt);
-    detail::WaitReply reply = co_await backend().acquire(waiter, QueueMode::once, Millis(0), limits);
-    co_return std::move(reply.outcome);
-  }
-
   Client client_;
 };
 

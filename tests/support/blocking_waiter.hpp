@@ -4,8 +4,11 @@
 
 #include "base/share.hpp"
 #include "blocking_store.hpp"
+#include "store/backend.hpp"
 
 namespace redlease::testing_support {
+
+using detail::QueueMode;
 
 // The steps of one waiter at a store, as blocking calls. The store and the request's texts must outlive it.
 class BlockingWaiter {

@@ -6,7 +6,7 @@
 namespace redlease::inline v0 {
 using namespace detail;
 
-inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, const Endpoint& to, const Limits& limits) {
+inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, const ServerConfig& to, const Limits& limits) {
   return loop.run([&] { return connect(loop, to, limits); });
 }
 

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 
 Error connect_error(const std::string& url, const Limits& limits = within(5s)) {
   Loop loop("test-loop");
-  auto result = connect_blocking(loop, parse_endpoint(url), limits);
+  auto result = connect_blocking(loop, parse_server(url), limits);
   if (!result.has_value()) return result.error();
   ADD_FAILURE() << "connected: " << url;
   return {};
@@ -27,7 +27,7 @@ bool says(const Error& error, const std::string& part) { return error.detail.fin
 
 void expect_talks(const std::string& url, const Listener& listener) {
   Loop loop("test-loop");
-  const auto opened = connect_blocking(loop, parse_endpoint(url), within(5s));
+  const auto opened = connect_blocking(loop, parse_server(url), within(5s));
   ASSERT_TRUE(opened.has_value()) << opened.error().detail;
   const OwnedFd peer = listener.accept();
   EXPECT_EQ(::send(peer.get(), "+OK\r\n", 5, MSG_NOSIGNAL), 5);
@@ -99,7 +99,7 @@ TEST(Connect, FullUnixBacklogTimesOutOrConnectsOnceCleared) {
 
   Loop loop("test-loop");
   Result<std::unique_ptr<Connection>> late = Error{};
-  std::jthread waiting([&] { late = connect_blocking(loop, parse_endpoint(url), within(10s)); });
+  std::jthread waiting([&] { late = connect_blocking(loop, parse_server(url), within(10s)); });
   for (int i = 0; i < 2; ++i) (void)hole.listener().accept();
   waiting.join();
   EXPECT_TRUE(late.has_value());

@@ -14,7 +14,7 @@ class DialerTest : public SimulatedLoop {
   // The server sends `replies` on every connection.
   Opened open(const std::string& url, const std::string& replies, bool hangs_up = false) {
     system_.upcoming.assign(2, {.replies = {replies}, .hung_up = hangs_up});
-    Endpoint endpoint = parse_endpoint(url);
+    ServerConfig endpoint = parse_server(url);
     endpoint.client_name = "jobs";
     Dialer dialer(loop_, endpoint);
     const Limits limits = timeout(1s);
@@ -26,7 +26,7 @@ class DialerTest : public SimulatedLoop {
     system_.upcoming = peers;
     system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", 0));
     system_.resolved.addresses.front() = ip_address("::1", 0);
-    const Endpoint endpoint = parse_endpoint("redis://example.org");
+    const ServerConfig endpoint = parse_server("redis://example.org");
     const Limits limits = timeout(300ms);
     return loop_.run([&] { return connect(loop_, endpoint, limits); });
   }

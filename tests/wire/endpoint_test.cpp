@@ -7,11 +7,11 @@
 #include <utility>
 #include <vector>
 
-#include "redlease/store/cluster_store.hpp"
-#include "redlease/store/quorum_store.hpp"
-#include "redlease/store/redis_store.hpp"
+#include "base/server_config.hpp"
+#include "redlease/client.hpp"
 
 namespace redlease::inline v0 {
+using namespace detail;
 namespace {
 
 std::string refusal(const std::string& url, auto parse) {
@@ -27,7 +27,7 @@ std::string refusal(const std::string& url, auto parse) {
 bool contains(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
 
 TEST(Endpoint, OmittedUrlPartsGetDefaults) {
-  const Endpoint e = parse_endpoint("redis://localhost");
+  const ServerConfig e = parse_server("redis://localhost");
   EXPECT_EQ(e.kind, Endpoint::Kind::tcp);
   EXPECT_EQ(e.host, "localhost");
   EXPECT_EQ(e.port, 6379);
@@ -38,7 +38,7 @@ TEST(Endpoint, OmittedUrlPartsGetDefaults) {
 }
 
 TEST(Endpoint, EveryUrlPartIsParsed) {
-  const Endpoint e = parse_endpoint("rediss://al%69ce:p%40ss%3a%2F@[fe80::1%25eth0]:7000/12");
+  const ServerConfig e = parse_server("rediss://al%69ce:p%40ss%3a%2F@[fe80::1%25eth0]:7000/12");
   EXPECT_EQ(e.kind, Endpoint::Kind::tls);
   EXPECT_EQ(e.host, "fe80::1%eth0");
   EXPECT_EQ(e.port, 7000);
@@ -62,34 +62,34 @@ TEST(Endpoint, UserAndPasswordAreParsedInAllForms) {
                                          {"redis://u:%25%C3%A9@h", "u", "%\xC3\xA9"},
                                          {"unix://u:p@/s", "u", "p"},
                                          {"unix://:a?b@/s", "", "a?b"}}) {
-    const Endpoint e = parse_endpoint(c.url);
+    const ServerConfig e = parse_server(c.url);
     EXPECT_EQ(e.user, c.user) << c.url;
     EXPECT_EQ(e.password, c.password) << c.url;
   }
 }
 
 TEST(Endpoint, HostsAndPortsAreParsed) {
-  EXPECT_EQ(parse_endpoint("redis://[::1]").display, "redis://[::1]:6379/0");
-  EXPECT_EQ(parse_endpoint("redis://[::1]:1/3").display, "redis://[::1]:1/3");
-  EXPECT_EQ(parse_endpoint("redis://10.0.0.1:65535/").display, "redis://10.0.0.1:65535/0");
-  EXPECT_EQ(parse_endpoint("redis://my_host.example-1.org:6380").display, "redis://my_host.example-1.org:6380/0");
+  EXPECT_EQ(parse_server("redis://[::1]").display, "redis://[::1]:6379/0");
+  EXPECT_EQ(parse_server("redis://[::1]:1/3").display, "redis://[::1]:1/3");
+  EXPECT_EQ(parse_server("redis://10.0.0.1:65535/").display, "redis://10.0.0.1:65535/0");
+  EXPECT_EQ(parse_server("redis://my_host.example-1.org:6380").display, "redis://my_host.example-1.org:6380/0");
 }
 
 TEST(Endpoint, UnixSocketUrlsAreParsed) {
-  const Endpoint e = parse_endpoint("unix://bob:secret@/tmp/a%20b@c.sock?db=7");
+  const ServerConfig e = parse_server("unix://bob:secret@/tmp/a%20b@c.sock?db=7");
   EXPECT_EQ(e.kind, Endpoint::Kind::unix_socket);
   EXPECT_EQ(e.path, "/tmp/a b@c.sock");
   EXPECT_EQ(e.db, 7U);
   EXPECT_EQ(e.user, "bob");
   EXPECT_EQ(e.password, "secret");
   EXPECT_EQ(e.display, "unix:///tmp/a%20b@c.sock?db=7");
-  EXPECT_EQ(parse_endpoint("unix:///tmp/x.sock").display, "unix:///tmp/x.sock?db=0");
+  EXPECT_EQ(parse_server("unix:///tmp/x.sock").display, "unix:///tmp/x.sock?db=0");
   const std::string longest = "/" + std::string(106, 'x');
-  EXPECT_EQ(parse_endpoint("unix://" + longest).path, longest);
+  EXPECT_EQ(parse_server("unix://" + longest).path, longest);
 }
 
 TEST(Endpoint, SentinelUrlsAreParsed) {
-  const Endpoint e = parse_endpoint(
+  const ServerConfig e = parse_server(
       "rediss+sentinel://bob:secret@a,[::1]:7000/my%20name/"
       "3?sentinel_user=eve&sentinel_password=s%26cret&sentinel_tls=no");
   EXPECT_EQ(e.kind, Endpoint::Kind::tls);
@@ -105,19 +105,19 @@ TEST(Endpoint, SentinelUrlsAreParsed) {
   EXPECT_EQ(e.sentinels[1].port, 7000);
   EXPECT_EQ(e.sentinels[1].user, "eve");
   EXPECT_EQ(e.sentinels[1].password, "s&cret");
-  EXPECT_EQ(parse_endpoint("redis+sentinel://h/mymaster").sentinels[0].password, std::nullopt);
+  EXPECT_EQ(parse_server("redis+sentinel://h/mymaster").sentinels[0].password, std::nullopt);
 }
 
 TEST(Endpoint, ClusterUrlsAreParsed) {
-  const Endpoint e = parse_endpoint("rediss+cluster://bob:s%2Cecret@a,[::1]:7000/0");
+  const ServerConfig e = parse_server("rediss+cluster://bob:s%2Cecret@a,[::1]:7000/0");
   EXPECT_EQ(e.kind, Endpoint::Kind::tls);
   EXPECT_EQ(e.user, "bob");
   EXPECT_EQ(e.password, "s,ecret");
   EXPECT_EQ(e.db, 0U);
   EXPECT_EQ(e.display, "rediss+cluster://a:6379,[::1]:7000");
   // Hosts are often called so.
-  EXPECT_EQ(parse_endpoint("redis+cluster://redis-1,redis-2").cluster.size(), 2U);
-  EXPECT_EQ(parse_endpoint("redis+sentinel://redis-1,redis-2/mymaster").sentinels.size(), 2U);
+  EXPECT_EQ(parse_server("redis+cluster://redis-1,redis-2").cluster.size(), 2U);
+  EXPECT_EQ(parse_server("redis+sentinel://redis-1,redis-2/mymaster").sentinels.size(), 2U);
   ASSERT_EQ(e.cluster.size(), 2U);
   EXPECT_EQ(e.cluster[0].host, "a");
   EXPECT_EQ(e.cluster[0].port, 6379);
@@ -209,7 +209,7 @@ TEST(Endpoint, InvalidUrlsAreRejectedWithReason) {
            {"redis://u:p/1@h", "an '@' after the host"},
            {"redis://u:p?1@h", "an '@' after the host"},
        }) {
-    const std::string says = refusal(c.url, parse_endpoint);
+    const std::string says = refusal(c.url, parse_server);
     EXPECT_TRUE(contains(says, c.says)) << c.url << "\n" << says;
     EXPECT_LT(says.size(), 200U) << says;
   }
@@ -233,24 +233,24 @@ TEST(Quorum, QuorumRejectsAndNamesNonIndependentServer) {
   }
 }
 
-TEST(Endpoint, HandBuiltEndpointIsNamedByItsStore) {
-  const auto at = [](const std::string& host) {
-    Endpoint e;
-    e.host = host;
-    return e;
-  };
-  EXPECT_EQ(RedisStore(at("a")).server(), "redis://a:6379/0");
-  EXPECT_EQ(QuorumStore({at("a"), at("b"), at("c")}).server(),
+TEST(Endpoint, PublicParserReadsPlaceAndLogin) {
+  const Endpoint e = parse_endpoint("rediss://app:secret@db:6380/2");
+  EXPECT_EQ(e.kind, Endpoint::Kind::tls);
+  EXPECT_EQ(e.user, "app");
+  EXPECT_EQ(e.password, "secret");
+  EXPECT_EQ(e.display, "rediss://db:6380/2");
+  EXPECT_EQ(parse_endpoint("redis+sentinel://a,b/main").primary, "main");
+  EXPECT_THROW((void)parse_endpoint("memory:"), std::invalid_argument);
+}
+
+TEST(Endpoint, ClientNamesItsServersWithoutLogins) {
+  EXPECT_EQ(Client("redis://app:secret@a").server(), "redis://a:6379/0");
+  EXPECT_EQ(Client("quorum:redis://a,redis://:secret@b,redis://c").server(),
             "quorum:redis://a:6379/0,redis://b:6379/0,redis://c:6379/0");
-  EXPECT_THROW(QuorumStore({at("a"), at("b"), at("a")}), std::invalid_argument);
-  Endpoint several;
-  several.cluster = {at("a"), at("b")};
-  EXPECT_EQ(ClusterStore(several).server(), "redis+cluster://a:6379,b:6379");
-  EXPECT_THROW(QuorumStore({at("a"), at("b"), several}), std::invalid_argument);
-  several.sentinels = std::exchange(several.cluster, {});
-  several.primary = "main";
-  EXPECT_EQ(RedisStore(several).server(), "redis+sentinel://a:6379,b:6379/main/0");
-  EXPECT_THROW(QuorumStore({at("a"), at("b"), several}), std::invalid_argument);
+  EXPECT_EQ(Client("redis+cluster://:secret@a,b").server(), "redis+cluster://a:6379,b:6379");
+  EXPECT_EQ(Client("redis+sentinel://:secret@a:6379,b:6379/main").server(), "redis+sentinel://a:6379,b:6379/main/0");
+  for (const std::string third : {"redis://a", "redis+cluster://c,d", "redis+sentinel://c,d/main"})
+    EXPECT_THROW(Client("quorum:redis://a,redis://b," + third), std::invalid_argument) << third;
 }
 
 TEST(Endpoint, UrlErrorsNeverShowCredentials) {
@@ -264,7 +264,7 @@ TEST(Endpoint, UrlErrorsNeverShowCredentials) {
         for (const std::string& before : {user + ":", std::string(":")}) {
           const std::string url = scheme + before + password + rest;
           try {
-            const Endpoint e = parse_endpoint(url);
+            const ServerConfig e = parse_server(url);
             EXPECT_FALSE(contains(e.display, user)) << url << "\n" << e.display;
           } catch (const std::invalid_argument& e) {
             for (const std::string& secret : {user, std::string("S3c"), std::string("ret")}) {

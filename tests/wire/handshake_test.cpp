@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "redlease/endpoint.hpp"
+#include "base/server_config.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -19,8 +19,8 @@ constexpr std::string_view select_3 = "*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n";
 constexpr std::string_view name = "*3\r\n$6\r\nCLIENT\r\n$7\r\nSETNAME\r\n$1\r\nn\r\n";
 constexpr std::string_view ask_time = "*1\r\n$4\r\nTIME\r\n";
 
-Endpoint server(const std::string& url = "redis://user:secret@h/3") {
-  Endpoint to = parse_endpoint(url);
+ServerConfig server(const std::string& url = "redis://user:secret@h/3") {
+  ServerConfig to = parse_server(url);
   to.client_name = "n";
   return to;
 }
@@ -49,7 +49,7 @@ std::string all(std::initializer_list<std::string_view> parts) {
 const Error closed{Errc::connection_closed, "closed"};
 
 TEST(Handshake, HandshakeIsOneWriteAndEndsAfterLastReply) {
-  const Endpoint to = server();
+  const ServerConfig to = server();
   Handshake handshake(to);
   EXPECT_EQ(next(handshake, 4), all({auth, select_3, name, ask_time}));
   for (int i = 0; i < 3; ++i) EXPECT_FALSE(handshake.on_reply(ok));
@@ -59,7 +59,7 @@ TEST(Handshake, HandshakeIsOneWriteAndEndsAfterLastReply) {
 }
 
 TEST(Handshake, SequentialHandshakeWaitsForEachReply) {
-  const Endpoint to = server();
+  const ServerConfig to = server();
   Handshake handshake(to, false, Handshake::Pace::one_by_one);
   for (const std::string_view each : {ping, auth, select_3, name, ask_time}) {
     EXPECT_EQ(next(handshake, 1), each);
@@ -69,13 +69,13 @@ TEST(Handshake, SequentialHandshakeWaitsForEachReply) {
 }
 
 TEST(Handshake, PlainHandshakeOmitsOptionalCommands) {
-  const Endpoint to = server();
+  const ServerConfig to = server();
   Handshake handshake(to, true);
   EXPECT_EQ(next(handshake, 3), all({ping, auth, select_3}));
 }
 
 TEST(Handshake, RefusedAuthOrSelectIsFatalButNameOrTimeIsNot) {
-  const Endpoint to = server();
+  const ServerConfig to = server();
   for (std::size_t refused = 0; refused < 4; ++refused) {
     Handshake handshake(to);
     (void)next(handshake, 4);
@@ -86,7 +86,7 @@ TEST(Handshake, RefusedAuthOrSelectIsFatalButNameOrTimeIsNot) {
 }
 
 TEST(Handshake, HandshakeSendsOnePingIfAllRepliesAreErrors) {
-  const Endpoint to = server("redis://h");
+  const ServerConfig to = server("redis://h");
   Handshake handshake(to);
   (void)next(handshake, 2);
   handshake.on_reply(error("ERR no server is up"));
@@ -97,7 +97,7 @@ TEST(Handshake, HandshakeSendsOnePingIfAllRepliesAreErrors) {
 }
 
 TEST(Handshake, CloseIsBlamedOnCommandOnlyInSequentialHandshake) {
-  const Endpoint to = server();
+  const ServerConfig to = server();
   const std::vector<std::string_view> steps{ping, auth, select_3, name, ask_time};
   for (std::size_t end = 0; end < steps.size(); ++end) {
     Handshake handshake(to, false, Handshake::Pace::one_by_one);

@@ -74,8 +74,8 @@ TEST_F(LinkTest, StalledConnectionIsKeptIfItRecoversFirst) {
 }
 
 TEST_F(LinkTest, DrainingConnectionsAreBounded) {
-  for (const auto& [limit, open] : {std::pair{1U, 1}, {3U, 3}, {100U, 9}}) {
-    link_.emplace(dialer_, Link::Options{.max_connections = limit});
+  for (const auto& [limit, open] : {std::pair{std::size_t{0}, 1}, {2, 3}, {Link::Options().max_draining, 9}}) {
+    link_.emplace(dialer_, Link::Options{.max_draining = limit});
     for (int i = 0; i < 12; ++i) stall();
     EXPECT_EQ(std::ranges::count(system_.peers, false, &FakePeer::closed), open);
   }
@@ -89,7 +89,7 @@ TEST_F(LinkTest, AwaitedConnectionOutlastsManyReplacements) {
 }
 
 TEST_F(LinkTest, NoConnectionIsReplacedWhileAllAreAwaited) {
-  link_.emplace(dialer_, Link::Options{.max_connections = 2});
+  link_.emplace(dialer_, Link::Options{.max_draining = 1});
   const Call& first = submit("a", {.timeout = 3s});
   for (int i = 0; i < 4; ++i) {
     stall();
@@ -160,7 +160,8 @@ TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
   for (std::size_t i = 1; i < Link::max_backlog; ++i) ASSERT_TRUE(submit("a").pending());
   const Call& refused = submit("b");
   EXPECT_EQ(refused.failure(), not_executed(Errc::overloaded));
-  EXPECT_TRUE(refused.error.detail.starts_with("redis://test:6379/0 is overloaded or cannot be reached: 16384 requests"));
+  EXPECT_TRUE(
+      refused.error.detail.starts_with("redis://test:6379/0 is overloaded or cannot be reached: 16384 requests"));
   EXPECT_TRUE(submit("R", {.priority = Link::Priority::release}).pending());
   abandon(first);
   EXPECT_TRUE(submit("c").pending());

@@ -61,7 +61,7 @@ class SimulatedLink : public SimulatedLoop {
     using Dialer::Dialer;
     Task<Opened> open(const Limits& limits) override { return connect(loop(), endpoint(), limits); }
   };
-  BareDialer dialer_{loop_, parse_endpoint("redis://test")};
+  BareDialer dialer_{loop_, parse_server("redis://test")};
   std::optional<Link> link_{std::in_place, dialer_, Link::Options{}};
 
  private:

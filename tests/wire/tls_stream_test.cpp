@@ -36,7 +36,7 @@ class TlsStreamTest : public testing::Test {
   static constexpr std::size_t record_overhead = 22;  // TLS 1.3: header, content type and tag
 
   void SetUp() override {
-    Endpoint endpoint = parse_endpoint(server_.url());
+    ServerConfig endpoint = parse_server(server_.url());
     endpoint.tls.verify = false;
     std::error_code error;
     raw_.socket = System::real().connect(ip_address(endpoint.host, endpoint.port), error);

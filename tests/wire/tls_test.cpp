@@ -15,13 +15,13 @@ using namespace std::chrono_literals;
 
 class Tls : public testing::Test {
  protected:
-  Endpoint endpoint(const std::string& url) const {
-    Endpoint e = parse_endpoint(url);
+  ServerConfig endpoint(const std::string& url) const {
+    ServerConfig e = parse_server(url);
     e.tls.ca_file = ca_.cert_file;
     return e;
   }
 
-  std::unique_ptr<Connection> connected(const Endpoint& e) {
+  std::unique_ptr<Connection> connected(const ServerConfig& e) {
     auto result = connect_blocking(loop_, e, within(10s));
     EXPECT_EQ(::ERR_peek_error(), 0UL) << "OpenSSL's error queue is the whole thread's";
     if (result.has_value()) return std::move(result).value();
@@ -29,7 +29,7 @@ class Tls : public testing::Test {
     return nullptr;
   }
 
-  std::string refusal(const Endpoint& e, Errc code = Errc::tls_failed, Millis limit = 10s) {
+  std::string refusal(const ServerConfig& e, Errc code = Errc::tls_failed, Millis limit = 10s) {
     auto result = connect_blocking(loop_, e, within(limit));
     EXPECT_EQ(::ERR_peek_error(), 0UL) << "OpenSSL's error queue is the whole thread's";
     if (result.has_value()) {
@@ -66,7 +66,7 @@ TEST_F(Tls, SniUsesHostOrConfiguredName) {
 
   const Identity other(dir_.path() + "/other", {.name = "o", .san = "DNS:redis.example.org"}, &ca_);
   const TlsServer elsewhere(other);
-  Endpoint e = endpoint(elsewhere.url());
+  ServerConfig e = endpoint(elsewhere.url());
   e.tls.server_name = "redis.example.org";
   EXPECT_NE(connected(e), nullptr);
   EXPECT_TRUE(eventually([&] { return elsewhere.name_asked_for() == "redis.example.org"; }));
@@ -75,7 +75,7 @@ TEST_F(Tls, SniUsesHostOrConfiguredName) {
 TEST_F(Tls, UnknownCertificateAuthorityIsRejected) {
   const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = "", .authority = true});
   const TlsServer server(good_);
-  Endpoint e = endpoint(server.url());
+  ServerConfig e = endpoint(server.url());
   e.tls.ca_file = stranger.cert_file;
   const std::string says = refusal(e);
   EXPECT_TRUE(has(says, "unable to get local issuer certificate")) << says;
@@ -110,7 +110,7 @@ TEST_F(Tls, ClientCertificateIsSentIfRequired) {
   const Identity client(dir_.path() + "/client", {.name = "client", .san = ""}, &ca_);
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
     const TlsServer server(good_, {.version = version, .client_ca = ca_.cert_file});
-    Endpoint e = endpoint(server.url());
+    ServerConfig e = endpoint(server.url());
     e.tls.cert_file = client.cert_file;
     e.tls.key_file = client.key_file;
     const auto connection = connected(e);
@@ -137,7 +137,7 @@ TEST_F(Tls, MissingClientCertificateIsReported) {
 TEST_F(Tls, UnusableTlsFileIsNamed) {
   const TlsServer server(good_);
   const std::string none = dir_.path() + "/none.pem";
-  Endpoint e = endpoint(server.url());
+  ServerConfig e = endpoint(server.url());
   e.tls.ca_file = none;
   std::string says = refusal(e);
   EXPECT_TRUE(has(says, "the CA file '" + none + "'") && has(says, "No such file")) << says;
@@ -169,7 +169,8 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
       (void)::recv(peer.get(), bytes, sizeof bytes, 0);
       (void)::send(peer.get(), reply.data(), reply.size(), MSG_NOSIGNAL);
     });
-    // One that merely closes may be full or restarting, so that a wait goes on; one that answers otherwise is no TLS server.
+    // One that merely closes may be full or restarting, so that a wait goes on; one that answers otherwise is no TLS
+    // server.
     const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
     EXPECT_TRUE(has(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
     EXPECT_TRUE(has(says, "redis://") && has(says, "does not seem to") != reply.empty()) << says;
@@ -178,7 +179,7 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
 
 TEST_F(Tls, StalledHandshakeEndsAtDeadlineOrStop) {
   const Listener listener;
-  const Endpoint silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
+  const ServerConfig silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
   expect_times_out(100ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
   // On a busy machine the time may run out while the certificates are loaded.
   EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "Does the server speak TLS"); }));
@@ -196,12 +197,12 @@ TEST_F(Tls, TlsFailsWithoutCrashAfterOpenSslCleanup) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto use_it_too_late = [this] {
     auto server = std::make_unique<TlsServer>(good_);
-    const Endpoint e = endpoint(server->url());
+    const ServerConfig e = endpoint(server->url());
     auto connection = connected(e);
     server.reset();  // its thread must not outlive OpenSSL either
     const Listener silent;
     ::OPENSSL_cleanup();  // as its exit handler does
-    const Endpoint other = endpoint("rediss://127.0.0.1:" + std::to_string(silent.port()));
+    const ServerConfig other = endpoint("rediss://127.0.0.1:" + std::to_string(silent.port()));
     const bool well = has(echoed(*connection, "x"), "exiting") &&
                       has(connect_blocking(loop_, other, within(10s)).error().detail, "exiting");
     connection.reset();

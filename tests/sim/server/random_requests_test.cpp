@@ -175,7 +175,10 @@ class RedisModel {
       case 1: return encode_adopt(out_, retention, {key, token, ttl});
       case 2: return encode_break(out_, retention, key);
       case 3: return encode_inspect(out_, key);
-      case 4: return encode_fenced_set(out_, seed_ % 4 == 0 ? key : "resource", token, fence);
+      case 4: {
+        const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
+        return flag ? encode_fenced_set(out_, resource, token, fence) : encode_fenced_get(out_, resource);
+      }
       case 5: return out_.script(pick(dice, {Scripts::free, Scripts::time}), 1, {key, token});
       case 6: return out_.script(Scripts::touch, 1, {seed_ % 4 == 0 ? "missing" : key, token});
       case 7:

@@ -1,0 +1,94 @@
+#include "io/helper_pool.hpp"
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <chrono>
+#include <filesystem>
+#include <future>
+#include <memory>
+#include <set>
+#include <string>
+#include <thread>
+
+#include "support/sleepless.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+namespace {
+
+using namespace std::chrono_literals;
+
+class HelperPoolTest : public ::testing::Test {
+ protected:
+  ~HelperPoolTest() override { pool.join_idle(); }
+
+  // Runs one job to its end, and returns the folder of its thread in /proc.
+  std::string run_job() {
+    const auto thread = std::make_shared<std::atomic<pid_t>>();
+    pool.wait(pool.submit([thread] { *thread = ::gettid(); }), deadline_in(20s));
+    EXPECT_NE(*thread, 0) << "the job has not run";
+    return "/proc/self/task/" + std::to_string(*thread);
+  }
+  // The job hangs until `go_on` is set.
+  HelperPool::JobId submit_hung_job() {
+    return pool.submit([until = signal] { until.wait(); });
+  }
+
+  HelperPool& pool{HelperPool::get()};
+  std::promise<void> go_on;
+  const std::shared_future<void> signal{go_on.get_future()};
+};
+
+TEST_F(HelperPoolTest, HungJobsDelayNoOther) {
+  run_job();  // leaves one idle thread, which the next jobs must not all count on
+  std::set<HelperPool::JobId> hung;
+  for (int i = 0; i < 8; ++i) hung.insert(submit_hung_job());
+  run_job();
+  go_on.set_value();
+  for (const auto id : hung) pool.wait(id, deadline_in(20s));
+}
+
+TEST_F(HelperPoolTest, IdleThreadIsReused) {
+  std::set<std::string> threads;
+  for (int i = 0; i < 50; ++i) threads.insert(run_job());
+  EXPECT_LE(threads.size(), 2U) << "a second one only if this process stalls for a second";
+}
+
+TEST_F(HelperPoolTest, IdleThreadEndsByItselfAndThePoolGoesOn) {
+  const std::string thread = run_job();
+  EXPECT_TRUE(eventually([&] { return !std::filesystem::exists(thread); }, 20s));
+  run_job();
+}
+
+TEST_F(HelperPoolTest, JoinIdleEndsIdleThreadsAndDoesNotWaitForHungOnes) {
+  std::promise<void> started;
+  const auto hung = pool.submit([&started, until = signal] {
+    started.set_value();
+    until.wait();
+  });
+  started.get_future().wait();
+  // A thread's own objects are destroyed before a join returns, while /proc may still show the thread.
+  const auto of_thread = std::make_shared<int>();
+  pool.wait(pool.submit([&of_thread] { thread_local const std::shared_ptr<int> copy = of_thread; }), deadline_in(20s));
+  pool.join_idle();
+  EXPECT_EQ(of_thread.use_count(), 1);
+  go_on.set_value();
+  pool.wait(hung, deadline_in(20s));
+}
+
+TEST_F(HelperPoolTest, WaitEndsAtItsDeadlineOrWhenTheJobIsDestroyed) {
+  const auto captured = std::make_shared<int>();
+  const auto id = pool.submit([captured, until = signal] { until.wait(); });
+  const Deadline deadline = deadline_in(30ms);
+  pool.wait(id, deadline);
+  EXPECT_GE(LeaseClock::now(), deadline);
+  EXPECT_EQ(captured.use_count(), 2);
+  go_on.set_value();
+  pool.wait(id, Deadline::max());
+  EXPECT_EQ(captured.use_count(), 1);
+}
+
+}  // namespace
+}  // namespace redlease::inline v0
