@@ -48,11 +48,11 @@ constexpr Deadline deadline_after(Deadline from, std::chrono::duration<R, P> d) 
 
 }  // namespace detail
 
-/// Now plus `d`. A result outside the range of a Deadline becomes Deadline::max() or Deadline::min(), so `forever`
-/// gives Deadline::max().
+/// The time `d` after now, or after `from`. A result outside the range of a Deadline becomes Deadline::max() or
+/// Deadline::min(), so `forever` gives Deadline::max().
 template <class R, class P>
-Deadline deadline_in(std::chrono::duration<R, P> d) noexcept {
-  return detail::deadline_after(LeaseClock::now(), d);
+Deadline deadline_in(std::chrono::duration<R, P> d, Deadline from = LeaseClock::now()) noexcept {
+  return detail::deadline_after(from, d);
 }
 
 /// Where a Client, and `memory:` with it, reads the time. Derive from it to move the time in tests. now() must be

@@ -61,6 +61,7 @@ add_library(redlease_tool_parts OBJECT
   leases/lease_json.cpp
   leases/lease_scan.cpp
   leases/lease_table.cpp
+  leases/servers.cpp
   process/command.cpp
   process/descendants.cpp
   process/events.cpp

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "../base/function_ref.hpp"
+#include "../base/limits.hpp"
 #include "../base/server_config.hpp"
 #include "../wire/encoder.hpp"
 #include "redlease/clock.hpp"

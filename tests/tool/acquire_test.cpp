@@ -263,7 +263,7 @@ TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
     EXPECT_EQ(result.exit, 74) << arguments[0] << ": " << result.err;
     EXPECT_EQ(Json::parse(result.out).at("error").at("code"), "unknown_outcome");
   }
-  EXPECT_FALSE(raw_.exists("held")) << "it was given back all the same";
+  EXPECT_FALSE(raw_.exists("held")) << "it was released all the same";
   EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); })) << "what the acquire got is withdrawn";
 }
 

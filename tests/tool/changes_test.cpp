@@ -46,14 +46,14 @@ TEST(Changes, EarlyEndIsReleaseOtherwiseExpiry) {
 
 TEST(Changes, MinHoldCountsAsReleaseNotExpiry) {
   const auto a = held("a:1", 7, Millis(30'000)), b = held("b:2", 8, Millis(30'000));
-  auto given_back = a;
-  given_back.released = true;
-  EXPECT_EQ(summarize(&a, given_back), "released a:1; ");
-  EXPECT_EQ(summarize(&given_back, given_back), "");
-  EXPECT_EQ(summarize(&given_back, free_key, Millis(30'000)), "");
-  EXPECT_EQ(summarize(&given_back, b), "acquired b:2; ");
-  EXPECT_EQ(summarize(&free_key, given_back), "released a:1; ") << "a short job came between two looks";
-  EXPECT_EQ(summarize(nullptr, given_back), "");
+  auto released = a;
+  released.released = true;
+  EXPECT_EQ(summarize(&a, released), "released a:1; ");
+  EXPECT_EQ(summarize(&released, released), "");
+  EXPECT_EQ(summarize(&released, free_key, Millis(30'000)), "");
+  EXPECT_EQ(summarize(&released, b), "acquired b:2; ");
+  EXPECT_EQ(summarize(&free_key, released), "released a:1; ") << "a short job came between two looks";
+  EXPECT_EQ(summarize(nullptr, released), "");
 }
 
 TEST(Changes, NewGrantIsHandOverUnlessPreviousExpired) {

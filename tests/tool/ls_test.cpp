@@ -52,7 +52,7 @@ class ToolLs : public ::testing::Test {
 TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
   hold("stock:7");
   hold("nightly");
-  client_.try_acquire("given back").lease()->release();
+  client_.try_acquire("released").lease()->release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});
@@ -70,7 +70,7 @@ TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
 
 TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   hold("nightly");
-  client_.try_acquire("given back").lease()->release();
+  client_.try_acquire("released").lease()->release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});
@@ -78,7 +78,7 @@ TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   raw_.set("lasting", "someone");
   Tool waiter({"acquire", "lasting", "--wait", "forever"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return raw_.command({"KEYS", "lasting:*lease:queue"}).elements.size() == 1; }));
-  EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "given back", "lasting", "nightly"}));
+  EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "released", "lasting", "nightly"}));
   EXPECT_EQ(names({"--all", "l*"}), std::vector<std::string>{"lasting"});
   const auto text = run({"ls", "--all"}).out;
   EXPECT_NE(text.find("(not ours)"), std::string::npos) << text;

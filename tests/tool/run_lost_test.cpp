@@ -209,7 +209,7 @@ TEST_F(ToolRunLost, FailedReleaseDoesNotFailCommand) {
   std::ofstream(file("end")) << "";
   const auto result = tool->wait();
   EXPECT_EQ(result.exit, 3);
-  EXPECT_NE(result.err.find("could not be given back"), std::string::npos) << result.err;
+  EXPECT_NE(result.err.find("could not be released"), std::string::npos) << result.err;
 }
 
 TEST_F(ToolRunLost, MaxHoldEndsTheCommandAndTheLeaseIsHeldUntilItHasEnded) {

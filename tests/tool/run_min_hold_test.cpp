@@ -48,16 +48,16 @@ TEST_F(ToolRunMinHold, MinHoldAppearsInShowAndBusyMessage) {
   EXPECT_EQ(cron("exit 0", {"--min-hold", "1m", "--label", "invoices"}).exit, 0);
   for (const Json& lease : {run_json({"show", "nightly"}), run_json({"ls"}).at(0)}) {
     EXPECT_EQ(lease.at("held"), true);
-    EXPECT_EQ(lease.at("given_back"), true);
+    EXPECT_EQ(lease.at("released"), true);
     EXPECT_EQ(lease.at("label"), "invoices");
     EXPECT_GT(lease.at("remaining_ms"), 20'000);
     EXPECT_LE(lease.at("remaining_ms"), 60'000);
   }
-  EXPECT_NE(run_tool({"show", "nightly"}, with({})).out.find("given back, busy until"), std::string::npos);
-  EXPECT_NE(run_tool({"ls"}, with({})).out.find("(given back)"), std::string::npos);
+  EXPECT_NE(run_tool({"show", "nightly"}, with({})).out.find("released, busy until"), std::string::npos);
+  EXPECT_NE(run_tool({"ls"}, with({})).out.find("(released)"), std::string::npos);
   const auto late = cron("exit 0", {});
   EXPECT_EQ(late.exit, 75);
-  EXPECT_NE(late.err.find("nightly was given back by "), std::string::npos) << late.err;
+  EXPECT_NE(late.err.find("nightly was released by "), std::string::npos) << late.err;
   EXPECT_NE(late.err.find("its min-hold"), std::string::npos) << late.err;
 }
 
@@ -72,7 +72,7 @@ TEST_F(ToolRunMinHold, WaiterIsServedAfterMinHold) {
 TEST_F(ToolRunMinHold, UnrunnableCommandSkipsMinHold) {
   const auto absent = run({"/no/such/command"}, {"--min-hold", "1m"});
   EXPECT_EQ(absent.exit, 127);
-  EXPECT_NE(absent.err.find("; the lease was given back"), std::string::npos) << absent.err;
+  EXPECT_NE(absent.err.find("; the lease was released"), std::string::npos) << absent.err;
   EXPECT_FALSE(raw_.exists("nightly"));
 }
 
@@ -95,8 +95,8 @@ TEST_F(ToolRunMinHold, UnrunnableCommandDoesNotReportFailedReleaseAsDone) {
   raw_.command({"ACL", "SETUSER", "default", "-del"});
   const auto absent = run({"/no/such/command"}, {"--min-hold", "1m"});
   EXPECT_EQ(absent.exit, 127);
-  EXPECT_NE(absent.err.find("could not be given back"), std::string::npos) << absent.err;
-  EXPECT_EQ(absent.err.find("was given back"), std::string::npos) << absent.err;
+  EXPECT_NE(absent.err.find("could not be released"), std::string::npos) << absent.err;
+  EXPECT_EQ(absent.err.find("was released"), std::string::npos) << absent.err;
   EXPECT_TRUE(raw_.exists("nightly"));
 }
 

@@ -107,16 +107,16 @@ TEST_F(TimelineSpans, GrantBetweenPollsIsDetectedByFence) {
 }
 
 TEST_F(TimelineSpans, MinHoldIsNotShownAsHeld) {
-  const auto given_back = [](LeaseInfo info) {
+  const auto released = [](LeaseInfo info) {
     info.released = true;
     return info;
   };
   see(0, held("a:1", 7, 0));
   see(100, held("a:1", 7, 100));
-  see(200, given_back(held("a:1", 7, 200, 100)));
-  see(300, given_back(held("a:1", 7, 300, 1)));
+  see(200, released(held("a:1", 7, 200, 100)));
+  see(300, released(held("a:1", 7, 300, 1)));
   see(400, held("b:2", 8, 50));
-  see(500, given_back(held("c:3", 9, 50)));
+  see(500, released(held("c:3", 9, 50)));
   EXPECT_EQ(ends(600), "a:1[held 0-100 f7] b:2[held 350-450 f8] unseen 500");
 }
 

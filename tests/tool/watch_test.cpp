@@ -202,10 +202,10 @@ TEST_F(ToolWatchTerminal, WatchIgnoresCtrlZWithoutJobControl) {
   Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
   ASSERT_TRUE(shows(terminal, "1 held"));
   terminal.signal(SIGTSTP);
-  const std::string given_back = "\x1b[?25h\x1b[?1049l", taken_again = "\x1b[?1049h\x1b[?25l";
+  const std::string released = "\x1b[?25h\x1b[?1049l", taken_again = "\x1b[?1049h\x1b[?25l";
   ASSERT_TRUE(becomes([&] {
     const std::string seen = terminal.seen();
-    const auto at = seen.find(given_back + taken_again);
+    const auto at = seen.find(released + taken_again);
     return at != seen.npos && seen.find("1 held", at) != seen.npos;
   })) << terminal.seen();
   terminal.signal(SIGINT);

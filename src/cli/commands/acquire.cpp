@@ -28,9 +28,10 @@ Json about(const Lease& lease) {
 int acquire(const Context& context, const std::string& name, const LeaseOptions& options, int busy_exit) {
   context.insist_on_a_server();
   const StopOnSignal signals;
-  Client client = context.client();
+  const auto report = std::make_shared<AcquireReport>(context, busy_exit);
+  const Client client = context.client({.observer = report});
   const LeaseKey key(name);
-  if (auto lease = lease_or_explain(context, client, key, options, signals, busy_exit)) {
+  if (auto lease = report->acquire<Lease>(client, key, options, signals)) {
     if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
     // Abandon the lease only after its token was printed and it is still held, since printing may take long. If
     // printing fails, the destructor releases the lease.
@@ -94,7 +95,7 @@ int release(const Context& context, Held held) {
   Lease lease = adopted(client, held, context.op_timeout());
   // Otherwise the release fails while the slot moves, and wakes no waiters of a quorum.
   if (context.on_cluster() || context.on_quorum()) (void)lease.renew();
-  give_back(lease);
+  release_or_throw(lease);
   if (context.json()) Context::print_json({{"key", held.key}, {"released", true}});
   return number(Exit::ok);
 }
@@ -133,7 +134,7 @@ void add_renew(CLI::App& app, Context& context) {
 
 void add_release(CLI::App& app, Context& context) {
   auto held = std::make_shared<Held>();
-  CLI::App* command = app.add_subcommand("release", "Give a lease back");
+  CLI::App* command = app.add_subcommand("release", "Release a lease");
   add_held(*command, *held);
   command->callback([&context, held] { context.action = [&context, held] { return release(context, *held); }; });
 }

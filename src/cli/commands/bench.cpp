@@ -7,12 +7,12 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <thread>
 #include <utility>
 
-#include "base/mutex.hpp"
 #include "cli/commands/commands.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
@@ -23,11 +23,8 @@
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/table.hpp"
-#include "store/blocking.hpp"
-#include "store/redis/key_names.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
@@ -43,33 +40,17 @@ struct Figures {
   LeaseClock::duration cycling{};
 };
 
-void clean_up(const Endpoint& server, const std::string& key, Millis timeout) {
-  const HelperNames names(key);
-  // With a script, as the library writes leases: some servers refuse plain writes but allow scripts.
-  const auto encode = [&](Encoder& out) {
-    out.command(
-        {"EVAL", "return redis.call('DEL', unpack(KEYS))", "4", key, names.meta(), names.queue(), names.seen()});
-  };
-  (void)BlockingConnection(server).call(encode, {deadline_in(timeout)});
-}
-
-// Deletes the scratch key and its helper keys. The scratch key would expire soon, but its fence would stay for a
-// month. Ignores errors, since the server may be gone. A Client that used the key must be gone too: it may still
-// withdraw a lease, which writes a helper key.
-void clean_up(const Context& context, const std::string& key) {
-  if (context.in_memory()) return;
-  try {
-    for (const auto& server : context.servers())
-      clean_up(server->endpoint(), context.prefix() + key, context.timeout(1s));
-  } catch (const Failure&) {
-    // No node of a cluster answers.
-  }
+// The scratch name is never used again, so the server need not remember its fence for longer than it must.
+Client scratch_client(const Context& context) {
+  ClientOptions options = context.client_options();
+  options.fence_retention = 1s;
+  return Client(context.url_with_login(), options);
 }
 
 class Bench {
  public:
   Bench(const Context& context, std::stop_token stop, const std::string& key)
-      : context_(context), stop_(std::move(stop)), client_(context.client()), key_(key) {}
+      : context_(context), stop_(std::move(stop)), client_(scratch_client(context)), key_(key) {}
 
   Figures run(Millis length) {
     Figures figures;
@@ -101,15 +82,13 @@ class Bench {
             .label = "redlease bench"};
   }
 
-  Lease acquired(const LeaseOptions& options) {
-    return lease_or_throw(context_, client_.acquire(key_, options, stop_), key_);
-  }
+  Lease acquired(const LeaseOptions& options) { return lease_or_throw(client_.acquire(key_, options, stop_), key_); }
 
   void cycle(Latencies& latencies, Deadline end) {
     do {
       const Deadline before = LeaseClock::now();
       Lease lease = acquired(scratch_options(0ms));
-      give_back(lease);
+      release_or_throw(lease);
       latencies.add(LeaseClock::now() - before);
     } while (!over(end));
   }
@@ -120,7 +99,7 @@ class Bench {
     std::atomic<Deadline> released{Deadline::max()};
     std::atomic<int> begun{0};  // hand-overs so far
     std::optional<Failure> first_failure;
-    Mutex mutex;
+    std::mutex mutex;
     std::stop_source enough;
     const std::stop_callback stopped(stop_, [&] { enough.request_stop(); });
     const auto done = [&] { return enough.stop_requested() || LeaseClock::now() >= end; };
@@ -144,22 +123,22 @@ class Bench {
           auto result = client_.acquire(key_, scratch_options(scratch_ttl), enough.get_token());
           const Deadline got = LeaseClock::now();
           if (enough.stop_requested()) return;
-          Lease lease = lease_or_throw(context_, std::move(result), key_);
+          Lease lease = lease_or_throw(std::move(result), key_);
           const int turn = ++begun;
           if (turn > 1) {
-            const MutexLock lock(mutex);
+            const std::scoped_lock lock(mutex);
             latencies.add(got - released.load());
           }
           const bool another = waiting();
           released = LeaseClock::now();
-          give_back(lease);
+          release_or_throw(lease);
           if (!another) enough.request_stop();
           // Without a queue, the one who released the lease could be the first to ask for it.
           while (!queue && begun == turn && !done()) std::this_thread::sleep_for(50us);
         }
         enough.request_stop();
       } catch (const Failure& failure) {
-        const MutexLock lock(mutex);
+        const std::scoped_lock lock(mutex);
         if (!first_failure) first_failure = failure;
         enough.request_stop();
       }
@@ -237,7 +216,6 @@ int bench(const Context& context, Millis length) {
   } catch (const Failure& why) {
     failure = why;
   }
-  clean_up(context, key);
   if (signals.signal() != 0) throw interrupted(signals.signal(), "before all was measured");
   if (failure) throw Failure(*failure);
   if (context.json()) {

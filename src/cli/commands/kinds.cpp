@@ -10,6 +10,7 @@
 
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
+#include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 
 namespace redlease::cli {
@@ -21,8 +22,7 @@ struct KindInput {
   bool shared{false};
 };
 
-// The library checks the values, and whether the store can grant this kind.
-detail::Wanted request_of(const KindInput& given, const std::vector<std::string>& also) {
+Request request_of(const KindInput& given, const std::vector<std::string>& also) {
   if (given.shared && (given.limit || given.permits)) {
     throw Failure(Exit::usage, "usage",
                   "--shared is for a reader, --limit and --permits for a semaphore: choose one kind");
@@ -33,16 +33,16 @@ detail::Wanted request_of(const KindInput& given, const std::vector<std::string>
   if (!also.empty() && (given.shared || given.limit)) {
     throw Failure(Exit::usage, "usage", "--also holds all names exclusively, so it excludes --shared and --limit");
   }
-  detail::Wanted wanted{{LeaseKey(given.key)}};
-  for (const std::string& name : also) wanted.keys.emplace_back(name);
-  if (given.shared) wanted.share = detail::reader_share;
-  if (given.limit) wanted.share = detail::semaphore_share({*given.limit, given.permits.value_or(1)});
-  return wanted;
+  std::vector<LeaseKey> keys{given.key};
+  if (given.shared) return {shared_lease(given.key), keys};
+  if (given.limit) return {semaphore(given.key, {*given.limit, given.permits.value_or(1)}), keys};
+  keys.insert(keys.end(), also.begin(), also.end());
+  return {multi_lease(keys), keys};
 }
 
 }  // namespace
 
-std::function<detail::Wanted()> add_kind_options(CLI::App& app) {
+std::function<Request()> add_kind_options(CLI::App& app) {
   const auto given = std::make_shared<KindInput>();
   app.add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
   app.add_option("--limit", given->limit, "Hold permits of a semaphore that has so many")
@@ -60,24 +60,20 @@ std::function<detail::Wanted()> add_kind_options(CLI::App& app) {
   return [given, also] { return request_of(*given, also->results()); };
 }
 
-const LeaseGuard& guard_for(const GuardSet<LeaseGuard>& guards, const LeaseKey& key) {
-  return *std::ranges::find(detail::GuardAccess::list(guards), key, &LeaseGuard::key);
-}
-
-std::map<std::string, std::string> lease_variables(const detail::Wanted& wanted, const GuardSet<LeaseGuard>& guards) {
+std::map<std::string, std::string> lease_variables(const Request& request, const Guard& guard) {
   // A share's fence has another name, so that a command which was written for an exclusive lease finds none.
-  const char* const fence = wanted.share.kind == Share::Kind::exclusive ? "REDLEASE_FENCE" : "REDLEASE_SHARED_FENCE";
+  const bool is_exclusive = request.target.share().kind == Share::Kind::exclusive;
+  const char* const fence = is_exclusive ? "REDLEASE_FENCE" : "REDLEASE_SHARED_FENCE";
   std::map<std::string, std::string> out;
-  for (std::size_t i = 0; i < wanted.keys.size(); ++i) {
-    const LeaseGuard& guard = guard_for(guards, wanted.keys[i]);
-    const std::string suffix = i == 0 ? "" : fmt::format("_{}", i + 1);
-    out["REDLEASE_KEY" + suffix] = guard.key().str();
-    out["REDLEASE_TOKEN" + suffix] = guard.token().str();
-    out[fence + suffix] = fmt::format("{}", to_integer(guard.fencing_token()));
-  }
-  if (const auto slot = detail::semaphore_slot(guard_for(guards, wanted.keys.front()))) {
-    out["REDLEASE_SLOT"] = fmt::format("{}", slot->index);
-    out["REDLEASE_SLOT_FENCE"] = fmt::format("{}", to_integer(slot->fence));
+  for (const Guard::Grant& grant : guard.grants()) {
+    const auto position = std::ranges::find(request.keys, grant.key) - request.keys.begin();
+    const std::string suffix = position == 0 ? "" : fmt::format("_{}", position + 1);
+    out["REDLEASE_KEY" + suffix] = grant.key.str();
+    out["REDLEASE_TOKEN" + suffix] = grant.token.str();
+    out[fence + suffix] = std::to_string(grant.fence);
+    if (!grant.slot) continue;
+    out["REDLEASE_SLOT"] = std::to_string(*grant.slot);
+    out["REDLEASE_SLOT_FENCE"] = std::to_string(grant.fence);
   }
   return out;
 }

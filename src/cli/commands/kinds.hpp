@@ -4,21 +4,25 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "cli/input/context.hpp"
-#include "redlease/guard_set.hpp"
+#include "redlease/guard.hpp"
 
 namespace redlease::cli {
 
-/// Adds KEY, --limit, --permits, --shared and --also. After parsing, the result returns the request, with its names in
-/// the order of the command line. It throws Failure if the options contradict each other.
-std::function<detail::Wanted()> add_kind_options(CLI::App&);
+/// What the command line asks `run` to hold.
+struct Request {
+  Target<Guard> target;
+  std::vector<LeaseKey> keys;  ///< the target's names in the order of the command line, so KEY is the first
+};
 
-/// Requires that the name is among them.
-const LeaseGuard& guard_for(const GuardSet<LeaseGuard>&, const LeaseKey&);
+/// Adds KEY, --limit, --permits, --shared and --also. After parsing, the result returns the request. It throws Failure
+/// if the options contradict each other, and std::invalid_argument for values that the library refuses.
+std::function<Request()> add_kind_options(CLI::App&);
 
 /// The environment variables for names, tokens, fences and the slot.
-std::map<std::string, std::string> lease_variables(const detail::Wanted&, const GuardSet<LeaseGuard>&);
+std::map<std::string, std::string> lease_variables(const Request&, const Guard&);
 /// Whether lease_variables() sets it for some kind of lease.
 bool is_lease_variable(std::string_view name);
 

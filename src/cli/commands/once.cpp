@@ -1,6 +1,7 @@
 // run --once-per, and reset.
 #include "cli/commands/once.hpp"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -70,7 +71,7 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
   };
 }
 
-OnceSteps::OnceSteps(const Context& context, Client& client, const LeaseKey& key,
+OnceSteps::OnceSteps(const Context& context, const Client& client, const LeaseKey& key,
                      const std::optional<OnceOptions>& options, const LeaseOptions& lease)
     : context_(context), key_(key.str()) {
   if (options) call_.emplace(client, key, *options, lease);
@@ -82,7 +83,7 @@ std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals)
   return report_skip();
 }
 
-std::optional<int> OnceSteps::begin(const LeaseGuard& guard) {
+std::optional<int> OnceSteps::begin(const Guard& guard) {
   if (!call_ || call_->begin(guard)) return std::nullopt;
   return report_skip();
 }
@@ -92,7 +93,7 @@ void OnceSteps::cancel() {
   print_error(fmt::format("the start of {} could not be taken back, and may count as interrupted", printable(key_)));
 }
 
-void OnceSteps::finish(const LeaseGuard& guard, int exit_code) {
+void OnceSteps::finish(const Guard& guard, int exit_code) {
   if (!call_) return;
   call_->finish(guard, exit_code);
   if (call_->result().error) print_error(printable(with_flags(call_->result().message)));
@@ -116,6 +117,13 @@ int OnceSteps::report_skip() const {
   return number(exit);
 }
 
+std::string utc_text(std::chrono::sys_time<Millis> time) {
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
+  const std::string fraction = time == seconds ? "" : fmt::format(".{:03}", (time - seconds).count());
+  return fmt::format("{:%FT%T}{}Z", fmt::gmtime(static_cast<std::time_t>(seconds.time_since_epoch().count())),
+                     fraction);
+}
+
 Json run_json(const std::optional<RunRecord>& run) {
   if (!run) return nullptr;
   return {{"period", run->period},
@@ -124,7 +132,7 @@ Json run_json(const std::optional<RunRecord>& run) {
           {"fence", to_integer(run->fence)},
           {"holder", run->holder},
           {"label", run->label},
-          {"started_at", detail::utc_text(run->started_at)},
+          {"started_at", utc_text(run->started_at)},
           {"duration_ms", run->duration ? Json(run->duration->count()) : Json()},
           {"exit_code", run->exit_code ? Json(*run->exit_code) : Json()}};
 }

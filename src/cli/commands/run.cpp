@@ -23,7 +23,6 @@
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/process/supervisor.hpp"
 #include "cli/terminal/output.hpp"
-#include "lease/guard_sequence.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -31,7 +30,6 @@ namespace {
 using namespace std::chrono_literals;
 
 struct RunInput {
-  detail::Wanted wanted;  // KEY is the first name
   LeaseOptions options;
   std::optional<Millis> grace, max_hold;
   std::optional<OnceOptions> once;
@@ -57,17 +55,6 @@ TimeLimits limits_of(const RunInput& given) {
   return limits;
 }
 
-// Throws for a request that is invalid or unsound. Sends nothing.
-void check_request(Client& client, const RunInput& given) {
-  if (given.once && given.wanted.share.kind != Share::Kind::exclusive) {
-    throw Failure(Exit::usage, "usage",
-                  "a job that runs once per period needs an exclusive lease, so that its runs cannot overlap: leave "
-                  "--shared and --limit out");
-  }
-  detail::Wanted sorted = given.wanted;
-  prepare_request(*LeaseMaker::core(client), sorted, given.options);
-}
-
 // This process's environment, plus the variables that identify the lease. Those of an enclosing run are left out: its
 // fence must not pass for this lease's.
 std::vector<std::string> environment_of(const Context& context, std::map<std::string, std::string> ours,
@@ -90,52 +77,50 @@ std::vector<std::string> environment_of(const Context& context, std::map<std::st
 // Releases the lease at once if the work has not begun, whatever --min-hold says, so that another machine can do it.
 struct NotBegun {
   ~NotBegun() {
-    if (!begun) (void)give_back();
+    if (!begun) (void)cancel();
   }
   /// Says what became of the lease.
-  std::string give_back() {
+  std::string cancel() {
     begun = true;
     once.cancel();
-    waive_min_hold(guards);
-    switch (guards.release()) {
-      case ReleaseOutcome::released: return "the lease was given back";
+    switch (guard.cancel()) {
+      case ReleaseOutcome::released: return "the lease was released";
       case ReleaseOutcome::not_held: return "the lease had ended already";
       case ReleaseOutcome::unknown:
       case ReleaseOutcome::unavailable: break;
     }
-    return "the lease could not be given back and may stay until it expires: " + user_message(guards.last_error());
+    return "the lease could not be released and may stay until it expires: " + user_message(guard.last_error());
   }
 
-  GuardSet<LeaseGuard>& guards;
+  Guard& guard;
   OnceSteps& once;
   bool begun{false};
 };
 
-int hold(const Context& context, GuardSet<LeaseGuard>& guards, StopOnSignal& signals, LastRenewal& renewals,
-         OnceSteps& once, const RunInput& given) {
-  NotBegun work{guards, once};
+int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, OnceSteps& once,
+         const Request& request, const RunInput& given) {
+  NotBegun work{guard, once};
   if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
   Events events;
   TimeLimits limits = limits_of(given);
   if (given.max_hold) limits.cap = deadline_in(*given.max_hold);
-  limits.renewal = op_timeout_of(given.options, context.on_disk());
-  const LeaseGuard& guard = guard_for(guards, given.wanted.keys.front());
+  limits.renewal = given.options.op_timeout_or_default(context.on_disk());
   if (const auto exit = once.begin(guard)) return *exit;
-  guards.ensure_held();
-  const std::string names = names_of(guards);
-  Watchdog watchdog(context.inherited, guards.deadline(), names);
+  guard.ensure_held();
+  const std::string names = names_of(guard);
+  Watchdog watchdog(context.inherited, guard.deadline(), names);
   Terminal terminal;
   const bool in_foreground = terminal.for_us_alone();
-  Command command(context.command, environment_of(context, lease_variables(given.wanted, guards), once.run()),
+  Command command(context.command, environment_of(context, lease_variables(request, guard), once.run()),
                   context.inherited, watchdog, terminal, in_foreground);
   work.begun = true;
-  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guards, renewals, limits);
+  Supervisor supervisor(context, events, terminal, in_foreground, command, watchdog, guard, renewals, limits);
   const int status = supervisor.run();
   if (const auto failure = command.start_failure()) {
-    throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.give_back()));
+    throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
   if (!supervisor.cut_short()) once.finish(guard, status);
-  const ReleaseOutcome released = guards.release();
+  const ReleaseOutcome released = guard.release();
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return number(Exit::lost);
@@ -144,12 +129,12 @@ int hold(const Context& context, GuardSet<LeaseGuard>& guards, StopOnSignal& sig
     print_error(
         fmt::format("{} was lost while the command ran, which was seen only when it had ended (with exit code "
                     "{}): what it did last may have met another holder",
-                    printable(most_at_risk(guards).key().str()), status));
+                    printable(most_at_risk(guard).key.str()), status));
     return number(Exit::lost);
   }
   if (released != ReleaseOutcome::released) {
-    context.remark(fmt::format("{} could not be given back and stays until its ttl has passed: {}", names,
-                               user_message(guards.last_error())));
+    context.remark(fmt::format("{} could not be released and stays until its ttl has passed: {}", names,
+                               user_message(guard.last_error())));
   }
   // This signal is blocked, so it stays pending until die_if_interrupted() in main.cpp lets it through.
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
@@ -158,26 +143,29 @@ int hold(const Context& context, GuardSet<LeaseGuard>& guards, StopOnSignal& sig
   return status;
 }
 
-int run(const Context& context, const RunInput& given) {
+int run(const Context& context, const Request& request, const RunInput& given) {
   const TimeLimits limits = limits_of(given);
   if (context.command.empty()) {
     throw Failure(Exit::usage, "usage", "no command is given: put it after --, at the end of the line");
   }
+  if (given.once && request.target.share().kind != Share::Kind::exclusive) {
+    throw Failure(Exit::usage, "usage",
+                  "a job that runs once per period needs an exclusive lease, so that its runs cannot overlap: leave "
+                  "--shared and --limit out");
+  }
   const auto renewals = std::make_shared<LastRenewal>();
+  const auto report = std::make_shared<AcquireReport>(context, given.busy_exit);
   StopOnSignal signals;
-  ClientOptions base;
-  base.observer = renewals;
-  Client client = context.client(std::move(base));
-  check_request(client, given);
+  const Client client = context.client({.observer = {renewals, report}});
   LeaseOptions options = given.options;
   options.stop_before = limits.stop;  // so that the lease is renewed early enough
   // Not the stop token: it fires only once, and may have fired for stop_before already.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
-  OnceSteps once(context, client, given.wanted.keys.front(), given.once, options);
+  OnceSteps once(context, client, request.keys.front(), given.once, options);
   if (const auto exit = once.prepare(options.wait, signals)) return *exit;
-  auto guards = guards_or_explain(context, client, given.wanted, options, signals, given.busy_exit);
-  if (!guards) return given.busy_exit;
-  return hold(context, *guards, signals, *renewals, once, given);
+  auto guard = report->acquire(client, request.target, options, signals);
+  if (!guard) return given.busy_exit;
+  return hold(context, *guard, signals, *renewals, once, request, given);
 }
 
 }  // namespace
@@ -201,10 +189,7 @@ void add_run(CLI::App& app, Context& context) {
   command->callback([&context, given, kind_options, once_options] {
     given->once = once_options();
     given->options.op_timeout = context.op_timeout();
-    context.action = [&context, given, kind_options] {
-      given->wanted = kind_options();
-      return run(context, *given);
-    };
+    context.action = [&context, given, kind_options] { return run(context, kind_options(), *given); };
   });
 }
 

@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <future>
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -17,7 +18,6 @@
 #include "cli/leases/lease_json.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/participant.hpp"
-#include "redlease/store/quorum_store.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -32,11 +32,11 @@ std::string share_rows(const LeaseInfo& info, const Screen& screen) {
   std::string out = row("state", screen.tinted(Tint::warn, "held by " + holders_summary(info)));
   const PermitUse use = permit_use(info);
   const auto lowest =
-      std::ranges::find_if(info.holders, [&](const LeaseHolder& holder) { return use.is_bound_by(holder); });
+      std::ranges::find_if(info.holders, [&](const LeaseInfo::Holder& holder) { return use.is_bound_by(holder); });
   if (lowest != info.holders.end()) {
     out += row("limit", fmt::format("{}, that of {}: the lowest binds all", use.limit, holder_name(*lowest)));
   }
-  for (const LeaseHolder& holder : info.holders) {
+  for (const LeaseInfo::Holder& holder : info.holders) {
     std::string text = fmt::format("{}{}, fence {}", holder_name(holder), share_tag(holder.share, holder.slot),
                                    static_cast<std::uint64_t>(holder.fence));
     if (holder.held_for) text += ", held for " + show(*holder.held_for);
@@ -49,15 +49,16 @@ std::string share_rows(const LeaseInfo& info, const Screen& screen) {
 std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
   std::string out;
   const auto row = [&](std::string_view name, std::string_view value) { out += cli::row(name, value); };
-  row("state", info.given_back ? screen.tinted(Tint::warn, "given back, busy until its min-hold is over")
-               : info.held     ? screen.tinted(Tint::warn, "held")
-                               : screen.tinted(Tint::good, "free"));
+  row("state", info.released ? screen.tinted(Tint::warn, "released, busy until its min-hold is over")
+               : info.held   ? screen.tinted(Tint::warn, "held")
+                             : screen.tinted(Tint::good, "free"));
   if (info.held) {
-    row("holder", info.holder.empty() ? "not a holder of this library's" : printable(info.holder));
-    if (!info.label.empty()) row("label", printable(info.label));
-    if (info.held_for) row("held for", show(*info.held_for));
+    const LeaseInfo::Holder holder = first_holder(info);
+    row("holder", holder.holder.empty() ? "not a holder of this library's" : printable(holder.holder));
+    if (!holder.label.empty()) row("label", printable(holder.label));
+    if (holder.held_for) row("held for", show(*holder.held_for));
     row("expires", info.remaining
-                       ? fmt::format("in {}{}", show(*info.remaining), info.given_back ? "" : " unless renewed")
+                       ? fmt::format("in {}{}", show(*info.remaining), info.released ? "" : " unless renewed")
                        : screen.tinted(Tint::bad, "never: nothing but break or a DEL ends it"));
   }
   return out;
@@ -71,7 +72,7 @@ std::string described(const LeaseKey& key, const LeaseInfo& info, const Screen& 
 std::string queue_of(const LeaseInfo& info) {
   std::string out = row("waiters", fmt::format("{}", info.waiters));
   int place = 0;
-  for (const QueuedWaiter& waiter : info.waiting) {
+  for (const LeaseInfo::Waiter& waiter : info.waiting) {
     out += row("", fmt::format("{}. {}{} for {}", ++place, participant(waiter.holder, waiter.label),
                                share_tag(waiter.share), show(waiter.waited)));
   }
@@ -84,7 +85,7 @@ std::string run_rows(const RunRecord& run) {
   if (run.state == RunState::failed) result += fmt::format(" with exit code {}", *run.exit_code);
   if (run.duration) result += " after " + show(*run.duration);
   return row("last run", result) + row("period", fmt::format("{}, attempt {}", printable(run.period), run.attempt)) +
-         row("started", fmt::format("{} by {}", detail::utc_text(run.started_at), participant(run.holder, run.label)));
+         row("started", fmt::format("{} by {}", utc_text(run.started_at), participant(run.holder, run.label)));
 }
 
 // What one server of a quorum says.
@@ -95,7 +96,7 @@ std::string described(const Result<LeaseInfo>& said, const Screen& screen) {
   if (!info.held) return fmt::format("{}, {}", screen.tinted(Tint::good, "free"), fence);
   return fmt::format(
       "{}, {}, {}",
-      screen.tinted(Tint::warn, (info.given_back ? "given back by " : "held by ") + holder_name(first_holder(info))),
+      screen.tinted(Tint::warn, (info.released ? "released by " : "held by ") + holder_name(first_holder(info))),
       info.remaining ? fmt::format("for another {}", show(*info.remaining)) : "without an expiry", fence);
 }
 
@@ -113,18 +114,21 @@ Json json_of(const std::string& server, const std::string& key, const Result<Lea
 
 // If there is no majority, what the others say is told all the same, and then why that is not enough.
 int show_at_quorum(const Context& context, const LeaseKey& name) {
-  const std::vector<Endpoint> servers = context.endpoints();
-  const LeaseKey key(context.prefix() + name.str());
-  QuorumStore store(servers, context.quarantine());
-  const Millis timeout = context.op_timeout().value_or(ClientOptions{}.call_timeout);
-  const auto each = store.inspect_each(key.str(), {deadline_in(timeout), {}});
-  const auto all = store.inspect(key.str(), {deadline_in(timeout), {}});
+  const Client quorum = context.client();
+  const auto servers = context.members();
+  std::vector<std::future<Result<LeaseInfo>>> asked;
+  for (const auto& server : servers)
+    asked.push_back(
+        std::async(std::launch::async, [&name, client = server->client()] { return client.inspect(name); }));
+  std::vector<Result<LeaseInfo>> each;
+  for (auto& answer : asked) each.push_back(answer.get());
+  const auto all = quorum.inspect(name);
   if (context.json()) {
     if (!all.has_value()) throw failure(all.error());
     Json out = lease_json(name.str(), all.value());
     out["servers"] = Json::array();
     for (std::size_t i = 0; i < each.size(); ++i) {
-      out["servers"].push_back(json_of(servers[i].display, name.str(), each[i]));
+      out["servers"].push_back(json_of(servers[i]->server(), name.str(), each[i]));
     }
     Context::print_json(out);
     return number(Exit::ok);
@@ -132,7 +136,7 @@ int show_at_quorum(const Context& context, const LeaseKey& name) {
   const Screen screen(STDOUT_FILENO);
   std::string text = all.has_value() ? described(name, all.value(), screen) : "";
   for (std::size_t i = 0; i < each.size(); ++i) {
-    text += row(i == 0 ? "servers" : "", printable(servers[i].display) + ": " + described(each[i], screen));
+    text += row(i == 0 ? "servers" : "", servers[i]->server() + ": " + described(each[i], screen));
   }
   print(text);
   if (!all.has_value()) throw failure(all.error());

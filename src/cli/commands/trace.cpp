@@ -75,7 +75,7 @@ Timeline follow(const Context& context, const TraceInput& given, const StopOnSig
   TimelineBuilder builder;
   std::set<std::string> seen;
   bool failing = false;
-  const Deadline begun = LeaseClock::now(), end = deadline_after(begun, given.length);
+  const Deadline begun = LeaseClock::now(), end = deadline_in(given.length, begun);
   const auto time = [&](Deadline at) { return std::chrono::floor<Millis>(std::clamp(at, begun, end) - begun); };
   for (bool first = true; signals.signal() == 0; first = false) {
     const Deadline round = LeaseClock::now();

@@ -31,14 +31,14 @@ int wait(const Context& context, const LeaseKey& key, Millis limit) {
     // Also if the lease is free now: a script must not go on after Ctrl-C.
     if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key.str()));
     if (info.has_value() && !info.value().held) break;
-    if (!info.has_value() && detail::is_final(info.error().code)) throw failure(info.error());
+    if (!info.has_value() && info.error().is_final()) throw failure(info.error());
     const Deadline now = LeaseClock::now();
     if (now >= end) {
       progress.reset();
       if (!info.has_value()) throw failure(info.error());
       throw Failure(Exit::busy, "busy", wait_line("waited in vain", key, info.value(), this_process()));
     }
-    sleep_until(std::min(end, deadline_after(now, backoff)), signals.token());
+    sleep_until(std::min(end, deadline_in(backoff, now)), signals.token());
   }
   if (context.json()) Context::print_json({{"key", key.str()}, {"held", false}});
   return number(Exit::ok);

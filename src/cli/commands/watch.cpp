@@ -84,7 +84,7 @@ int follow_leases(const Context& context, const WatchInput& given) {
     }
     // If a look takes long, pause for as long, to limit the load on the server.
     const Deadline now = LeaseClock::now();
-    const Deadline next = std::min(end, std::max(deadline_after(begun, given.interval), now + (now - begun)));
+    const Deadline next = std::min(end, std::max(deadline_in(given.interval, begun), now + (now - begun)));
     while (LeaseClock::now() < next && signals.signal() == 0) {
       sleep_until(std::min(next, LeaseClock::now() + 100ms), signals.token());
       if (!view->idle()) return number(Exit::ok);

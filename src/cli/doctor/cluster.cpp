@@ -89,7 +89,7 @@ Verdict state(Cluster& cluster) {
   if (!reported) return refused(cluster, "INFO");
   if (bad.empty()) return ok("ok at every primary that was asked");
   return fail("not ok at " + listed(bad),
-              "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or given back",
+              "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or released",
               "see cluster.slots and cluster.primaries; if those are well, fix the network between the nodes");
 }
 
@@ -135,7 +135,7 @@ Verdict primaries(Cluster& cluster) {
   for (const SlotRange& range : cluster.map->slots) {
     if (range.primary.usable()) continue;
     return fail(
-        user_message(no_address(range.primary_id)), "no lease in its slots is granted, renewed or given back",
+        user_message(no_address(range.primary_id)), "no lease in its slots is granted, renewed or released",
         "when its replica has taken over, CLUSTER FORGET it at every node, and add the server again as a replica");
   }
   Names reasons, examined;
@@ -154,7 +154,7 @@ Verdict primaries(Cluster& cluster) {
   if (all == 0) return unknown("none is known");
   if (!reasons.empty()) {
     return fail(fmt::format("{} of {} cannot be reached: {}", reasons.size(), all, fmt::join(reasons, "; ")),
-                "no lease in their slots is granted, renewed or given back",
+                "no lease in their slots is granted, renewed or released",
                 "bring them back, or fix the network between them and this host. If they run, clients need other "
                 "addresses for them: cluster-announce-ip and cluster-announce-port");
   }
@@ -214,7 +214,7 @@ Verdict replicas(Cluster& cluster) {
 
 Verdict hosts(Cluster& cluster) {
   if (cluster.primaries.empty()) return unknown("no primary is known");
-  std::vector<Endpoint> all;
+  std::vector<ServerConfig> all;
   for (const NodeView& node : cluster.primaries) all.push_back(node.at);
   const auto [host, colocated] = largest_host_group(all);
   const std::string cure = "run the primaries on hosts of their own, and each replica on another host than its primary";
@@ -295,9 +295,9 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
                   "--scratch-key: on a cluster, a name without braces, since each primary needs one in its own slots");
   }
   const Limits limits{deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
-  std::vector<Endpoint> at;
-  const Endpoint whole = context.endpoints().front();
-  for (const Endpoint& seed : whole.cluster) at.push_back(context.node(seed)->endpoint());
+  std::vector<ServerConfig> at;
+  const ServerConfig whole = server_config(context);
+  for (const ServerConfig& seed : whole.cluster) at.push_back(server_config(*context.node(seed)));
   cluster.seeds = ask_nodes(at, limits);
   for (const NodeView& seed : cluster.seeds) {
     // One that has been cut off or reset knows fewer primaries.
@@ -307,9 +307,9 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
   }
   if (cluster.map == nullptr) throw failure(*cluster.seeds.front().error);
   at.clear();
-  for (const Endpoint& primary : cluster.map->primaries()) {
+  for (const ServerConfig& primary : cluster.map->primaries()) {
     Member& member = cluster.members.emplace_back(Member{context.node(primary), cluster.options});
-    at.push_back(member.context->endpoint());
+    at.push_back(server_config(*member.context));
     DoctorOptions& options = member.options;
     options.server_only = true;
     options.cluster = &context;

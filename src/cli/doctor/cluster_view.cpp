@@ -24,7 +24,7 @@ Error refusal(const std::string& node, const Reply& reply) {
   return {Errc::unsupported, result + ". If it is no cluster node, its URL begins with redis://"};
 }
 
-NodeView ask(const Endpoint& at, const Limits& limits) {
+NodeView ask(const ServerConfig& at, const Limits& limits) {
   NodeView view{at};
   const auto encode = [](Encoder& out) {
     for (const auto* what : {"INFO", "NODES", "SLOTS"}) out.command({"CLUSTER", what});
@@ -67,12 +67,13 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes) {
   return nodes;
 }
 
-std::vector<Endpoint> NodeView::primaries() const {
-  std::vector<Endpoint> all;
+std::vector<ServerConfig> NodeView::primaries() const {
+  std::vector<ServerConfig> all;
   for (const SlotRange& range : slots) {
     if (!range.primary.usable()) continue;
-    if (std::ranges::any_of(all, [&](const Endpoint& known) { return same_address(range.primary, known); })) continue;
-    Endpoint& primary = all.emplace_back(at);
+    if (std::ranges::any_of(all, [&](const ServerConfig& known) { return same_address(range.primary, known); }))
+      continue;
+    ServerConfig& primary = all.emplace_back(at);
     primary.host = range.primary.host;
     primary.port = range.primary.port;
     primary.display = address_text(primary);
@@ -80,7 +81,7 @@ std::vector<Endpoint> NodeView::primaries() const {
   return all;
 }
 
-std::vector<SlotRange> NodeView::slots_of(const Endpoint& primary) const {
+std::vector<SlotRange> NodeView::slots_of(const ServerConfig& primary) const {
   std::vector<SlotRange> its;
   std::ranges::copy_if(slots, std::back_inserter(its),
                        [&](const SlotRange& range) { return same_address(range.primary, primary); });
@@ -92,9 +93,9 @@ const KnownNode* NodeView::itself() const {
   return found == nodes.end() ? nullptr : &*found;
 }
 
-std::vector<NodeView> ask_nodes(const std::vector<Endpoint>& nodes, const Limits& limits) {
+std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>& nodes, const Limits& limits) {
   std::vector<std::future<NodeView>> results;
-  for (const Endpoint& at : nodes) {
+  for (const ServerConfig& at : nodes) {
     results.push_back(std::async(std::launch::async, [&] { return ask(at, limits); }));
   }
   std::vector<NodeView> views;

@@ -5,8 +5,9 @@
 #include <string_view>
 #include <vector>
 
+#include "base/limits.hpp"
+#include "base/server_config.hpp"
 #include "redlease/clock.hpp"
-#include "redlease/endpoint.hpp"
 #include "redlease/error.hpp"
 #include "store/cluster/slots.hpp"
 
@@ -24,21 +25,21 @@ std::vector<KnownNode> known_nodes(std::string_view cluster_nodes);
 
 /// What one node says about its cluster.
 struct NodeView {
-  Endpoint at;
+  ServerConfig at;
   std::optional<Error> error{};  ///< why it does not report the slots; the rest is empty then
   std::vector<SlotRange> slots{};
   std::vector<KnownNode> nodes{};             ///< empty: refused
   std::map<std::string, std::string> info{};  ///< CLUSTER INFO; empty: refused
 
   /// The endpoints of the primaries that have one, each once, as this node tells them to clients.
-  std::vector<Endpoint> primaries() const;
+  std::vector<ServerConfig> primaries() const;
   /// The slots of one of them.
-  std::vector<SlotRange> slots_of(const Endpoint& primary) const;
+  std::vector<SlotRange> slots_of(const ServerConfig& primary) const;
   /// The node itself; null: not told.
   const KnownNode* itself() const;
 };
 
 /// Asks all of them at the same time.
-std::vector<NodeView> ask_nodes(const std::vector<Endpoint>&, const Limits&);
+std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>&, const Limits&);
 
 }  // namespace redlease::cli::doctor

@@ -136,7 +136,7 @@ void examine_together(Servers& group, std::span<const CheckOf<Servers>> checks) 
 void examine(Quorum& quorum, const StopOnSignal& signals) {
   DoctorOptions each = quorum.options;
   each.in_quorum = each.server_only = true;
-  for (auto& server : quorum.context.servers()) quorum.members.push_back({std::move(server), each});
+  for (auto& server : quorum.context.members()) quorum.members.push_back({std::move(server), each});
   quorum.title = fmt::format("a quorum of {} servers", quorum.members.size());
   examine_members(quorum, signals);
   if (std::ranges::all_of(quorum.members, [](const Member& member) { return member.failure.has_value(); })) {
@@ -167,7 +167,7 @@ int run(const Context& context, const DoctorOptions& options) {
   if (const auto wrong = validate(lease))
     throw Failure(Exit::usage, "usage", with_flags("LeaseOptions::" + std::string(*wrong)));
   if (options.limit < Millis(1'000)) throw Failure(Exit::usage, "usage", "--limit must be at least 1s");
-  for (const std::string& node : options.nodes) (void)parse_endpoint(node);
+  for (const std::string& node : options.nodes) (void)parse_server(node);
   if ((context.on_quorum() || context.on_cluster()) && !options.nodes.empty()) {
     throw Failure(Exit::usage, "usage", "--node is for the URL of one server, not for that of a quorum or a cluster");
   }

@@ -36,7 +36,7 @@ std::string rule_for(const std::string& command) {
 Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
     : context_(context),
       options_(std::move(options)),
-      endpoint_(context.endpoint()),
+      endpoint_(server_config(context)),
       stop_(std::move(stop)),
       end_(deadline_in(options_.limit)),
       connection_(endpoint_) {
@@ -47,7 +47,7 @@ Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
   const LeaseKey fits(scratch_key()), alone(options_.scratch_key);  // else std::invalid_argument
   const auto opened = connection_.open({std::min(deadline_in(context_.timeout(to_connect)), end_), stop_});
   if (!opened.has_value()) throw failure(opened.error());
-  server_ = endpoint().sentinels.empty() ? endpoint() : parse_endpoint(opened.value());
+  server_ = endpoint().sentinels.empty() ? endpoint() : parse_server(opened.value());
   if (!options_.scratch_is_free) insist_on_free_scratch();
   first_time_ = best_time(9);
 }
@@ -73,7 +73,7 @@ Verdict Exam::unknown(const std::string& before) const {
 
 Millis Exam::op_timeout() const {
   return options_.op_timeout > Millis(0) ? options_.op_timeout
-                                         : op_timeout_of({.ttl = options_.ttl}, context_.on_disk());
+                                         : LeaseOptions{.ttl = options_.ttl}.op_timeout_or_default(context_.on_disk());
 }
 
 Millis Exam::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }

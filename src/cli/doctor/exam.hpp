@@ -15,6 +15,7 @@
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/sentinels.hpp"
 #include "cli/input/context.hpp"
+#include "cli/leases/servers.hpp"
 #include "redlease/clock.hpp"
 #include "store/blocking.hpp"
 
@@ -66,13 +67,16 @@ class Exam {
 
   const Context& context() const { return context_; }
   const DoctorOptions& options() const { return options_; }
-  const Endpoint& endpoint() const { return endpoint_; }
+  const ServerConfig& endpoint() const { return endpoint_; }
   /// A client as programs use it: of the whole cluster, if the server is one of its nodes.
   Client client(ClientOptions options = {}) const {
-    return (options_.cluster != nullptr ? *options_.cluster : context_).client(std::move(options));
+    const Context& where = options_.cluster != nullptr ? *options_.cluster : context_;
+    options = where.client_options(std::move(options));
+    options.call_timeout = call_timeout();
+    return Client(where.url_with_login(), options);
   }
   /// The server that was reached. With sentinels, it is the primary that they name.
-  const Endpoint& server() const { return server_; }
+  const ServerConfig& server() const { return server_; }
   Millis op_timeout() const;
   std::stop_token stop() const { return stop_; }
   /// The time limit of a call that may take several round trips: eight round trips, but at least 2 s and at most 10 s.
@@ -162,8 +166,8 @@ class Exam {
 
   const Context& context_;
   DoctorOptions options_;
-  const Endpoint endpoint_;
-  Endpoint server_;
+  const ServerConfig endpoint_;
+  ServerConfig server_;
   std::stop_token stop_;
   Deadline end_;
   BlockingConnection connection_;

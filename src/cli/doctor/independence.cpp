@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/server_config.hpp"
 #include "cli/doctor/exam.hpp"
 #include "cli/input/flags.hpp"
-#include "redlease/endpoint.hpp"
 #include "store/blocking.hpp"
 
 namespace redlease::cli::doctor {
@@ -46,20 +46,20 @@ Verdict independent(const std::vector<Identity>& nodes, const std::string& error
 
 namespace {
 
-std::string host_of(const Endpoint& server) {
+std::string host_of(const ServerConfig& server) {
   constexpr std::string_view here = "this host";
-  if (server.kind == Endpoint::Kind::unix_socket) return std::string(here);
+  if (server.kind == ServerConfig::Kind::unix_socket) return std::string(here);
   const auto found = resolve_endpoint(server, {deadline_in(Millis(1'000)), {}});
   if (!found.has_value()) return server.host;
-  const std::string first = std::ranges::min_element(found.value(), {}, &Endpoint::host)->host;
+  const std::string first = std::ranges::min_element(found.value(), {}, &ServerConfig::host)->host;
   return first.starts_with("127.") || first == "::1" ? std::string(here) : first;
 }
 
 }  // namespace
 
-Crowd largest_host_group(const std::vector<Endpoint>& servers) {
+Crowd largest_host_group(const std::vector<ServerConfig>& servers) {
   std::map<std::string, std::vector<std::string>> by_host;
-  for (const Endpoint& server : servers) by_host[host_of(server)].push_back(server.display);
+  for (const ServerConfig& server : servers) by_host[host_of(server)].push_back(server.display);
   const auto& [host, colocated] =
       *std::ranges::max_element(by_host, {}, [](const auto& one) { return one.second.size(); });
   return {host, colocated};
@@ -68,7 +68,7 @@ Crowd largest_host_group(const std::vector<Endpoint>& servers) {
 namespace {
 
 std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, std::string& error) {
-  Endpoint endpoint = parse_endpoint(url);
+  ServerConfig endpoint = parse_server(url);
   endpoint.client_name = exam.endpoint().client_name;
   endpoint.tls = exam.endpoint().tls;
   if (endpoint.user.empty() && !endpoint.password) {

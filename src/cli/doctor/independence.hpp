@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "base/server_config.hpp"
 #include "cli/doctor/finding.hpp"
-#include "redlease/endpoint.hpp"
 
 namespace redlease::cli::doctor {
 
@@ -26,6 +26,6 @@ struct Crowd {
   std::string host;
   std::vector<std::string> servers;
 };
-Crowd largest_host_group(const std::vector<Endpoint>&);
+Crowd largest_host_group(const std::vector<ServerConfig>&);
 
 }  // namespace redlease::cli::doctor

@@ -11,7 +11,6 @@
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
 #include "redlease/observer.hpp"
-#include "redlease/store/redis_store.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;
@@ -47,7 +46,7 @@ Verdict failed(std::string_view what, const Error& error) {
 Verdict silent(Exam& exam) {
   if (!exam.time()) return exam.unknown();
   Verdict verdict = unknown("the server answers TIME, but no script: writes seem to be paused (CLIENT PAUSE)");
-  verdict.risk = "nothing is granted, renewed or given back, and leases run out meanwhile";
+  verdict.risk = "nothing is granted, renewed or released, and leases run out meanwhile";
   verdict.fix = "`CLIENT UNPAUSE`, unless a failover is under way, which ends the pause";
   return verdict;
 }
@@ -58,13 +57,12 @@ Verdict cycle(Exam& exam) {
   Client client = exam.client();
   const LeaseKey key(exam.options().scratch_key);
   std::optional<Verdict> verdict;
-  auto held =
-      client.try_acquire(key, scratch_options(exam))
-          .match([](Lease lease) { return std::optional(std::move(lease)); },
-                 [&](Busy) { return verdict = unknown("the scratch key is in use"), std::optional<Lease>(); },
-                 [&](Claim claim) { return verdict = failed("acquire", claim.error()), std::optional<Lease>(); },
-                 [&](Unavailable u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); });
-  exam.expire_scratch();  // of a doubtful one too, and what a refused one may have written before the refusal
+  auto held = client.try_acquire(key, scratch_options(exam))
+                  .match([](Lease lease) { return std::optional(std::move(lease)); },
+                         [&](Busy) { return verdict = unknown("the scratch key is in use"), std::optional<Lease>(); },
+                         [&](Unknown u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); },
+                         [&](Unavailable u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); });
+  exam.expire_scratch();  // of one in doubt too, and what a refused one may have written before the refusal
   if (!held) return *verdict;
   exam.leased = true;
   const Deadline end = deadline_in(std::min<Millis>(renewing, exam.left()));
@@ -73,19 +71,17 @@ Verdict cycle(Exam& exam) {
     if (held->renew() != RenewOutcome::renewed) return failed("renew", held->last_error());
     exam.renewals.push_back(LeaseClock::now() - before);
   } while (exam.renewals.size() < renewals && LeaseClock::now() < end && !exam.stop().stop_requested());
-  // Client::inspect takes no more than 1 s, which may be too short here.
-  const auto seen =
-      RedisStore(exam.endpoint()).inspect(exam.scratch_key(), {deadline_in(exam.call_timeout()), exam.stop()});
+  const auto seen = client.inspect(key);
   if (!seen.has_value()) return failed("inspect", seen.error());
   if (held->release() != ReleaseOutcome::released) return failed("release", held->last_error());
-  return ok(fmt::format("taken, renewed {}, looked at and given back",
+  return ok(fmt::format("taken, renewed {}, looked at and released",
                         counted(static_cast<std::int64_t>(exam.renewals.size()), "time")));
 }
 
 struct PollingObserver final : Observer {
-  void unheard(const Event& event) noexcept override {
+  void on_event(const Event& event) noexcept override {
     const MutexLock lock(mutex);
-    if (event.error != nullptr) why = user_message(*event.error);
+    if (event.kind == Event::Kind::polling) why = user_message(*event.error);
   }
   Mutex mutex;
   std::string why REDLEASE_GUARDED_BY(mutex);

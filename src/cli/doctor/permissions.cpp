@@ -163,7 +163,7 @@ Verdict judged(const Exam& exam, const Asked& asked, Status worst, std::string_v
 }
 
 Verdict lease(Exam& exam) {
-  constexpr std::string_view risk = "leases are refused (denied), or can not be renewed or given back";
+  constexpr std::string_view risk = "leases are refused (denied), or can not be renewed or released";
   // Whether keys with this beginning are allowed is told by an EVAL that names them, if EVAL itself is allowed.
   constexpr std::array<Rule, 2> first{eval_rule, keys_rule};
   const Asked keys = ask(exam, first);

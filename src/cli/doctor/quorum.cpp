@@ -88,8 +88,8 @@ Verdict independence(Quorum& quorum) {
 }
 
 Verdict hosts(Quorum& quorum) {
-  std::vector<Endpoint> servers;
-  for (const Member& member : quorum.members) servers.push_back(member.context->endpoint());
+  std::vector<ServerConfig> servers;
+  for (const Member& member : quorum.members) servers.push_back(server_config(*member.context));
   const auto [host, colocated] = largest_host_group(servers);
   if (colocated.size() == 1) return ok("every server has an address of its own");
   const std::size_t may_fail = quorum.members.size() - quorum.majority();

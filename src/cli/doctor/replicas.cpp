@@ -49,7 +49,7 @@ Verdict replicas(Exam& exam) {
       return warn(found + ", and leases are granted all the same: this server lets scripts write", std::string(cut_off),
                   fmt::format("bring the replicas back, and {}", upgrade));
     }
-    return fail(found, "the server refuses all writes (NOREPLICAS): nothing is granted, renewed or given back",
+    return fail(found, "the server refuses all writes (NOREPLICAS): nothing is granted, renewed or released",
                 fmt::format("bring the replicas back, or `CONFIG SET min-replicas-to-write {}`", *good));
   }
   const std::string replicas = counted(*count, "replica");

@@ -19,7 +19,7 @@
 namespace redlease::cli::doctor {
 namespace {
 
-Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits) {
+Sentinel asked(const ServerConfig& at, const std::string& name, const Limits& limits) {
   Sentinel sentinel{at};
   const auto encode = [&](Encoder& out) {
     for (const auto* what : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
@@ -44,11 +44,11 @@ Sentinel asked(const Endpoint& at, const std::string& name, const Limits& limits
   return sentinel;
 }
 
-std::vector<Sentinel> ask_each_address(const Endpoint& host, const std::string& name, const Limits& limits) {
+std::vector<Sentinel> ask_each_address(const ServerConfig& host, const std::string& name, const Limits& limits) {
   const auto addresses = resolve_endpoint(host, limits);
   if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
   std::vector<std::future<Sentinel>> results;
-  for (const Endpoint& at : addresses.value()) {
+  for (const ServerConfig& at : addresses.value()) {
     results.push_back(std::async(std::launch::async, [&] { return asked(at, name, limits); }));
   }
   std::vector<Sentinel> sentinels(results.size());
@@ -74,7 +74,7 @@ Verdict coverage(const std::vector<Sentinel>& sentinels) {
 Verdict servers(Exam& exam) {
   const Limits limits{deadline_in(std::min(exam.left(), exam.call_timeout())), exam.stop()};
   std::vector<std::future<std::vector<Sentinel>>> results;
-  for (const Endpoint& at : exam.endpoint().sentinels) {
+  for (const ServerConfig& at : exam.endpoint().sentinels) {
     results.push_back(
         std::async(std::launch::async, [&] { return ask_each_address(at, exam.endpoint().primary, limits); }));
   }
@@ -158,13 +158,13 @@ Verdict majority(Exam& exam) {
 }
 
 // The server that an item of a sentinel's list describes. It does not say whether that uses TLS.
-Endpoint server_in(const Reply& item, Endpoint::Kind kind) {
+ServerConfig server_in(const Reply& item, ServerConfig::Kind kind) {
   auto fields = fields_of(item);
-  Endpoint server;
+  ServerConfig server;
   server.kind = kind;
   server.host = fields["ip"];
   server.port = number_in<std::uint16_t>(fields["port"]).value_or(0);
-  server.display = fmt::format("{}://{}", kind == Endpoint::Kind::tls ? "rediss" : "redis",
+  server.display = fmt::format("{}://{}", kind == ServerConfig::Kind::tls ? "rediss" : "redis",
                                host_and_port(server.host, fields["port"]));
   return server;
 }
@@ -172,7 +172,7 @@ Endpoint server_in(const Reply& item, Endpoint::Kind kind) {
 Verdict hosts(Exam& exam) {
   const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::others);
   if (sentinel == nullptr) return refused("SENTINELS");
-  std::vector<Endpoint> all{sentinel->at};
+  std::vector<ServerConfig> all{sentinel->at};
   for (std::size_t i = 0; i < sentinel->others.elements; ++i) {
     all.push_back(server_in(sentinel->others.items[i], sentinel->at.kind));
   }

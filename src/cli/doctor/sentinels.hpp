@@ -2,7 +2,7 @@
 #include <map>
 #include <string>
 
-#include "redlease/endpoint.hpp"
+#include "base/server_config.hpp"
 #include "wire/resp.hpp"
 
 namespace redlease::cli::doctor {
@@ -10,7 +10,7 @@ using namespace detail;
 
 /// What a sentinel says about the primary that it watches, and about the servers and sentinels around it.
 struct Sentinel {
-  Endpoint at;
+  ServerConfig at;
   std::string last_error{};  ///< why it does not report the primary; the rest is empty then
   std::string primary{};     ///< "host:port"
   Reply others{}, replicas{}, quorum{}, state{}, id{};

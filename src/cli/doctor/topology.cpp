@@ -63,14 +63,14 @@ Verdict product(Exam& exam) {
 
 // Like the URL that was given, for another server.
 std::string url_at(const Exam& exam, const std::string& host, const std::string& port) {
-  const bool tls = exam.endpoint().kind == Endpoint::Kind::tls;
+  const bool tls = exam.endpoint().kind == ServerConfig::Kind::tls;
   return fmt::format("{}://{}/{}", tls ? "rediss" : "redis", host_and_port(host, port), exam.endpoint().db);
 }
 
 // A URL for each primary that this sentinel watches, with all sentinels that it knows.
 std::vector<std::string> watched(Exam& exam) {
-  const Endpoint& here = exam.endpoint();
-  const std::string first = here.kind == Endpoint::Kind::unix_socket
+  const ServerConfig& here = exam.endpoint();
+  const std::string first = here.kind == ServerConfig::Kind::unix_socket
                                 ? host_and_port("127.0.0.1", exam.info("tcp_port").value_or("26379"))
                                 : host_and_port(here.host, std::to_string(here.port));
   std::vector<std::string> urls;
@@ -84,7 +84,7 @@ std::vector<std::string> watched(Exam& exam) {
       hosts += "," + host_and_port(other["ip"], other["port"]);
     }
     urls.push_back(
-        fmt::format("{}+sentinel://{}/{}", here.kind == Endpoint::Kind::tls ? "rediss" : "redis", hosts, name));
+        fmt::format("{}+sentinel://{}/{}", here.kind == ServerConfig::Kind::tls ? "rediss" : "redis", hosts, name));
   }
   return urls;
 }
@@ -146,7 +146,7 @@ Verdict loading(Exam& exam) {
   if (*loading == 0 && exam.number("async_loading").value_or(0) == 0) return ok("its data is there");
   const auto eta = exam.number("loading_eta_seconds");
   return fail(fmt::format("loading its data{}", eta ? ", for another " + show(std::chrono::seconds(*eta)) : ""),
-              "until that is done nothing is granted, renewed or given back; leases run out meanwhile",
+              "until that is done nothing is granted, renewed or released; leases run out meanwhile",
               "wait; and keep leases on a server with little other data, which is soon up again");
 }
 

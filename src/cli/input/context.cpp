@@ -13,14 +13,9 @@
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
-#include "redlease/store/quorum_store.hpp"
-#include "store/blocking.hpp"
-#include "wire/credential_cache.hpp"
 
 namespace redlease::cli {
 namespace {
-
-constexpr Millis cluster_timeout{5'000};
 
 // The value of an environment variable; empty if it is not set. A unit file without the secret sets it to nothing.
 std::string_view from_environment(const char* name) {
@@ -36,7 +31,7 @@ std::string read_password(const std::string& file) {
 }
 
 // A server of a quorum may have a password of its own in the URL.
-detail::CredentialCache::Provider password_provider(const std::string& file) {
+auto password_provider(const std::string& file) {
   return [file](const Endpoint& server) {
     return Credentials{.password = server.password ? *server.password : read_password(file)};
   };
@@ -131,9 +126,7 @@ std::string Context::url_with_password() const {
 // The file is not for sentinels. An empty password keeps the library from asking the provider for them.
 std::string Context::url_for_password_file() const {
   const std::string url = url_from_environment().value_or(url_);
-  const std::vector<Endpoint> sentinels = parsed(url).front().sentinels;
-  const bool user_only = !sentinels.empty() && !sentinels.front().user.empty() && !sentinels.front().password &&
-                         from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
+  const bool user_only = has_only_sentinel_user(url) && from_environment("REDLEASE_SENTINEL_PASSWORD").empty();
   return user_only ? with_sentinel_password(url, "") : url;
 }
 
@@ -150,11 +143,11 @@ std::optional<std::string> Context::url_from_environment() const {
 
 const Context::Access& Context::access() const {
   if (access_) return *access_;
-  (void)parsed(url_);                        // reports an invalid URL before we wait for a pipe's writer
+  (void)checked_server(url_);                // reports an invalid URL before we wait for a pipe's writer
   Access access{url_with_password(), tls_};  // reports an invalid password file at once
   if (!password_file_.empty() && can_be_read_again(password_file_)) {
     access.url = url_for_password_file();
-    access.credentials = std::make_shared<detail::CredentialCache>(password_provider(password_file_));
+    access.rereads_password = true;
   }
   if (const auto password = from_environment("REDLEASE_SENTINEL_PASSWORD"); !password.empty()) {
     access.url = with_sentinel_password(access.url, password);
@@ -169,13 +162,11 @@ const Context::Access& Context::access() const {
   return access_.emplace(std::move(access));
 }
 
-// Throws a Failure that names the source of the URL. It does not quote the URL, which may hold a password.
-std::vector<Endpoint> Context::parsed(const std::string& url) const {
+// Returns Client::server(). Throws a Failure that names the source of an invalid URL. It does not quote the URL, which
+// may hold a password.
+std::string Context::checked_server(const std::string& url) const {
   try {
-    if (!is_quorum(url)) return {parse_endpoint(url)};
-    std::vector<Endpoint> servers = parse_quorum(url);
-    (void)QuorumStore(servers);  // throws if there are too few of them
-    return servers;
+    return Client(url).server();
   } catch (const std::invalid_argument& refused) {
     const char* variable = std::getenv("REDLEASE_URL");
     throw Failure(Exit::usage, "usage",
@@ -184,7 +175,15 @@ std::vector<Endpoint> Context::parsed(const std::string& url) const {
   }
 }
 
-Client Context::client(ClientOptions base) const {
+const std::string& Context::url_with_login() const {
+  if (in_memory()) return url_;
+  (void)checked_server(access().url);
+  return access().url;
+}
+
+Client Context::client(ClientOptions base) const { return Client(url_with_login(), client_options(std::move(base))); }
+
+ClientOptions Context::client_options(ClientOptions base) const {
   base.name = "redlease-cli";
   base.call_timeout = op_timeout_.value_or(base.call_timeout);
   base.key_prefix = prefix_;
@@ -192,18 +191,17 @@ Client Context::client(ClientOptions base) const {
   base.fence_retention = fence_retention_;
   base.acks = acks_;
   base.on_disk = on_disk_;
-  if (in_memory()) return Client(url_, std::move(base));
-  (void)parsed(access().url);  // throws for an invalid URL and names its source
+  if (in_memory()) return base;
   base.tls = access().tls;
-  if (access().credentials) base.credentials = password_provider(password_file_);
-  return Client(access().url, std::move(base));
+  if (access().rereads_password) base.credentials = password_provider(password_file_);
+  return base;
 }
 
 // Sets also what is empty, to hide a variable that the command would inherit.
 std::map<std::string, std::string> Context::environment() const {
   std::map<std::string, std::string> out;
   if (!url_from_environment()) out["REDLEASE_URL"] = without_password(url_);
-  if (is_quorum(url_)) out["REDLEASE_QUARANTINE"] = fmt::format("{}ms", quarantine_.count());
+  if (on_quorum()) out["REDLEASE_QUARANTINE"] = fmt::format("{}ms", quarantine_.count());
   out["REDLEASE_FENCE_RETENTION"] = fmt::format("{}ms", fence_retention_.count());
   out["REDLEASE_ACKS"] = std::to_string(acks_);
   out["REDLEASE_ON_DISK"] = on_disk_ ? "1" : "";
@@ -224,34 +222,14 @@ void Context::insist_on_a_server() const {
                 "memory: leases end with this process and exclude nobody else: give --url or REDLEASE_URL");
 }
 
-std::vector<Endpoint> Context::endpoints() const {
-  insist_on_a_server();
-  std::vector<Endpoint> servers = parsed(access().url);
-  for (Endpoint& server : servers) {
-    server.client_name = "redlease-cli";
-    server.tls = access().tls;
-    if (!server.password) server.credential_cache = access().credentials;
-    for (Endpoint& sentinel : server.sentinels) sentinel.tls = access().tls;
-  }
-  return servers;
-}
-
-Endpoint Context::endpoint() const { return endpoints().front(); }
-
-std::vector<std::unique_ptr<const Context>> Context::servers() const {
+std::vector<std::unique_ptr<const Context>> Context::members() const {
   insist_on_a_server();
   std::vector<std::unique_ptr<const Context>> servers;
-  if (on_cluster()) {
-    const auto primaries = detail::cluster_primaries(endpoint(), {deadline_in(timeout(cluster_timeout)), {}});
-    if (!primaries.has_value()) throw failure(primaries.error());
-    for (const Endpoint& primary : primaries.value()) servers.push_back(node(primary));
-    return servers;
-  }
   const Access& all = access();
   const std::vector<std::string> given = server_urls(url_from_environment().value_or(url_)),
                                  used = server_urls(all.url);
   for (std::size_t i = 0; i < used.size(); ++i) {
-    servers.emplace_back(new Context(*this, given[i], {used[i], all.tls, all.credentials}));
+    servers.emplace_back(new Context(*this, given[i], {used[i], all.tls, all.rereads_password}));
   }
   return servers;
 }
@@ -260,15 +238,10 @@ std::unique_ptr<const Context> Context::node(const Endpoint& node) const {
   const Access& all = access();
   const std::string given = url_from_environment().value_or(url_);
   return std::unique_ptr<const Context>(
-      new Context(*this, node_url(given, node), {node_url(all.url, node), all.tls, all.credentials}));
+      new Context(*this, node_url(given, node), {node_url(all.url, node), all.tls, all.rereads_password}));
 }
 
-std::string Context::server() const {
-  if (in_memory()) return printable(url_);
-  std::string names;
-  for (const Endpoint& server : parsed(url_)) names += (names.empty() ? "" : ",") + server.display;
-  return printable((is_quorum(url_) ? "quorum:" : "") + names);
-}
+std::string Context::server() const { return printable(in_memory() ? url_ : checked_server(url_)); }
 
 void Context::print_json(const Json& document, int indent) {
   print(printable_json(document.dump(indent, ' ', false, Json::error_handler_t::replace)) + "\n");

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/input/server_url.hpp"
 #include "cli/process/inherited.hpp"
 #include "redlease/client.hpp"
 #include "redlease/endpoint.hpp"
@@ -37,18 +38,15 @@ class Context {
   /// Creates a Client for the server. `base` holds the command's own options. Throws Failure (usage) for invalid
   /// options.
   Client client(ClientOptions base = {}) const;
-  /// The servers' endpoints for the wire layer: one, or those of a quorum. Throws Failure (usage) for `memory:`, which
-  /// has no server.
-  std::vector<Endpoint> endpoints() const;
-  /// The first of them: the only one, unless this is the context of a quorum (see servers()).
-  Endpoint endpoint() const;
+  /// What client() passes to the Client: the URL with its password, and `base` with the common options.
+  const std::string& url_with_login() const;
+  ClientOptions client_options(ClientOptions base = {}) const;
   /// `quorum:`: a majority of several servers grants the leases.
-  bool on_quorum() const { return is_quorum(url_); }
+  bool on_quorum() const { return names_quorum(url_); }
   /// The URL of a cluster: each lease is on one of its nodes.
   bool on_cluster() const { return url_.find("+cluster://") != url_.npos; }
-  /// A context for each server, as if its URL alone had been given. Asks a cluster for its nodes. Throws as endpoints()
-  /// does, and a Failure if no node answers.
-  std::vector<std::unique_ptr<const Context>> servers() const;
+  /// A context for each server of a quorum, as if its URL alone had been given. Any other URL counts as one server.
+  std::vector<std::unique_ptr<const Context>> members() const;
   /// A context for one node of the cluster, as if its URL alone had been given.
   std::unique_ptr<const Context> node(const Endpoint&) const;
   /// Throws Failure (usage) for `memory:`, which has no leases to look at and keeps none after this process.
@@ -88,9 +86,9 @@ class Context {
 
  private:
   struct Access {
-    std::string url;  // with the password, unless that is in a file that can be read again
-    TlsOptions tls;   // only files that can be read more than once
-    std::shared_ptr<detail::CredentialCache> credentials{};  // reads that file; null if there is none
+    std::string url;               // with the password, unless that is in a file that can be read again
+    TlsOptions tls;                // only files that can be read more than once
+    bool rereads_password{false};  // from that file, for each new connection
   };
   Context(const Context& whole, std::string url, Access);
   // The first call reads the files, since a pipe can be read only once. Call it on the main thread only.
@@ -98,7 +96,7 @@ class Context {
   std::string url_with_password() const;
   std::string url_for_password_file() const;
   std::optional<std::string> url_from_environment() const;
-  std::vector<Endpoint> parsed(const std::string& url) const;
+  std::string checked_server(const std::string& url) const;
 
   std::string url_{"redis://127.0.0.1:6379"};
   std::string password_file_;

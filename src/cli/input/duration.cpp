@@ -1,10 +1,9 @@
 #include "cli/input/duration.hpp"
 
 #include <array>
+#include <charconv>
 #include <cstdint>
 #include <limits>
-
-#include "base/number.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -58,9 +57,11 @@ std::optional<Millis> parse_duration(std::string_view text) noexcept {
     while (next_unit < units.size() && units[next_unit].name != name) ++next_unit;
     if (digits.empty() || next_unit == units.size()) return std::nullopt;
     const std::int64_t unit = units[next_unit++].millis;
-    const auto count = detail::number_in<std::int64_t>(digits), rest = part(fraction, unit);
-    if (!count || !rest || *count > (max_millis - sum - *rest) / unit) return std::nullopt;
-    sum += *count * unit + *rest;
+    std::int64_t count = 0;
+    const bool fits = std::from_chars(digits.data(), digits.data() + digits.size(), count).ec == std::errc{};
+    const auto rest = part(fraction, unit);
+    if (!fits || !rest || count > (max_millis - sum - *rest) / unit) return std::nullopt;
+    sum += count * unit + *rest;
   }
   return Millis{sum};
 }

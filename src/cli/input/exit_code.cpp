@@ -5,9 +5,18 @@
 #include "cli/input/flags.hpp"
 
 namespace redlease::cli {
+namespace {
+
+bool is_errc(const std::error_code& code) noexcept { return code.category() == make_error_code(Errc::busy).category(); }
+
+}  // namespace
+
+std::string_view code_name(const std::error_code& code) noexcept {
+  return is_errc(code) ? to_string(static_cast<Errc>(code.value())) : "system_error";
+}
 
 Exit exit_for(const std::error_code& code) noexcept {
-  if (code.category() != category()) return Exit::unavailable;
+  if (!is_errc(code)) return Exit::unavailable;
   switch (static_cast<Errc>(code.value())) {
     case Errc::busy: return Exit::busy;
     case Errc::unknown_outcome: return Exit::unknown;
@@ -25,7 +34,7 @@ Failure interrupted(int signal, std::string_view what) {
 
 Failure failure(const Error& error) {
   Failure converted(exit_for(error.code), code_name(error.code), user_message(error));
-  converted.is_transient = !detail::is_final(error.code);
+  converted.is_transient = !error.is_final();
   return converted;
 }
 

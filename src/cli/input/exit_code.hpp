@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/error_table.hpp"
 #include "redlease/error.hpp"
 
 namespace redlease::cli {
@@ -41,7 +40,8 @@ struct Failure : std::runtime_error {
 
 /// The exit code for an error of the library.
 Exit exit_for(const std::error_code&) noexcept;
-using detail::code_name;
+/// The name of an error for programs, such as "timed_out".
+std::string_view code_name(const std::error_code&) noexcept;
 /// The failure of a command ended by a signal. Its exit code is 128 plus the signal's number.
 Failure interrupted(int signal, std::string_view what);
 /// Converts an error of the library. The message never holds a password, since the library's errors hold none.

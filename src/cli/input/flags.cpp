@@ -11,7 +11,6 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::fence_retention", "--fence-retention"},
     {"ClientOptions::credentials", "--password-file"},
     {"ClientOptions::key_prefix", "--prefix"},
-    {"ClientOptions::max_connections", "this tool"},
     {"ClientOptions::on_disk", "--on-disk"},
     {"ClientOptions::quarantine", "--quarantine"},
     {"add ?sentinel_password=… to the URL", "set REDLEASE_SENTINEL_PASSWORD"},

@@ -10,12 +10,12 @@
 
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <optional>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
-#include "base/number.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/quantity.hpp"
 #include "cli/process/stop_on_signal.hpp"
@@ -32,7 +32,10 @@ std::optional<int> descriptor_in(std::string_view path) {
   if (path == "/dev/stdin") return STDIN_FILENO;
   for (const std::string_view directory : {"/dev/fd/", "/proc/self/fd/"}) {
     if (!path.starts_with(directory)) continue;
-    if (const auto number = detail::number_in<int>(path.substr(directory.size()))) return number;
+    int number = 0;
+    const char* const end = path.data() + path.size();
+    const auto read = std::from_chars(path.data() + directory.size(), end, number);
+    if (read.ec == std::errc{} && read.ptr == end) return number;
   }
   return std::nullopt;
 }

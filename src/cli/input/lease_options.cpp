@@ -6,6 +6,7 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <system_error>
 #include <utility>
 
 #include "cli/input/duration_option.hpp"
@@ -13,9 +14,6 @@
 #include "cli/input/quantity.hpp"
 #include "cli/terminal/output.hpp"
 #include "cli/terminal/participant.hpp"
-#include "cli/terminal/progress.hpp"
-#include "lease/busy_shares.hpp"
-#include "lease/guard_sequence.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -23,67 +21,40 @@ namespace {
 // With --busy-exit 0 a busy lease is no news, and cron would mail the message.
 bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
 
-std::string busy_reason(const Busy& busy, const Share& wanted) {
+std::string busy_text(const std::string& key, const Busy& busy, const Error& error) {
+  if (busy.shares > 0) return user_message(error);  // the library says why the share does not fit
   const std::string holder = busy.holder.empty() ? "another" : participant(busy.holder);
-  if (busy.shares > 0) return detail::busy_shares_text(busy, holder, wanted);
-  const std::string text = fmt::format("{} by {}", busy.given_back ? "was given back" : "is held", holder);
+  const std::string text =
+      fmt::format("{} {} by {}", printable(key), busy.released ? "was released" : "is held", holder);
   if (!busy.remaining) return text + ", without an expiry";
-  if (busy.given_back)
-    return fmt::format("{} and stays busy for another {}, its min-hold", text, show(*busy.remaining));
+  if (busy.released) return fmt::format("{} and stays busy for another {}, its min-hold", text, show(*busy.remaining));
   return fmt::format("{}, for another {} unless renewed", text, show(*busy.remaining));
 }
 
-// Tells the user about one acquisition: its progress, and why it failed.
-class AcquireReport {
- public:
-  AcquireReport(const Context& context, const LeaseKey& key, const Share& wanted, int busy_exit)
-      : context_(context), wanted_(wanted), busy_exit_(busy_exit), key_(key.str()) {}
-
-  void on_wait(Client& client, const LeaseKey& key) {
-    key_ = key.str();
-    if (reports_busy(busy_exit_)) progress_.emplace(context_, client, key);
-  }
-
-  template <class Owner, class Outcome>
-  std::optional<Owner> finish(Outcome result, int signal) {
-    using Owned = std::optional<Owner>;
-    progress_.reset();
-    if (signal != 0 && result.outcome() != AcquireOutcome::acquired) {
-      throw interrupted(signal, "while waiting for " + printable(key_));
-    }
-    return std::move(result).match([](Owner owner) { return Owned(std::move(owner)); },
-                                   [this](const Busy& busy) {
-                                     on_busy(busy);
-                                     return Owned();
-                                   },
-                                   [](const auto& unknown) -> Owned {  // dropping a claim withdraws it
-                                     throw Failure(Exit::unknown, "unknown_outcome",
-                                                   user_message(error_of(unknown)) + ". Here it is withdrawn");
-                                   },
-                                   [](const Unavailable& unavailable) -> Owned { throw failure(unavailable.error); });
-  }
-
- private:
-  static const Error& error_of(const Claim& claim) { return claim.error(); }
-  static const Error& error_of(const Unknown& unknown) { return unknown.error; }
-
-  void on_busy(const Busy& busy) const {
-    std::string text = fmt::format("{} {}", printable(key_), busy_reason(busy, wanted_));
-    const char* around = std::getenv("REDLEASE_KEY");
-    if (around != nullptr && key_ == around) text += "; this process was started by redlease run for it";
-    if (busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
-    if (reports_busy(busy_exit_)) context_.remark(text);
-    context_.print_json_error("busy", text);
-  }
-
-  const Context& context_;
-  const Share wanted_;
-  const int busy_exit_;
-  std::string key_;  // the name that was requested last
-  std::optional<Progress> progress_;
-};
-
 }  // namespace
+
+void AcquireReport::on_event(const Event& event) noexcept {
+  if (event.kind == Event::Kind::busy) key_ = event.key;
+  if (event.kind == Event::Kind::wait_ended) progress_.reset();
+  if (event.kind != Event::Kind::wait_started) return;
+  key_ = event.key;
+  try {
+    if (reports_busy(busy_exit_)) progress_.emplace(context_, *client_, key_);
+  } catch (const std::system_error&) {
+    // Without a thread for it, the wait goes on in silence.
+  }
+}
+
+void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Busy* busy, int signal) const {
+  if (signal != 0) throw interrupted(signal, "while waiting for " + printable(key_));
+  if (outcome != AcquireOutcome::busy) throw failure(error);
+  std::string text = busy_text(key_, *busy, error);
+  const char* around = std::getenv("REDLEASE_KEY");
+  if (around != nullptr && key_ == around) text += "; this process was started by redlease run for it";
+  if (busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
+  if (reports_busy(busy_exit_)) context_.remark(text);
+  context_.print_json_error("busy", text);
+}
 
 void add_lease_options(CLI::App& app, LeaseOptions& options) {
   add_duration(app, "--ttl", options.ttl, "How long the server keeps the lease without a renewal; default 30s");
@@ -102,28 +73,14 @@ void add_busy_exit(CLI::App& app, int& into) {
       ->type_name("CODE");
 }
 
-std::optional<Lease> lease_or_explain(const Context& context, Client& client, const LeaseKey& key,
-                                      const LeaseOptions& options, const StopOnSignal& signals, int busy_exit) {
-  AcquireReport report(context, key, Share{}, busy_exit);
-  report.on_wait(client, key);
-  auto result = client.acquire(key, options, signals.token());
-  return report.finish<Lease>(std::move(result), signals.signal());
+Lease lease_or_throw(AcquireResult result, const LeaseKey& key) {
+  if (const Busy* const busy = result.busy())
+    throw Failure(Exit::busy, "busy", busy_text(key.str(), *busy, result.error()));
+  if (!result) throw failure(result.error());
+  return *std::move(result);
 }
 
-std::optional<GuardSet<LeaseGuard>> guards_or_explain(const Context& context, Client& client,
-                                                      const detail::Wanted& wanted, const LeaseOptions& options,
-                                                      const StopOnSignal& signals, int busy_exit) {
-  AcquireReport report(context, wanted.keys.front(), wanted.share, busy_exit);
-  const auto on_wait = [&](const LeaseKey& key) { report.on_wait(client, key); };
-  auto result = detail::acquire_guard_set(client, wanted, options, signals.token(), on_wait);
-  return report.finish<GuardSet<LeaseGuard>>(std::move(result), signals.signal());
-}
-
-Lease lease_or_throw(const Context& context, AcquireResult result, const LeaseKey& key) {
-  return *AcquireReport(context, key, Share{}, number(Exit::busy)).finish<Lease>(std::move(result), 0);
-}
-
-void give_back(Lease& lease) {
+void release_or_throw(Lease& lease) {
   switch (lease.release()) {
     case ReleaseOutcome::released: return;
     case ReleaseOutcome::not_held: throw not_held(lease.key().str(), lease.loss());
@@ -134,7 +91,7 @@ void give_back(Lease& lease) {
 
 Failure not_held(const std::string& key, std::optional<LossCause> cause) {
   const std::string_view how = cause == LossCause::taken  ? "another holds it now"
-                               : cause == LossCause::gone ? "it is free: it has expired, or was given back or broken"
+                               : cause == LossCause::gone ? "it is free: it has expired, or was released or broken"
                                                           : "its ttl has passed";
   return {Exit::lost, "lost", fmt::format("{} is not held with this token: {}", printable(key), how)};
 }

@@ -1,12 +1,14 @@
 #pragma once
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "cli/input/context.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/process/stop_on_signal.hpp"
-#include "redlease/guard_set.hpp"
-#include "redlease/lease.hpp"
+#include "cli/terminal/progress.hpp"
+#include "redlease/client.hpp"
+#include "redlease/observer.hpp"
 
 namespace redlease::cli {
 
@@ -16,21 +18,42 @@ void add_lease_options(CLI::App&, LeaseOptions&);
 /// --busy-exit N.
 void add_busy_exit(CLI::App&, int& into);
 
-/// Acquires the lease. During a long wait, says on stderr who holds the lease; with --busy-exit 0 only on a terminal.
-/// Returns nothing if it is busy and `busy_exit` is not the default. Throws Failure for everything else, also if a
-/// signal ended the wait.
-std::optional<Lease> lease_or_explain(const Context&, Client&, const LeaseKey&, const LeaseOptions&,
-                                      const StopOnSignal&, int busy_exit);
+/// Acquires, and tells the user about it: during a long wait who holds the lease, and then why it has failed. With
+/// --busy-exit 0 it does so only on a terminal. It must be an observer of the Client, to learn which name is requested.
+class AcquireReport final : public Observer {
+ public:
+  AcquireReport(const Context& context, int busy_exit) : context_(context), busy_exit_(busy_exit) {}
 
-/// The same for guards of any kind.
-std::optional<GuardSet<LeaseGuard>> guards_or_explain(const Context&, Client&, const detail::Wanted&,
-                                                      const LeaseOptions&, const StopOnSignal&, int busy_exit);
+  /// Returns nothing if the target is busy and `busy_exit` is not the default. Throws Failure for every other outcome
+  /// but `acquired`, also if a signal ended the wait.
+  template <class Holder>
+  std::optional<Holder> acquire(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
+                                const StopOnSignal& signals) {
+    client_ = &client;
+    key_ = target.keys().front().str();
+    auto result = client.acquire(target, options, signals.token());
+    if (!result) explain(result.outcome(), result.error(), result.busy(), signals.signal());
+    return std::move(result).lease();
+  }
+
+  /// Reads only the events of acquire(), which come on its thread.
+  void on_event(const Event&) noexcept override;
+
+ private:
+  void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;
+
+  const Context& context_;
+  const int busy_exit_;
+  const Client* client_{nullptr};
+  std::string key_;  // the name that was requested last
+  std::optional<Progress> progress_;
+};
 
 /// Throws Failure for any outcome but `acquired`.
-Lease lease_or_throw(const Context&, AcquireResult, const LeaseKey&);
+Lease lease_or_throw(AcquireResult, const LeaseKey&);
 
 /// Releases the lease. Throws Failure for any outcome but `released`.
-void give_back(Lease&);
+void release_or_throw(Lease&);
 
 /// The failure of renewing or releasing a lease that is not held.
 Failure not_held(const std::string& key, std::optional<LossCause>);

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 
-#include "base/address_text.hpp"
 #include "cli/input/exit_code.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/url.hpp"
@@ -30,13 +29,13 @@ std::string each_changed(const std::string& url, Change change) {
       one = parts->str();
     }
   }
-  return is_quorum(url) ? fmt::format("quorum:{}", fmt::join(urls, ",")) : urls.front();
+  return names_quorum(url) ? fmt::format("quorum:{}", fmt::join(urls, ",")) : urls.front();
 }
 
 }  // namespace
 
 std::vector<std::string> server_urls(const std::string& url) {
-  if (!is_quorum(url)) return {url};
+  if (!names_quorum(url)) return {url};
   std::vector<std::string> urls;
   std::string_view list = url;
   list.remove_prefix(list.find(':') + 1);
@@ -45,11 +44,15 @@ std::vector<std::string> server_urls(const std::string& url) {
 }
 
 std::string node_url(const std::string& cluster_url, const Endpoint& node) {
-  const Url cluster = Url::split(cluster_url).value();
-  return each_changed(detail::address_text(node), [&](Url& url) {
-    url.user = cluster.user;
-    url.password = cluster.password;
-  });
+  Url url = Url::split(cluster_url).value();
+  // An IPv6 address stands in brackets, with the % of its zone encoded.
+  const bool is_ipv6 = node.host.find(':') != node.host.npos;
+  url.scheme = node.kind == Endpoint::Kind::tls ? "rediss" : "redis";
+  url.hosts =
+      fmt::format("{}:{}", is_ipv6 ? fmt::format("[{}]", Url::encoded(node.host, ":.-_~")) : node.host, node.port);
+  url.path.clear();
+  url.query.clear();
+  return url.str();
 }
 
 std::string with_password(const std::string& url, std::string_view password) {
@@ -62,7 +65,7 @@ std::string with_password(const std::string& url, std::string_view password) {
 }
 
 std::string with_sentinel_password(const std::string& url, std::string_view password) {
-  if (is_quorum(url) || parse_endpoint(url).sentinels.empty()) return url;
+  if (names_quorum(url) || parse_endpoint(url).primary.empty()) return url;
   Url parts = Url::split(url).value();
   if (std::ranges::any_of(parts.query, is_sentinel_password)) {
     throw Failure(Exit::usage, "usage",
@@ -70,6 +73,13 @@ std::string with_sentinel_password(const std::string& url, std::string_view pass
   }
   parts.query.push_back({"sentinel_password", Url::encoded(password)});
   return parts.str();
+}
+
+bool has_only_sentinel_user(const std::string& url) {
+  const auto parts = Url::split(url);
+  const auto is_user = [](const Url::Parameter& each) { return each.key == "sentinel_user" && each.value > ""; };
+  return parts && std::ranges::any_of(parts->query, is_user) &&
+         std::ranges::none_of(parts->query, is_sentinel_password);
 }
 
 bool has_password(const std::string& url) { return std::ranges::any_of(server_urls(url), names_password); }

@@ -7,6 +7,8 @@
 
 namespace redlease::cli {
 
+inline bool names_quorum(std::string_view url) noexcept { return url.starts_with("quorum:"); }
+
 /// The URLs of the servers, as they stand in it: those of a quorum, or the URL itself.
 std::vector<std::string> server_urls(const std::string& url);
 
@@ -16,6 +18,9 @@ std::string with_password(const std::string& url, std::string_view password);
 
 /// The URL with the password of its sentinels added, if it has sentinels. Throws Failure (usage) if it has one already.
 std::string with_sentinel_password(const std::string& url, std::string_view password);
+
+/// Whether it names a user for its sentinels, and no password for them.
+bool has_only_sentinel_user(const std::string& url);
 
 /// Whether it has the password of a server. That of a sentinel does not count.
 bool has_password(const std::string& url);

@@ -38,7 +38,7 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   } else {
     say_file("--password-file", password_file_, "REDLEASE_PASSWORD_FILE");
   }
-  if (is_quorum(url_) && (quarantine_ != ClientOptions{}.quarantine || hides("REDLEASE_QUARANTINE"))) {
+  if (on_quorum() && (quarantine_ != ClientOptions{}.quarantine || hides("REDLEASE_QUARANTINE"))) {
     say("--quarantine", fmt::format("{}ms", quarantine_.count()));
   }
   if (fence_retention_ != ClientOptions{}.fence_retention || hides("REDLEASE_FENCE_RETENTION")) {
@@ -70,7 +70,7 @@ std::vector<std::string> given_words(const CLI::App& command) {
 }
 
 std::string Context::user() const {
-  const std::string user = parsed(url_).front().user;
+  const std::string user = parse_endpoint(server_urls(url_).front()).user;
   return user.empty() ? "default" : user;
 }
 

@@ -19,15 +19,15 @@ std::string_view name_of(ChangeKind kind) noexcept {
 std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Millis elapsed) {
   const LeaseInfo free;
   const LeaseInfo& last = before != nullptr ? *before : free;
-  const std::vector<LeaseHolder> previous = holders_of(last), current = holders_of(now);
+  const std::vector<LeaseInfo::Holder> previous = holders_of(last), current = holders_of(now);
   std::vector<Change> out;
-  for (const LeaseHolder& holder : previous) {
+  for (const LeaseInfo::Holder& holder : previous) {
     if (has_grant(current, holder)) continue;
     const bool expired = holder.remaining && elapsed >= *holder.remaining;
     out.push_back({expired ? ChangeKind::expired : ChangeKind::released, holder, last.waiters});
   }
   const bool exclusive = !is_shared(last) && !is_shared(now);
-  for (const LeaseHolder& holder : current) {
+  for (const LeaseInfo::Holder& holder : current) {
     if (has_grant(previous, holder)) continue;
     if (exclusive && !out.empty() && out.back().kind == ChangeKind::released) {
       out.back() = {ChangeKind::handed_over, holder, now.waiters, previous.front()};
@@ -35,7 +35,7 @@ std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Milli
       out.push_back({before == nullptr ? ChangeKind::held : ChangeKind::acquired, holder, now.waiters});
     }
   }
-  if (before != nullptr && out.empty() && now.given_back && now.fence != last.fence) {
+  if (before != nullptr && out.empty() && now.released && now.fence != last.fence) {
     // It was acquired and released between the looks.
     out.push_back({ChangeKind::released, first_holder(now), now.waiters});
   }

@@ -22,9 +22,9 @@ std::string_view name_of(ChangeKind) noexcept;
 
 struct Change {
   ChangeKind kind;
-  LeaseHolder holder;                   ///< whom it befell; for waiting the oldest
-  std::size_t waiters;                  ///< at the look that showed this holder
-  std::optional<LeaseHolder> before{};  ///< for handed_over: the previous holder
+  LeaseInfo::Holder holder;                   ///< whom it befell; for waiting the oldest
+  std::size_t waiters;                        ///< at the look that showed this holder
+  std::optional<LeaseInfo::Holder> before{};  ///< for handed_over: the previous holder
 };
 
 /// The changes between two looks at a key, in order. `before` is null at the first look; `elapsed` is the time between

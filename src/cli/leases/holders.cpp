@@ -10,30 +10,30 @@
 
 namespace redlease::cli {
 
-LeaseHolder first_holder(const LeaseInfo& info) {
+LeaseInfo::Holder first_holder(const LeaseInfo& info) {
   if (is_shared(info)) return info.holders.front();
-  return {.holder = info.holder,
-          .label = info.label,
-          .fence = info.fence,
-          .remaining = info.remaining,
-          .held_for = info.held_for};
+  LeaseInfo::Holder first = info.holders.empty() ? LeaseInfo::Holder() : info.holders.front();
+  first.fence = info.fence;
+  return first;
 }
 
-std::vector<LeaseHolder> holders_of(const LeaseInfo& info) {
-  if (!info.held || info.given_back) return {};
+std::vector<LeaseInfo::Holder> holders_of(const LeaseInfo& info) {
+  if (!info.held || info.released) return {};
   if (is_shared(info)) return info.holders;
   return {first_holder(info)};
 }
 
-FencingToken own_fence(const LeaseHolder& holder) noexcept { return holder.held_for ? holder.fence : FencingToken{}; }
+FencingToken own_fence(const LeaseInfo::Holder& holder) noexcept {
+  return holder.held_for ? holder.fence : FencingToken{};
+}
 
-bool has_grant(const std::vector<LeaseHolder>& holders, const LeaseHolder& grant) {
+bool has_grant(const std::vector<LeaseInfo::Holder>& holders, const LeaseInfo::Holder& grant) {
   return std::ranges::find(holders, own_fence(grant), own_fence) != holders.end();
 }
 
 PermitUse permit_use(const LeaseInfo& info) {
   PermitUse use;
-  for (const LeaseHolder& holder : holders_of(info)) {
+  for (const LeaseInfo::Holder& holder : holders_of(info)) {
     const Share& share = holder.share;
     if (use.held == 0) use.limit = share.limit;
     if (share.limit != use.limit) use.limits_differ = true;
@@ -44,7 +44,7 @@ PermitUse permit_use(const LeaseInfo& info) {
   return use;
 }
 
-std::string holder_name(const LeaseHolder& holder) {
+std::string holder_name(const LeaseInfo::Holder& holder) {
   return holder.holder.empty() ? "another" : participant(holder.holder, holder.label);
 }
 

@@ -18,7 +18,7 @@ const char* kind_name(Share::Kind kind) {
   return "exclusive";
 }
 
-Json holder_json(const LeaseHolder& holder) {
+Json holder_json(const LeaseInfo::Holder& holder) {
   Json out{{"holder", holder.holder},
            {"label", holder.label},
            {"remaining_ms", millis(holder.remaining)},
@@ -39,21 +39,22 @@ Json share_json(const Share& share, std::optional<std::uint32_t> slot) {
 
 Json lease_json(const std::string& key, const LeaseInfo& info) {
   Json queue = Json::array();
-  for (const QueuedWaiter& waiter : info.waiting) {
+  for (const LeaseInfo::Waiter& waiter : info.waiting) {
     const std::string who = waiter.label.empty() ? waiter.holder : waiter.holder + " " + waiter.label;
     queue.push_back({{"waiter", who}, {"waited_ms", waiter.waited.count()}});
     queue.back().update(share_json(waiter.share));
   }
   Json holders = Json::array();
-  for (const LeaseHolder& holder : holders_of(info)) holders.push_back(holder_json(holder));
+  for (const LeaseInfo::Holder& holder : holders_of(info)) holders.push_back(holder_json(holder));
+  const LeaseInfo::Holder first = first_holder(info);
   const PermitUse use = permit_use(info);
   return {{"key", key},
           {"held", info.held},
-          {"given_back", info.given_back},
-          {"holder", info.holder},
-          {"label", info.label},
+          {"released", info.released},
+          {"holder", first.holder},
+          {"label", first.label},
           {"remaining_ms", millis(info.remaining)},
-          {"held_for_ms", millis(info.held_for)},
+          {"held_for_ms", millis(first.held_for)},
           {"fence", static_cast<std::uint64_t>(info.fence)},
           {"waiters", info.waiters},
           {"queue", std::move(queue)},

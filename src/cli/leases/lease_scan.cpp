@@ -12,6 +12,7 @@
 #include "base/mutex.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/glob.hpp"
+#include "cli/leases/servers.hpp"
 #include "cli/terminal/output.hpp"
 #include "store/blocking.hpp"
 #include "store/cluster/slots.hpp"
@@ -50,7 +51,7 @@ Failure refused(const Reply& reply, const Context& context, std::string_view com
 class Pass {
  public:
   Pass(const Context& context, const std::string& match, std::stop_token stop)
-      : context_(context), match_(match), stop_(std::move(stop)), connection_(context.endpoint()) {}
+      : context_(context), match_(match), stop_(std::move(stop)), connection_(server_config(context)) {}
 
   // Returns false after the last page.
   bool page(std::vector<std::string>& keys) {
@@ -208,7 +209,7 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     found(look_at(client, to_ask, stop));
     answered.insert(to_ask.begin(), to_ask.end());
   };
-  const auto servers = context.servers();
+  const auto servers = all_servers(context);
   if (servers.size() == 1) return scan_server(*servers.front(), pattern, wanted, stop, page);
   // In a quorum, a lease is on a majority of the servers, so any majority finds it. We do not wait for the slowest
   // servers. In a cluster, each lease is on one node, so all must answer.

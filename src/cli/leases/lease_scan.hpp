@@ -35,6 +35,8 @@ void scan_leases(const Context&, Client& client, const std::string& pattern, Wan
                  const std::function<void(std::vector<Look>)>& page);
 
 /// Whether the holder uses this library, which records it in a helper key.
-inline bool is_ours(const LeaseInfo& info) { return info.held && info.held_for.has_value(); }
+inline bool is_ours(const LeaseInfo& info) {
+  return !info.holders.empty() && info.holders.front().held_for.has_value();
+}
 
 }  // namespace redlease::cli

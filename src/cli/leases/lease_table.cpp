@@ -12,12 +12,12 @@
 namespace redlease::cli {
 namespace {
 
-std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const LeaseHolder& holder) {
+std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const LeaseInfo::Holder& holder) {
   std::vector<Cell> cells{{printable(key)}};
   if (!info.held) {
     cells.push_back({"(free)", Tint::good});
-  } else if (info.given_back) {
-    cells.push_back({printable(holder.holder) + " (given back)", Tint::faint});
+  } else if (info.released) {
+    cells.push_back({printable(holder.holder) + " (released)", Tint::faint});
   } else if (holder.holder.empty()) {
     cells.push_back({"(not ours)", Tint::warn});
   } else {
@@ -32,7 +32,7 @@ std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const Lease
   return cells;
 }
 
-Cell share_cell(const LeaseHolder& holder, const PermitUse& use) {
+Cell share_cell(const LeaseInfo::Holder& holder, const PermitUse& use) {
   const std::string text = share_text(holder.share, holder.slot);
   return use.is_bound_by(holder) ? Cell{text + " (binds)", Tint::warn} : Cell{text};
 }
@@ -49,7 +49,7 @@ std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& lea
   std::vector<std::vector<Cell>> rows;
   for (const auto& [key, info] : leases) {
     const PermitUse use = permit_use(info);
-    for (const LeaseHolder& holder : is_shared(info) ? info.holders : std::vector{first_holder(info)}) {
+    for (const LeaseInfo::Holder& holder : is_shared(info) ? info.holders : std::vector{first_holder(info)}) {
       rows.push_back(row(key, info, holder));
       if (any_shared) rows.back().push_back(share_cell(holder, use));
     }

@@ -41,55 +41,46 @@ bool is_pending(int signal) {
 
 }  // namespace
 
-void LastRenewal::renewed(const Event& event) noexcept {
-  const MutexLock lock(mutex_);
-  if (const auto found = errors_.find(event.key); found != errors_.end()) errors_.erase(found);
-  if (events_ != nullptr) events_->wake();
-}
-
-void LastRenewal::renew_failed(const Event& event) noexcept {
-  try {
-    const MutexLock lock(mutex_);
-    // A cancelled renewal says nothing about the server.
-    if (event.error == nullptr || event.error->code == Errc::cancelled) return;
-    errors_[std::string(event.key)] = user_message(*event.error);
-  } catch (const std::bad_alloc&) {
-    return;  // the reason is then not reported
+void LastRenewal::on_event(const Event& event) noexcept {
+  const std::scoped_lock lock(mutex_);
+  if (event.kind == Event::Kind::renewed) {
+    if (const auto found = errors_.find(event.key); found != errors_.end()) errors_.erase(found);
+    if (events_ != nullptr) events_->wake();
   }
+  // A cancelled renewal says nothing about the server.
+  if (event.kind == Event::Kind::renew_failed && event.error->code != Errc::cancelled)
+    errors_[std::string(event.key)] = user_message(*event.error);
 }
 
 void LastRenewal::set_events(Events* events) {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   events_ = events;
 }
 
 void LastRenewal::wake() {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   if (events_ != nullptr) events_->wake();
 }
 
 std::string LastRenewal::last_error(const LeaseKey& key) const {
-  const MutexLock lock(mutex_);
+  const std::scoped_lock lock(mutex_);
   const auto found = errors_.find(key.str());
   return found != errors_.end() ? found->second : "";
 }
 
-std::string names_of(const GuardSet<LeaseGuard>& guards) {
+std::string names_of(const Guard& guard) {
   std::string names;
-  for (const LeaseGuard& guard : GuardAccess::list(guards)) {
-    names += (names.empty() ? "" : ", ") + printable(guard.key().str());
-  }
+  for (const Guard::Grant& grant : guard.grants()) names += (names.empty() ? "" : ", ") + printable(grant.key.str());
   return names;
 }
 
-const LeaseGuard& most_at_risk(const GuardSet<LeaseGuard>& guards) {
-  const auto end_of = [](const LeaseGuard& guard) { return guard.loss() ? Deadline::min() : guard.deadline(); };
-  return *std::ranges::min_element(GuardAccess::list(guards), {}, end_of);
+Guard::Grant most_at_risk(const Guard& guard) {
+  const auto end_of = [](const Guard::Grant& grant) { return grant.loss ? Deadline::min() : grant.deadline; };
+  return std::ranges::min(guard.grants(), {}, end_of);
 }
 
 Supervisor::Supervisor(const Context& context, Events& events, Terminal& terminal, bool in_foreground, Command& command,
-                       Watchdog& watchdog, const GuardSet<LeaseGuard>& guard, LastRenewal& renewals,
-                       const TimeLimits& limits)
+                       Watchdog& watchdog, const Guard& guard, LastRenewal& renewals, const TimeLimits& limits)
     : context_(context),
       events_(events),
       terminal_(terminal),
@@ -127,14 +118,14 @@ Deadline Supervisor::end() const { return std::min(guard_.deadline(), limits_.ca
 
 // When the command is told to stop. A renewal cannot move the cap.
 Deadline Supervisor::stop_time() const {
-  return std::min(std::max(deadline_after(guard_.deadline(), -limits_.stop), term_deferred_until_),
-                  deadline_after(limits_.cap, -limits_.stop));
+  return std::min(std::max(deadline_in(-limits_.stop, guard_.deadline()), term_deferred_until_),
+                  deadline_in(-limits_.stop, limits_.cap));
 }
 
 Deadline Supervisor::next_step() const {
   // We get no signal when a process leaves the session (setsid), so look regularly.
   const Deadline look = leader_ended_ ? deadline_in(rest_backoff_) : Deadline::max();
-  if (killed_at_) return std::min(look, deadline_after(*killed_at_, kill_timeout));
+  if (killed_at_) return std::min(look, deadline_in(kill_timeout, *killed_at_));
   return std::min({look, rest_until_, cut_short_ ? end() : stop_time()});
 }
 
@@ -143,15 +134,15 @@ void Supervisor::watch_the_lease() {
   if (command_.over()) return;
   const Deadline now = LeaseClock::now();
   const bool lost = guard_.loss() || now >= end();
-  const bool late = !cut_short_ && now > deadline_after(end(), punctual - limits_.stop);
+  const bool late = !cut_short_ && now > deadline_in(punctual - limits_.stop, end());
   // The renewal is overdue, but if the server answers it, the command need not stop.
   if (late && !stood_still_ && !lost)
     term_deferred_until_ = now + std::min<LeaseClock::duration>(limits_.renewal, (end() - now) / 2);
   stood_still_ = late;
-  const LeaseGuard& at_risk = most_at_risk(guard_);
+  const Guard::Grant at_risk = most_at_risk(guard_);
   if (killed_at_) {
     command_.signal_all(SIGKILL);  // one of them may have started another just before it was killed
-    if (now < deadline_after(*killed_at_, kill_timeout)) return;
+    if (now < deadline_in(kill_timeout, *killed_at_)) return;
     note(
         "a process of the command was sent SIGKILL and has not ended: it may be in an uninterruptible call of the "
         "kernel, or have changed its user. Still waiting for it");
@@ -159,7 +150,7 @@ void Supervisor::watch_the_lease() {
   } else if (lost) {
     kill();
     cut_short_ = true;
-    note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", printable(at_risk.key().str()),
+    note(fmt::format("{} {}, so the command was killed (SIGKILL): {}", printable(at_risk.key.str()),
                      !guard_.loss() && now >= limits_.cap ? "is to be held no longer" : "is lost", why_lost(at_risk)));
   } else if (now >= rest_until_) {
     kill();
@@ -167,7 +158,7 @@ void Supervisor::watch_the_lease() {
     terminate();
     cut_short_ = true;
     note(fmt::format("{} will be lost in {}, so the command was told to stop (SIGTERM) and will be killed then: {}",
-                     printable(at_risk.key().str()), show(until(end())), why_lost(at_risk)));
+                     printable(at_risk.key.str()), show(until(end())), why_lost(at_risk)));
   }
 }
 
@@ -259,11 +250,11 @@ void Supervisor::look_for_the_rest() {
                   ::getpid(), names_of(guard_)));
 }
 
-std::string Supervisor::why_lost(const LeaseGuard& guard) const {
-  if (guard.loss() == LossCause::gone) return "the key is gone (broken, given back, or forgotten by the server)";
-  if (guard.loss() == LossCause::taken) return "another holds it now";
-  if (LeaseClock::now() >= deadline_after(limits_.cap, -limits_.stop)) return "that is its --max-hold";
-  const std::string last_error = renewals_.last_error(guard.key());
+std::string Supervisor::why_lost(const Guard::Grant& grant) const {
+  if (grant.loss == LossCause::gone) return "the key is gone (broken, released, or forgotten by the server)";
+  if (grant.loss == LossCause::taken) return "another holds it now";
+  if (LeaseClock::now() >= deadline_in(-limits_.stop, limits_.cap)) return "that is its --max-hold";
+  const std::string last_error = renewals_.last_error(grant.key);
   if (!last_error.empty()) return "no renewal succeeds: " + last_error;
   return stood_still_ ? "this process stood still and did not renew it" : "its renewal has not been answered yet";
 }

@@ -1,26 +1,24 @@
 #pragma once
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "base/mutex.hpp"
 #include "cli/input/context.hpp"
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
 #include "cli/terminal/terminal.hpp"
-#include "redlease/guard_set.hpp"
+#include "redlease/guard.hpp"
 #include "redlease/observer.hpp"
 
 namespace redlease::cli {
-using namespace detail;
 
 /// Remembers why the latest renewal of each name failed; empty if it succeeded.
 class LastRenewal final : public Observer {
  public:
-  void renewed(const Event&) noexcept override;
-  void renew_failed(const Event&) noexcept override;
+  void on_event(const Event&) noexcept override;
   std::string last_error(const LeaseKey&) const;
   /// From now on, each renewal wakes these events; null: none.
   void set_events(Events*);
@@ -28,15 +26,15 @@ class LastRenewal final : public Observer {
   void wake();
 
  private:
-  mutable Mutex mutex_;
-  Events* events_ REDLEASE_GUARDED_BY(mutex_){nullptr};
-  std::map<std::string, std::string, std::less<>> errors_ REDLEASE_GUARDED_BY(mutex_);
+  mutable std::mutex mutex_;
+  Events* events_{nullptr};
+  std::map<std::string, std::string, std::less<>> errors_;
 };
 
 /// "a, b": safe to show on a terminal.
-std::string names_of(const GuardSet<LeaseGuard>&);
-/// The guard that is lost, or else the one with the earliest deadline.
-const LeaseGuard& most_at_risk(const GuardSet<LeaseGuard>&);
+std::string names_of(const Guard&);
+/// The name that is lost, or else the one with the earliest deadline.
+Guard::Grant most_at_risk(const Guard&);
 
 /// The time limits of a command.
 struct TimeLimits {
@@ -51,8 +49,8 @@ struct TimeLimits {
 class Supervisor {
  public:
   /// `in_foreground`: the command gets the terminal whenever this process has it.
-  Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const GuardSet<LeaseGuard>&,
-             LastRenewal&, const TimeLimits&);
+  Supervisor(const Context&, Events&, Terminal&, bool in_foreground, Command&, Watchdog&, const Guard&, LastRenewal&,
+             const TimeLimits&);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
@@ -76,7 +74,7 @@ class Supervisor {
   void follow(int stop);
   void leader_ended();
   void look_for_the_rest();
-  std::string why_lost(const LeaseGuard&) const;
+  std::string why_lost(const Guard::Grant&) const;
   void note(std::string_view) const;
 
   const Context& context_;
@@ -84,7 +82,7 @@ class Supervisor {
   Terminal& terminal_;
   Command& command_;
   Watchdog& watchdog_;
-  const GuardSet<LeaseGuard>& guard_;
+  const Guard& guard_;
   LastRenewal& renewals_;
   const TimeLimits limits_;
   const bool in_foreground_;

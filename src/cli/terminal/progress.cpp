@@ -43,21 +43,21 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   } else if (is_shared(info)) {
     line += "held by " + holders_summary(info);
   } else {
-    line += (info.given_back ? "given back by " : "held by ") + holder_name(first_holder(info));
-    if (info.held_for && !info.given_back) line += fmt::format(" for {}", show(*info.held_for));
-    line += !info.remaining   ? ", without an expiry"
-            : info.given_back ? fmt::format(", busy for another {}", show(*info.remaining))
-                              : fmt::format(", for another {} unless renewed", show(*info.remaining));
+    line += (info.released ? "released by " : "held by ") + holder_name(first_holder(info));
+    const std::optional<Millis> held_for = first_holder(info).held_for;
+    if (held_for && !info.released) line += fmt::format(" for {}", show(*held_for));
+    line += !info.remaining ? ", without an expiry"
+            : info.released ? fmt::format(", busy for another {}", show(*info.remaining))
+                            : fmt::format(", for another {} unless renewed", show(*info.remaining));
   }
-  const auto ours = [&](const std::string& who) { return who == waiter || who.starts_with(std::string(waiter) + " "); };
-  const auto place = std::ranges::find_if(info.queue, ours);
-  if (place != info.queue.end()) {
-    return fmt::format("place {} of {}, {}", place - info.queue.begin() + 1, info.waiters, line);
+  const auto place = std::ranges::find(info.waiting, waiter, &LeaseInfo::Waiter::holder);
+  if (place != info.waiting.end()) {
+    return fmt::format("place {} of {}, {}", place - info.waiting.begin() + 1, info.waiters, line);
   }
   return info.waiters > 0 ? fmt::format("{}; {} in the queue", line, info.waiters) : line;
 }
 
-Progress::Progress(const Context& context, Client& client, const LeaseKey& key) : client_(client), key_(key) {
+Progress::Progress(const Context& context, const Client& client, const LeaseKey& key) : client_(client), key_(key) {
   if (context.quiet()) return;
   reporter_ = std::jthread([this](const std::stop_token& over) {
     auto delay = 1'000ms;

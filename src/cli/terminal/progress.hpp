@@ -19,7 +19,7 @@ std::string this_process();
 /// --quiet.
 class Progress {
  public:
-  Progress(const Context&, Client&, const LeaseKey&);
+  Progress(const Context&, const Client&, const LeaseKey&);
   ~Progress();
   Progress(const Progress&) = delete;
   Progress& operator=(const Progress&) = delete;
@@ -28,7 +28,7 @@ class Progress {
   void report(bool errors_only);
 
   StatusLine line_;
-  Client& client_;
+  const Client client_;
   const LeaseKey key_;
   std::jthread reporter_;
 };

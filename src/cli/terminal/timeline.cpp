@@ -11,16 +11,16 @@ namespace {
 // The server reports how long ago a waiter arrived. Network delays make the arrival vary by up to this much.
 constexpr Millis same_arrival{100};
 
-std::string who_holds(const LeaseHolder& holder) {
+std::string who_holds(const LeaseInfo::Holder& holder) {
   if (holder.holder.empty()) return "another, not of this library";
   return holder.label.empty() ? holder.holder : holder.holder + " " + holder.label;
 }
 
 // The age of the oldest grant that can have followed one which has ended since the name had `last_fence`.
 std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fence) {
-  if (!is_shared(now)) return now.held_for;
+  if (!is_shared(now)) return first_holder(now).held_for;
   const auto next =
-      std::ranges::find_if(now.holders, [&](const LeaseHolder& holder) { return holder.fence > last_fence; });
+      std::ranges::find_if(now.holders, [&](const LeaseInfo::Holder& holder) { return holder.fence > last_fence; });
   return next != now.holders.end() ? next->held_for : std::nullopt;
 }
 
@@ -29,7 +29,7 @@ std::optional<Millis> successor_age(const LeaseInfo& now, FencingToken last_fenc
 // Ends the spans of the holders that the look at `at` is the first to lack.
 void TimelineBuilder::end_holds(Seen& seen, Millis at, const LeaseInfo& now) {
   std::map<FencingToken, Hold> ended = std::exchange(seen.holds, {});
-  for (const LeaseHolder& holder : holders_of(now)) seen.holds.insert(ended.extract(own_fence(holder)));
+  for (const LeaseInfo::Holder& holder : holders_of(now)) seen.holds.insert(ended.extract(own_fence(holder)));
   const std::optional<Millis> age = successor_age(now, seen.fence);
   for (auto& [fence, hold] : ended) {
     Span& span = hold.span;
@@ -48,7 +48,7 @@ void TimelineBuilder::end_holds(Seen& seen, Millis at, const LeaseInfo& now) {
 
 // Begins the spans of new holders, and notes the remaining time of all.
 void TimelineBuilder::add_holds(Seen& seen, Millis at, const LeaseInfo& now) {
-  for (const LeaseHolder& holder : holders_of(now)) {
+  for (const LeaseInfo::Holder& holder : holders_of(now)) {
     const Millis granted = at - holder.held_for.value_or(Millis(0));
     Span span{.held = true, .fence = own_fence(holder), .share = holder.share, .slot = holder.slot};
     span.from = std::max(granted, seen.free_from);
@@ -61,18 +61,19 @@ void TimelineBuilder::add_holds(Seen& seen, Millis at, const LeaseInfo& now) {
 // Keeps the waiters that are still in the queue, in its order, and adds new ones.
 void TimelineBuilder::end_waits(Seen& seen, Millis at, const LeaseInfo& now) {
   std::vector<Wait> left;
-  for (std::size_t i = 0; i < now.queue.size() && i < now.waiting.size(); ++i) {
-    const Millis arrival = at - now.waiting[i].waited;
+  for (const LeaseInfo::Waiter& waiter : now.waiting) {
+    const std::string who = waiter.label.empty() ? waiter.holder : waiter.holder + " " + waiter.label;
+    const Millis arrival = at - waiter.waited;
     const auto before = std::ranges::find_if(seen.waits, [&](const Wait& wait) {
-      return wait.who == now.queue[i] && std::chrono::abs(wait.arrival - arrival) <= same_arrival;
+      return wait.who == who && std::chrono::abs(wait.arrival - arrival) <= same_arrival;
     });
     if (before != seen.waits.end()) {
       left.push_back(std::move(*before));
       seen.waits.erase(before);
     } else {
-      Wait wait{now.queue[i], arrival, {.held = false, .from = std::max(arrival, Millis(0))}};
+      Wait wait{who, arrival, {.held = false, .from = std::max(arrival, Millis(0))}};
       wait.span.began_before = arrival < Millis(0);
-      wait.span.share = now.waiting[i].share;
+      wait.span.share = waiter.share;
       left.push_back(std::move(wait));
     }
   }

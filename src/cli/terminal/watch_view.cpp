@@ -23,7 +23,7 @@ namespace redlease::cli {
 namespace {
 
 std::string sentence(const std::string& key, const Change& change) {
-  const LeaseHolder& holder = change.holder;
+  const LeaseInfo::Holder& holder = change.holder;
   const std::string who = holder_name(holder) + share_tag(holder.share, holder.slot);
   const std::string fence =
       own_fence(holder) == FencingToken{} ? "" : fmt::format(", fence {}", static_cast<std::uint64_t>(holder.fence));
@@ -46,7 +46,7 @@ class Lines : public View {
 
   void changed(const std::string& key, const Change& change) override {
     if (!context_.json()) return print(fmt::format("{} {}\n", utc_now(), sentence(key, change)));
-    const LeaseHolder& holder = change.holder;
+    const LeaseInfo::Holder& holder = change.holder;
     Json line{{"at", utc_now()}, {"event", name_of(change.kind)}, {"key", key}};
     line["holder"] = holder.holder;
     line["label"] = holder.label;

@@ -1,0 +1,39 @@
+#include "cli/leases/servers.hpp"
+
+#include "cli/input/exit_code.hpp"
+#include "store/blocking.hpp"
+#include "wire/credential_cache.hpp"
+
+namespace redlease::cli {
+namespace {
+
+constexpr Millis cluster_timeout{5'000};
+
+}  // namespace
+
+detail::ServerConfig server_config(const Context& context) {
+  context.insist_on_a_server();
+  detail::ServerConfig server = detail::parse_server(server_urls(context.url_with_login()).front());
+  const ClientOptions options = context.client_options();
+  server.client_name = options.name;
+  server.tls = options.tls;
+  for (detail::ServerConfig& sentinel : server.sentinels) sentinel.tls = options.tls;
+  if (options.credentials && !server.password) {
+    // A process has one password file, so all its connections share one cache.
+    static const auto cache = std::make_shared<detail::CredentialCache>(options.credentials);
+    server.credential_cache = cache;
+  }
+  return server;
+}
+
+std::vector<std::unique_ptr<const Context>> all_servers(const Context& context) {
+  if (!context.on_cluster()) return context.members();
+  const auto primaries =
+      detail::cluster_primaries(server_config(context), {deadline_in(context.timeout(cluster_timeout)), {}});
+  if (!primaries.has_value()) throw failure(primaries.error());
+  std::vector<std::unique_ptr<const Context>> nodes;
+  for (const Endpoint& primary : primaries.value()) nodes.push_back(context.node(primary));
+  return nodes;
+}
+
+}  // namespace redlease::cli
