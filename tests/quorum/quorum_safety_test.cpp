@@ -18,7 +18,7 @@ constexpr int contenders = 8;
 constexpr Millis interval{300};
 constexpr Millis duration{20'000};
 
-// What is a violation at a single server only. A token whose request may still arrive is marked as given back before it
+// What is a violation at a single server only. A token whose request may still arrive is marked as released before it
 // has come. And a renewal puts the lease back with its own fence, which a failed attempt may have got there before.
 bool is_usual_in_a_quorum(const std::string& violation) {
   static const std::regex same_fence("fence (\\d+) does not grow: \\1 was before it");
