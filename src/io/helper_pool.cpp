@@ -15,7 +15,8 @@ constexpr Millis helper_linger{1'000};
 
 }  // namespace
 
-HelperPool& HelperPool::get() { return process_wide<HelperPool>(); }
+// Weak, since the simulation runs several processes in one address space, and gives each a pool of its own.
+[[gnu::weak]] HelperPool& HelperPool::get() { return process_wide<HelperPool>(); }
 
 HelperPool::JobId HelperPool::submit(std::function<void()> job) {
   const std::scoped_lock lock(mutex_);
