@@ -2,7 +2,7 @@ set(test_in_one_process TRUE)  # they share the topologies
 redlease_test(front_contract_test contract_test.cpp ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
 unset(test_in_one_process)
 redlease_test(async_test callback_test.cpp coroutine_test.cpp)
-redlease_test(async_time_test VIRTUAL_TIME time_test.cpp)
+redlease_test(async_time_test VIRTUAL_TIME handle_test.cpp time_test.cpp)
 if(NOT REDLEASE_TEST_ALL)
   return()
 endif()

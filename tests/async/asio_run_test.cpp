@@ -4,7 +4,6 @@
 #include <vector>
 
 #include "async/asio_fixture.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease::testing_support {
@@ -43,7 +42,7 @@ TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
         key + "", {.ttl = 1h, .op_timeout = 60s, .label = "for " + key},
         [&](const AsyncGuard& guard) -> asio::awaitable<std::unique_ptr<FencingToken>> {
           co_await sleep(1ms);
-          EXPECT_EQ(info().label, "for " + key);
+          EXPECT_EQ(label(), "for " + key);
           co_return std::make_unique<FencingToken>(guard.fencing_token());
         },
         asio::use_awaitable);
@@ -101,7 +100,7 @@ TEST_F(AsioRun, LossThatOnlyTheReleaseFindsNestsTheException) {
 
 TEST_F(AsioRun, LossCancelsEvenTheCleanUpAndIsReportedThoughTheWorkReturns) {
   ManualClock clock;
-  Client manual(std::make_shared<MemoryStore>(clock), {.clock = &clock});
+  Client manual("memory:", {.clock = &clock});
   leases = AsioClient(manual, *io);
   start([&]() -> asio::awaitable<void> {
     co_await await_cancellation();
@@ -134,19 +133,11 @@ TEST_F(AsioRun, CancellationEndsTheWait) {
 
 TEST_F(AsioRun, CancellationThatCrossesTheGrantIsNotLost) {
   start([] { return sleep(1h); });
-  ASSERT_EQ(AsyncCaller(*client).acquire(key + "2", no_wait).outcome(), AcquireOutcome::acquired);  // is behind it
+  ASSERT_EQ(outcome_of(AsyncCaller(*client).acquire(key + "2", no_wait)), AcquireOutcome::acquired);  // is behind it
   signal.emit(asio::cancellation_type::terminal);
   run();
   EXPECT_TRUE(completion.value());
   EXPECT_TRUE(becomes_free());
-}
-
-TEST_F(AsioRun, DestroyedClientCancelsTheWork) {
-  start([&] { return await_cancellation(); });
-  run_until_sleeps(1);
-  client.reset();
-  EXPECT_THROW(finish(), LeaseLost);
-  EXPECT_FALSE(info().held);
 }
 
 TEST_F(AsioRun, DestroyedContextDestroysTheWorkBeforeItsCaller) {

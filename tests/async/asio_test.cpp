@@ -15,7 +15,7 @@ TEST_F(AsioAcquire, TemporaryArgumentsAreSafe) {
     EXPECT_EQ(literal.outcome(), AcquireOutcome::acquired);
     auto computed =
         co_await leases.async_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::use_awaitable);
-    EXPECT_EQ(info().label, "for " + key);
+    EXPECT_EQ(label(), "for " + key);
     std::optional<AsyncGuard> guard = std::move(computed).guard();
     co_await leases.async_release(std::move(*guard), asio::use_awaitable);
   });
@@ -32,7 +32,7 @@ TEST_F(AsioAcquire, LazyTokenCopiesItsArguments) {
   spawn([&]() -> asio::awaitable<void> { result = co_await std::move(lazy); });
 #endif
   run();
-  EXPECT_EQ(info().label, "for " + key);
+  EXPECT_EQ(label(), "for " + key);
 }
 
 TEST_F(AsioAcquire, InvalidArgumentsThrowFromTheCall) {
@@ -111,14 +111,14 @@ TEST_F(AsioAcquire, TotalAndLateCancellationDoNothing) {
   (void)holder.release();
   run();
   signal.emit(asio::cancellation_type::terminal);
-  EXPECT_TRUE(std::move(result).value().guard().value().held());
+  EXPECT_TRUE(result.value()->held());
 }
 
 TEST_F(AsioAcquire, AwaitableOperatorsCancelTheLoser) {
   using namespace asio::experimental::awaitable_operators;
   spawn([&]() -> asio::awaitable<void> {
     const auto won = co_await (leases.async_acquire(key, long_wait, asio::use_awaitable) || sleep(1h));
-    EXPECT_EQ(std::get<0>(won).outcome(), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(std::get<0>(won)), AcquireOutcome::acquired);
     const auto lost = co_await (leases.async_acquire(key, long_wait, asio::use_awaitable) || sleep(20ms));
     EXPECT_EQ(lost.index(), 1U);
   });

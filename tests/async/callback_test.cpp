@@ -3,8 +3,6 @@
 #include <thread>
 
 #include "async/fixture.hpp"
-#include "lease/promise_support.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/raw_client.hpp"
@@ -49,7 +47,7 @@ TEST_F(AsyncCallback, KnownOutcomesStayApart) {
 
 TEST_F(AsyncCallback, InvalidArgumentsThrowBeforeAnythingStarts) {
   EXPECT_THROW(leases->acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
-  EXPECT_THROW((void)leases->acquire(key, {.wait = -1ms}), std::invalid_argument);
+  EXPECT_THROW((void)leases->acquire(key, {.ttl = 0ms}), std::invalid_argument);
   EXPECT_THROW(leases->acquire(key, {}, std::function<void(AsyncResult)>()), std::invalid_argument);
   EXPECT_THROW(AsyncClient(*client, nullptr), std::invalid_argument);
   client.reset();
@@ -73,7 +71,7 @@ TEST_F(AsyncCallback, AcquireFollowsQueuedReleaseOnFreshServer) {
   leases->acquire(key, no_wait, into(result));
   EXPECT_FALSE(loop.has_work(50ms));
   server.resume();
-  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::acquired);
 }
 
 // A call that waited for the server would take longer than a test may.
@@ -147,25 +145,26 @@ TEST_F(AsyncOwnership, LastCopyOfAsyncClientCompletesItsWaitsAtOnce) {
   ASSERT_TRUE(queue_becomes(1));
   leases.reset();
   ASSERT_TRUE(loop.has_work());
-  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+  EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::unknown);
   EXPECT_TRUE(queue_becomes(0));
   client.reset();
   EXPECT_FALSE(loop.has_work());
 }
 
-TEST_F(AsyncOwnership, DestroyedClientCancelsPendingAndLaterAcquires) {
-  const LeaseGuard holder = occupy();
+TEST_F(AsyncOwnership, AsyncClientKeepsItsClientAlive) {
+  LeaseGuard holder = occupy();
   leases->acquire(key, long_wait, into(result));
   ASSERT_TRUE(queue_becomes(1));
   client.reset();
-  EXPECT_PRED1(is_cancellation, loop.await(result).error().code);
-  EXPECT_TRUE(queue_becomes(0));
-  EXPECT_EQ(acquire("later", no_wait).error().code, Errc::cancelled);
+  holder.release();
+  EXPECT_EQ(matched(loop.await(result)), "acquired");
+  EXPECT_EQ(matched(acquire("later", no_wait)), "acquired");
 }
 
 TEST_F(AsyncOwnership, DestroyedClientRevokesUndeliveredGrant) {
   leases->acquire(key, with_min_hold, into(result));
   const auto completion = loop.take();
+  leases.reset();
   client.reset();
   EXPECT_FALSE(info().held);
   completion();
@@ -174,6 +173,7 @@ TEST_F(AsyncOwnership, DestroyedClientRevokesUndeliveredGrant) {
 
 TEST_F(AsyncOwnership, GuardThatOutlivesItsClientReleases) {
   std::optional<AsyncGuard> guard = hold(key, no_wait);
+  leases.reset();
   client.reset();
   guard.reset();
   EXPECT_TRUE(becomes_free());
@@ -181,31 +181,21 @@ TEST_F(AsyncOwnership, GuardThatOutlivesItsClientReleases) {
 
 TEST_F(AsyncOwnership, ObserverMayDestroyTheClient) {
   struct Destroyer : Observer {
-    void acquired(const Event&) noexcept override { client.reset(); }
-    std::optional<Client> client;
+    void on_event(const Event& event) noexcept override {
+      if (event.kind == Event::Kind::acquired) last_handle.reset();
+    }
+    std::optional<AsyncClient> last_handle;
   };
   const auto observer = std::make_shared<Destroyer>();
-  AsyncCaller caller(observer->client.emplace(server.url(), ClientOptions{.observer = observer}));
-  caller.leases->acquire(key, no_wait, into(result));
-  const auto completion = caller.loop.take();
+  observer->last_handle.emplace(Client(server.url(), {.observer = observer}), loop.post());
+  observer->last_handle->acquire(key, no_wait, into(result));
+  const auto completion = loop.take();
   EXPECT_TRUE(becomes_free());
-}
-
-TEST_F(AsyncOwnership, CustomStoreThatThrowsAfterTheGrantIsUnknownAndWithdrawn) {
-  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
-  store->behind = [loop_thread = std::this_thread::get_id(), calls = 0](std::string_view verb) mutable {
-    EXPECT_NE(std::this_thread::get_id(), loop_thread);
-    if (verb == "acquire" && ++calls == 1) throw std::runtime_error("store");
-  };
-  Client custom(store);
-  AsyncCaller caller(custom);
-  EXPECT_EQ(caller.acquire(key, {.ttl = 1h}).outcome(), AcquireOutcome::unknown);
-  EXPECT_EQ(caller.release(caller.hold(key, {.ttl = 1h, .wait = 1h})), ReleaseOutcome::released);
 }
 
 TEST_F(AsyncOwnership, GrantThatExpiredOnItsWayIsUnavailable) {
   ManualClock clock;
-  Client manual(std::make_shared<MemoryStore>(clock), {.clock = &clock});
+  Client manual("memory:", {.clock = &clock});
   AsyncCaller caller(manual);
   caller.leases->acquire(key, no_wait, into(result));
   const auto completion = caller.loop.take();

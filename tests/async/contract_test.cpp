@@ -3,7 +3,6 @@
 #include <future>
 #include <map>
 #include <thread>
-#include <variant>
 #include <vector>
 
 #include "async/fronts.hpp"
@@ -34,7 +33,7 @@ INSTANTIATE_TEST_SUITE_P(Fronts, Contract, FrontTest::all(), FrontTest::name);
 
 TEST_P(Contract, HoldsUntilRelease) {
   Guard guard = hold();
-  EXPECT_TRUE(std::visit([&](const auto& held) { return held.held() && held.key().str() == key; }, guard));
+  EXPECT_TRUE(guard.held() && guard.key().str() == key);
   EXPECT_THROW((void)occupy(), AcquireError);
   EXPECT_EQ(release(std::move(guard)), ReleaseOutcome::released);
   EXPECT_TRUE(becomes_free());
@@ -49,15 +48,15 @@ TEST_P(Contract, BusyNamesTheHolder) {
 }
 
 TEST_P(Contract, DroppedGuardFreesTheKeyForTheNextAcquire) {
-  for (int i = 0; i < 20; ++i) hold();
+  for (int i = 0; i < 20; ++i) (void)hold();
   EXPECT_TRUE(becomes_free());
 }
 
 TEST_P(Contract, FencesGrowAndExceedTheFloor) {
   const FencingToken floor{std::uint64_t{1} << 51};
-  const FencingToken first = fence(hold({.ttl = 1h, .op_timeout = 60s, .fence_floor = floor}));
+  const FencingToken first = hold({.ttl = 1h, .op_timeout = 60s, .fence_floor = floor}).fencing_token();
   EXPECT_GT(first, floor);
-  EXPECT_GT(fence(hold(long_wait)), first);
+  EXPECT_GT(hold(long_wait).fencing_token(), first);
 }
 
 TEST_P(Contract, MinHoldOutlastsTheRelease) {
@@ -67,7 +66,7 @@ TEST_P(Contract, MinHoldOutlastsTheRelease) {
 
 TEST_P(Contract, StopBeforeMaxHoldStopsTheWork) {
   const Guard guard = hold({.ttl = 1h, .op_timeout = 60s, .max_hold = 10min + 20ms, .stop_before = 10min});
-  const std::stop_token stop = std::visit([](const auto& held) { return held.stop_token(); }, guard);
+  const std::stop_token stop = guard.stop_token();
   EXPECT_TRUE(detail::eventually([&] { return stop.stop_requested(); }, 60s));
 }
 
@@ -79,7 +78,7 @@ TEST_P(Contract, ReleaseOfBrokenLeaseIsNotHeld) {
 
 TEST_P(Contract, WaitersAreServedInOrder) {
   LeaseGuard holder = occupy();
-  const auto wait = [this] { return fence(hold(long_wait)); };
+  const auto wait = [this] { return hold(long_wait).fencing_token(); };
   auto first = std::async(std::launch::async, wait);
   EXPECT_TRUE(queued(1));
   auto second = std::async(std::launch::async, wait);

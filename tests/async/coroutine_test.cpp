@@ -34,7 +34,7 @@ TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
     EXPECT_EQ(literal.outcome(), AcquireOutcome::acquired);
     auto computed =
         co_await leases->acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, stop.get_token());
-    EXPECT_EQ(info().label, "for " + key);
+    EXPECT_EQ(label(), "for " + key);
     std::optional<AsyncGuard> guard = std::move(computed).guard();
     outcome = co_await leases->release(std::move(*guard));
   };
@@ -81,7 +81,7 @@ TEST_F(AsyncCoroutine, SuspendedOneDoesNotKeepItsAsyncClient) {
   const Coroutine coroutine = wait();
   leases.reset();
   ASSERT_TRUE(loop.has_work());
-  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+  EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::unknown);
 }
 
 TEST_F(AsyncCoroutine, ReleaseThatIsNotAwaitedReleases) {

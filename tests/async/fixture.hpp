@@ -7,6 +7,7 @@
 #include "async/event_loop.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "support/outcome.hpp"
 #include "testing/eventually.hpp"
 
 namespace redlease::testing_support {
@@ -23,6 +24,7 @@ struct TwoClients {
   static ClientOptions options() { return {.quarantine = 0ms, .call_timeout = 60s}; }
 
   LeaseInfo info() { return other.inspect(key).value(); }
+  std::string label() { return info().holders.at(0).label; }
   LeaseGuard occupy() { return {other, key, {.ttl = 1h, .op_timeout = 60s}}; }
   bool queue_becomes(std::size_t length) {
     return detail::eventually([&] { return info().waiters == length; }, 60s);

@@ -1,6 +1,5 @@
 #pragma once
 #include <tuple>
-#include <variant>
 
 #include "async/fixture.hpp"
 
@@ -8,7 +7,6 @@ namespace redlease::testing_support {
 
 /// The parameters are a topology and a front.
 struct FrontTest : ::testing::TestWithParam<std::tuple<std::string, std::string>>, TwoClients {
-  using Guard = std::variant<LeaseGuard, AsyncGuard>;
   using TwoClients::TwoClients;
 
   static auto all() {
@@ -19,9 +17,11 @@ struct FrontTest : ::testing::TestWithParam<std::tuple<std::string, std::string>
     return std::get<0>(test.param) + "_" + std::get<1>(test.param);
   }
   static const std::string& topology() { return std::get<0>(GetParam()); }
+  static bool is_async() { return std::get<1>(GetParam()) == "async"; }
 
-  Guard hold(const AsyncOptions& options = no_wait, const std::stop_token& stop = {}) {
-    if (std::get<1>(GetParam()) == "async") return AsyncCaller(*client).hold(key, options, stop);
+  // An asynchronous guard still queues its release after the move into a LeaseGuard.
+  LeaseGuard hold(const AsyncOptions& options = no_wait, const std::stop_token& stop = {}) {
+    if (is_async()) return AsyncCaller(*client).hold(key, options, stop);
     const LeaseOptions same{.ttl = options.ttl,
                             .wait = options.wait,
                             .op_timeout = options.op_timeout,
@@ -34,19 +34,15 @@ struct FrontTest : ::testing::TestWithParam<std::tuple<std::string, std::string>
     return LeaseGuard(*client, key, same, stop);
   }
   ReleaseOutcome release(Guard guard) {
-    if (auto* const blocking = std::get_if<LeaseGuard>(&guard)) return blocking->release();
-    return AsyncCaller(*client).release(std::get<AsyncGuard>(std::move(guard)));
+    return is_async() ? AsyncCaller(*client).release(std::move(guard)) : guard.release();
   }
   AcquireError failure(const AsyncOptions& options, const std::stop_token& stop = {}) {
     try {
-      hold(options, stop);
+      (void)hold(options, stop);
     } catch (const AcquireError& error) {
       return error;
     }
     throw std::logic_error("it was acquired");
-  }
-  static FencingToken fence(const Guard& guard) {
-    return std::visit([](const auto& held) { return held.fencing_token(); }, guard);
   }
 };
 

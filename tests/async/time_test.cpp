@@ -26,9 +26,7 @@ struct SimulatedServers {
 struct TimedContract : SimulatedServers, FrontTest {
   TimedContract() : FrontTest(start(topology())) {}
 
-  static bool is_stopped(const Guard& guard) {
-    return std::visit([](const auto& held) { return held.stop_token().stop_requested(); }, guard);
-  }
+  static bool is_stopped(const Guard& guard) { return guard.stop_token().stop_requested(); }
 };
 
 INSTANTIATE_TEST_SUITE_P(Fronts, TimedContract, FrontTest::all(), FrontTest::name);
@@ -83,7 +81,7 @@ TEST_F(AsyncTime, StoppedServerDelaysNoCallAndLeavesNothing) {
   guard.reset();
   leases->acquire(key, {.ttl = 1h}, into(result));
   EXPECT_LT(LeaseClock::now() - begun, 5ms);
-  EXPECT_EQ(loop.await(result).outcome(), AcquireOutcome::unknown);
+  EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::unknown);
   EXPECT_LT(LeaseClock::now() - begun, 1100ms);
   server.resume();
   std::this_thread::sleep_for(5s);

@@ -84,7 +84,7 @@ TEST(ClusterAddress, RedirectionToAnotherServerIsNotFollowed) {
     reuse_address(cluster.proxy(1), *stranger);
     EXPECT_NE(lease.renew(), RenewOutcome::renewed);  // ASK
     cluster.end_move(key, 1);
-    EXPECT_NE(rival.try_acquire(key, limited(500ms)).outcome(), AcquireOutcome::acquired);  // MOVED
+    EXPECT_NE(outcome_of(rival.try_acquire(key, limited(500ms))), AcquireOutcome::acquired);  // MOVED
     expect_no_scripts(*stranger);
     reuse_address(cluster.proxy(1), cluster.node(1));
     EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::renewed; }, 20s));
@@ -104,11 +104,11 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 
   cluster.node(0).kill();
-  EXPECT_NE(client.try_acquire("job", limited(1s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire("job", limited(1s))), AcquireOutcome::acquired);
   expect_no_scripts(other.node(0));
 
   reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
-  EXPECT_EQ(client.try_acquire("job", long_timeout).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire("job", long_timeout)), AcquireOutcome::acquired);
 }
 
 TEST(ClusterAddress, FragmentedSlotMapIsRead) {

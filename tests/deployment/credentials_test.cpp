@@ -7,13 +7,14 @@
 #include <vector>
 
 #include "deployment/secret_store.hpp"
-#include "redlease/store/redis_store.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "support/children.hpp"
+#include "support/outcome.hpp"
 #include "support/sanitized.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease::login_tests::provider {
+using testing_support::outcome_of;
 
 constexpr Millis login_timeout{30'000};
 
@@ -21,7 +22,7 @@ AcquireResult try_once(Client& client, const std::string& key = "job") {
   return client.try_acquire(key, {.ttl = Millis(60'000), .op_timeout = Millis(20'000)});
 }
 bool works(Client& client, const std::string& key = "job") {
-  return try_once(client, key).outcome() == AcquireOutcome::acquired;
+  return outcome_of(try_once(client, key)) == AcquireOutcome::acquired;
 }
 std::error_code code_of(const AcquireResult& result) {
   return result.unavailable() != nullptr ? result.unavailable()->error.code : std::error_code();
@@ -123,15 +124,6 @@ TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
   EXPECT_EQ(run_children(1, child, login_timeout), std::vector<int>{0});
 }
 
-TEST_F(Provider, InjectedStoreTakesProviderFromItsEndpoint) {
-  Endpoint endpoint = parse_endpoint(server_.url());
-  endpoint.credentials = secrets_.options().credentials;
-  const auto store = std::make_shared<RedisStore>(endpoint);
-  EXPECT_THROW(Client(store, secrets_.options()), std::invalid_argument);
-  Client client(store);
-  EXPECT_TRUE(works(client));
-}
-
 // A connection that the server accepted while it had a password works without AUTH while it has none, and gets NOAUTH
 // when it has one again. So it looks like one whose token has expired.
 struct ExpiringServer {
@@ -186,7 +178,7 @@ TEST(SentinelLogin, ProviderIsAskedForSentinelsIfTheUrlHasOnlyTheirUser) {
   };
   Client client(fmt::format("redis+sentinel://app@127.0.0.1:{}/main?sentinel_user=app", sentinel.port()),
                 {.credentials = provider});
-  EXPECT_EQ(client.acquire("job", {.wait = Millis(30'000)}).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.acquire("job", {.wait = Millis(30'000)})), AcquireOutcome::acquired);
 }
 
 }  // namespace redlease::login_tests::provider

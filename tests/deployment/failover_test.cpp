@@ -2,6 +2,7 @@
 #include <vector>
 
 #include "deployment/simulated_servers.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::testing_support {
 namespace {
@@ -42,7 +43,7 @@ TEST_P(Failover, GracefulFailoverIsFollowedImmediatelyAndKeepsLease) {
     if (GetParam() == sim::Topology::cluster) servers.inform(former);  // sentinels take ten seconds for that
     expect_service_within(300ms);
     EXPECT_TRUE(renewed_again(guard));
-    EXPECT_EQ(client.try_acquire(key).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
     EXPECT_TRUE(eventually([&] { return client.inspect(key).has_value() && former.redis().connections() == 0; }));
     servers.inform(former);
     std::this_thread::sleep_for(1s);
@@ -66,7 +67,7 @@ TEST_P(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
   sim::after(2s, [&] { promote_replica(servers); });
   if (GetParam() == sim::Topology::sentinel) {  // they announce it, so a pending request need not time out
     const Stopwatch watch;
-    EXPECT_EQ(client.acquire("other", {.wait = 20s, .op_timeout = 10s}).outcome(), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(client.acquire("other", {.wait = 20s, .op_timeout = 10s})), AcquireOutcome::acquired);
     EXPECT_LE(watch.elapsed_ms(), 3s);
   }
   std::this_thread::sleep_for(2s);
@@ -79,7 +80,7 @@ TEST_P(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
 TEST_P(Failover, WaiterIsServedAtNewPrimary) {
   Client other(servers.url());
   const auto wait = [&] {
-    EXPECT_EQ(other.acquire(key, {.ttl = 6s, .wait = 40s}).outcome(), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(other.acquire(key, {.ttl = 6s, .wait = 40s})), AcquireOutcome::acquired);
   };
   std::vector<std::jthread> waiters(3);
   for (std::jthread& waiter : waiters) waiter = std::jthread(wait);

@@ -137,7 +137,7 @@ TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
   }
   for (const Lease* lease : {&plain, &minimum}) {
     const LeaseInfo info = client.inspect(lease->key()).value();
-    EXPECT_EQ(info.label, "leader");
+    EXPECT_EQ(info.holders.at(0).label, "leader");
     EXPECT_EQ(info.fence, lease->fencing_token());
   }
 }

@@ -8,11 +8,13 @@
 
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "support/outcome.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease::hand_over_test {
 using namespace std::chrono_literals;
+using testing_support::outcome_of;
 
 // A heartbeat is 5 s at this ttl: that long a waiter may sleep if it expects a wake-up that does not come.
 const LeaseOptions waiting{.ttl = 30s, .wait = 60s};
@@ -32,7 +34,7 @@ TEST(HandOver, WaitersSubscribeAgainAtTheFirstReplyAfterAnOutage) {
   std::vector<std::jthread> waiters;
   LeaseGuard holder(client, "job", {.ttl = 5min});
   for (int i = 0; i < 30; ++i) {
-    waiters.emplace_back([&] { EXPECT_EQ(client.acquire("job", waiting).outcome(), AcquireOutcome::acquired); });
+    waiters.emplace_back([&] { EXPECT_EQ(outcome_of(client.acquire("job", waiting)), AcquireOutcome::acquired); });
   }
   ASSERT_TRUE(await_waiters(client, 30));
   server.shut_down();

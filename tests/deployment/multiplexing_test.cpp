@@ -71,7 +71,7 @@ std::set<std::string> connections(const std::vector<RedisServer*>& servers, cons
 
 // Without those that run callbacks, lookups and the credentials provider.
 std::vector<std::string> library_threads() {
-  const std::set<std::string> exempt{"redlease-notify", "redlease-dns", "redlease-login"};
+  const std::set<std::string> exempt{"redlease-notify", "redlease-helper"};
   std::vector<std::string> names;
   for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
     std::string name;
@@ -161,7 +161,7 @@ TEST_P(Multiplexing, ThousandWaitersShareFourConnectionsAndThreeThreads) {
 TEST_P(Multiplexing, TimeoutOfOneCallerHarmsNoOther) {
   expect_no_harm_from([&] {
     for (int i = 0; i < 10; ++i) {
-      EXPECT_NE(client_.try_acquire(fresh_key(), {.op_timeout = 1ms}).outcome(), AcquireOutcome::acquired);
+      EXPECT_NE(outcome_of(client_.try_acquire(fresh_key(), {.op_timeout = 1ms})), AcquireOutcome::acquired);
     }
   });
 }
@@ -169,7 +169,7 @@ TEST_P(Multiplexing, TimeoutOfOneCallerHarmsNoOther) {
 TEST_P(Multiplexing, StopOfOneCallerHarmsNoOther) {
   expect_no_harm_from([&] {
     const std::jthread stopped([&](const std::stop_token& stop) {
-      EXPECT_NE(client_.acquire("stopped", long_lease, stop).outcome(), AcquireOutcome::acquired);
+      EXPECT_NE(outcome_of(client_.acquire("stopped", long_lease, stop)), AcquireOutcome::acquired);
     });
     std::this_thread::sleep_for(20ms);
   });

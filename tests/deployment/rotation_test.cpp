@@ -4,6 +4,7 @@
 
 #include "deployment/secret_store.hpp"
 #include "deployment/simulated_servers.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::testing_support {
 namespace {
@@ -93,7 +94,7 @@ TEST_P(Rotation, NoConnectionOutlivesItsCredentials) {
   const LeaseGuard guard(client, "guarded", {.ttl = 9s});
   Lease held = taken(other, "contended", {.ttl = 1min});
   const std::jthread waiter([&] {
-    EXPECT_EQ(client.acquire("contended", {.ttl = 10min, .wait = 1min}).outcome(), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(client.acquire("contended", {.ttl = 10min, .wait = 1min})), AcquireOutcome::acquired);
   });
   std::this_thread::sleep_for(1s);
   EXPECT_PRED2(contains, connections_of("expiring"), "sub=1");

@@ -1,5 +1,6 @@
 // An address proves nothing: neither which sentinel answers there, nor which server.
 #include "deployment/lone_sentinel.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::testing_support::sentinel_address {
 
@@ -147,7 +148,7 @@ TEST_F(SentinelPrimaryAddress, AddressReusedAfterMissedFailoverGrantsNothing) {
   server.restart();
   Client rival(sentinel_url(informed.port()));
   const Lease lease = taken(rival, "job");
-  EXPECT_EQ(client.try_acquire("job", limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
 }
 

@@ -13,7 +13,9 @@ namespace redlease::testing_support::sick_connection {
 using std::this_thread::sleep_for;
 
 struct Attempts : Observer {
-  void connected(const Event&) noexcept override { ++count; }
+  void on_event(const Event& event) noexcept override {
+    count += event.kind == Event::Kind::connected || event.kind == Event::Kind::connect_failed;
+  }
   std::atomic<int> count{0};
 };
 

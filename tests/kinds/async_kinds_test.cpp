@@ -9,16 +9,16 @@ namespace {
 
 using testing_support::into;
 
-template <class Guard>
-concept CanBlock = std::constructible_from<Guard, Client&, LeaseKey> || requires(Guard guard) {
+template <class Kind>
+concept CanBlock = std::constructible_from<Kind, Client&, LeaseKey> || requires(Kind guard) {
   guard.release();
 };
 static_assert(CanBlock<SharedLeaseGuard> && !CanBlock<Async<SharedLeaseGuard>>);
 
 struct AsyncKinds : EachStore {
-  template <class Guard>
-  BasicAcquireResult<Guard> acquire(const AsyncTarget<Guard>& target, const AsyncOptions& options = {}) {
-    std::optional<BasicAcquireResult<Guard>> result;
+  template <class Kind>
+  BasicAcquireResult<Async<Kind>> acquire(const Target<Kind>& target, const AsyncOptions& options = {}) {
+    std::optional<BasicAcquireResult<Async<Kind>>> result;
     leases.acquire(target, options, into(result));
     return loop.await(result);
   }

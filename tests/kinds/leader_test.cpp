@@ -10,10 +10,11 @@ namespace {
 
 struct Replicas {
   std::jthread candidate(Client& client, const std::string& label) {
-    const auto work = [this, label](const std::stop_token& stop, FencingToken term) {
+    const auto work = [this, label](const LeaseGuard& guard) {
+      const FencingToken term = guard.fencing_token();
       EXPECT_GT(term, std::exchange(last_term, term));
       history += "+" + label;
-      while (!stop.stop_requested()) sleep_for(10ms);
+      while (!guard.stop_token().stop_requested()) sleep_for(10ms);
       sleep_for(100ms);
       history += "-" + label;
     };
@@ -92,6 +93,39 @@ TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
   RawClient(url).set("leader", "another library's token");
   EXPECT_EQ(current_leader(client, "leader").value(), Leader{});
   EXPECT_THROW(run_as_leader(client, "leader", {.wait = 1s}, {}, fail), AcquireError);
+}
+
+// After the pause, the stop token stops only when another thread has run. held() is false at once.
+TEST_F(ElectionAtServer, PausedLeaderBeginsNoStepUnderItsSuccessor) {
+  sim::Host& host = sim::Host::add("10.9.0.1");
+  for (int round = 0; round < 10; ++round) {
+    int steps = 0;
+    std::stop_source resign;
+    std::jthread leader = host.spawn([&] {
+      run_as_leader(Client(url), "leader", {.ttl = 3s}, resign.get_token(), [&](const LeaseGuard& guard) {
+        for (; guard.held(); sleep_for(100ms)) ++steps;
+        resign.request_stop();
+      });
+    });
+    sleep_for(550ms);
+    host.pause();
+    const int before = steps;
+    EXPECT_GT(before, 0);
+    const LeaseGuard successor{other, "leader", {.wait = 10s}};
+    host.resume();
+    leader.join();
+    EXPECT_EQ(steps, before);
+  }
+}
+
+TEST_F(ElectionAtServer, ExplicitWaitOfZeroIsOneTry) {
+  int terms = 0;
+  const auto lead = [&] { run_as_leader(client, "leader", {.wait = 0s}, {}, [&](const LeaseGuard&) { ++terms; }); };
+  lead();
+  const LeaseGuard holder{other, "leader"};
+  EXPECT_EQ(thrown_by(lead).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(terms, 1);
+  EXPECT_EQ(metrics->snapshot().busy, 1U);
 }
 
 TEST_F(ElectionAtServer, WrongPasswordIsThrown) {

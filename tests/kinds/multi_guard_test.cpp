@@ -15,8 +15,8 @@ TEST_P(SeveralNames, OppositeOrdersDoNotDeadlock) {
   EXPECT_EQ(first.fencing_token("b"), info("b").fence);
   EXPECT_THROW((void)first.fencing_token("c"), std::invalid_argument);
   EXPECT_EQ(metrics->snapshot().held, 2U);
-  const auto one = start([&] { EXPECT_TRUE(MultiLeaseGuard(client, {"a", "b"}, {.wait = 5s}).held()); });
-  const auto two = start([&] { EXPECT_TRUE(MultiLeaseGuard(other, {"b", "a"}, {.wait = 5s}).held()); });
+  const auto one = start([&] { EXPECT_NO_THROW(MultiLeaseGuard(client, {"a", "b"}, {.wait = 5s}).ensure_held()); });
+  const auto two = start([&] { EXPECT_NO_THROW(MultiLeaseGuard(other, {"b", "a"}, {.wait = 5s}).ensure_held()); });
   EXPECT_EQ(first.release(), ReleaseOutcome::released);
   EXPECT_EQ(first.release(), ReleaseOutcome::not_held);
 }
@@ -85,13 +85,13 @@ TEST(SeveralNamesFaults, FailureOfOneNodeIsTheOutcomeOfAll) {
   EXPECT_FALSE(cluster.info("a").held);
 }
 
-TEST(SeveralNamesFaults, WithoutItsClientTheEarliestDeadlineStopsTheWork) {
-  std::optional<Client> client(std::in_place, "memory:");
-  const LeaseGuard holder{*client, "b", {.ttl = 500ms, .renew = false}};
-  const MultiLeaseGuard guard{*client, {"a", "b"}, {.ttl = 3s, .wait = 1s}};
-  while (guard.deadline() == guard.guards().front().deadline()) sleep_for(1ms);
-  client.reset();
-  sleep_for(guard.deadline() - LeaseClock::now());
+TEST(SeveralNamesFaults, EarliestDeadlineStopsTheWork) {
+  const Client client("memory:");
+  const LeaseGuard holder{client, "b", {.ttl = 500ms, .renew = false}};
+  const MultiLeaseGuard guard{client, {"a", "b"}, {.ttl = 3s, .wait = 1s, .renew = false}};
+  EXPECT_EQ(guard.deadline(), guard.grants().front().deadline);
+  EXPECT_LT(guard.deadline(), guard.grants().back().deadline);
+  sleep_for(guard.deadline() + 5ms - LeaseClock::now());
   EXPECT_TRUE(guard.stop_token().stop_requested());
 }
 

@@ -9,9 +9,8 @@
 #include <thread>
 #include <vector>
 
-#include "lease/once_call.hpp"
+#include "lease/once_rules.hpp"
 #include "lease/promise_support.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -42,7 +41,7 @@ class OnceTest : public ::testing::Test {
 class OnceRules : public OnceTest {
  protected:
   ManualClock clock;  // 01:00
-  Client client{std::make_shared<MemoryStore>(clock), {.clock = &clock}};
+  Client client{"memory:", {.clock = &clock}};
 };
 
 TEST_F(OnceRules, PeriodChangesAtOffsetMinusTolerance) {
@@ -71,7 +70,7 @@ TEST_F(OnceRules, EarlyCallerSleepsAndRunsTheComingPeriod) {
 
 TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
   const OnceOptions hourly{.period = 1h, .retention = 2h};
-  detail::OnceCall waiter(client, "job", hourly, patient);
+  OnceRun waiter(client, "job", hourly, patient);
   Millis wait{0};
   ASSERT_TRUE(waiter.prepare(wait, {}));
   EXPECT_EQ(call(client, hourly).outcome, succeeded);
@@ -92,11 +91,8 @@ TEST_F(OnceRules, ResultOfWorkThatWasToldToStopIsNotRecorded) {
 
 TEST_F(OnceRules, UnsoundCallsAreRefused) {
   Client quorum("quorum:redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3");
-  Client custom(std::make_shared<testing_support::SpyStore>(std::make_shared<MemoryStore>()));
-  for (Client* const at : {&quorum, &custom}) {
-    EXPECT_THROW((void)call(*at), std::invalid_argument);
-    EXPECT_THROW((void)reset_last_run(*at, "job"), std::invalid_argument);
-  }
+  EXPECT_THROW((void)call(quorum), std::invalid_argument);
+  EXPECT_THROW((void)reset_last_run(quorum, "job"), std::invalid_argument);
   const std::vector<OnceOptions> invalid{{},
                                          {.period = 0ms},
                                          {.period = 1h, .period_id = "1"},
@@ -106,6 +102,28 @@ TEST_F(OnceRules, UnsoundCallsAreRefused) {
                                          {.period = 1h, .retention = 1h},
                                          {.period_id = "a b"}};
   for (const OnceOptions& options : invalid) EXPECT_THROW((void)call(client, options), std::invalid_argument);
+}
+
+TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
+  EXPECT_THROW(OnceRun(client, "job", {}, patient), std::invalid_argument);
+  EXPECT_THROW(OnceRun(client, "job", today, {.min_hold = 1s}), std::invalid_argument);
+  OnceRun run(client, "job", today, patient);
+  EXPECT_THROW((void)run.begin(LeaseGuard(client, "another job")), std::invalid_argument);
+  EXPECT_THROW((void)run.begin(SharedLeaseGuard(client, "job")), std::invalid_argument);
+  const MultiLeaseGuard guard(client, {"input", "job"}, patient);
+  EXPECT_THROW((void)run.begin(LeaseGuard(client, "job", std::try_to_lock)), std::invalid_argument);
+  EXPECT_THROW(run.finish(guard, 0), std::logic_error);
+  EXPECT_TRUE(run.cancel());
+  EXPECT_FALSE(last_run(client, "job").value());
+
+  ASSERT_TRUE(run.begin(guard));
+  EXPECT_TRUE(run.cancel());
+  EXPECT_THROW(run.finish(guard, 0), std::logic_error);
+  ASSERT_TRUE(run.begin(guard)) << "the cancelled start has used up the attempt";
+  run.finish(guard, 0);
+  EXPECT_THROW(run.finish(guard, 1), std::logic_error);
+  EXPECT_TRUE(run.cancel());
+  EXPECT_EQ(last_run(client, "job").value().value().state, RunState::succeeded);
 }
 
 class OnceInStore : public OnceTest, public ::testing::WithParamInterface<bool> {
@@ -152,7 +170,7 @@ TEST_P(OnceInStore, ExceptionIsAFailureUntilReset) {
 TEST_P(OnceInStore, StaleHolderNeitherStartsNorOverwritesALaterRun) {
   const auto work = [&](const LeaseGuard& guard, const RunRecord&) {
     EXPECT_TRUE(client.break_lease("job").value());
-    EXPECT_FALSE(detail::OnceCall(client, "job", {.period_id = "2028"}, patient).begin(guard));
+    EXPECT_FALSE(OnceRun(client, "job", {.period_id = "2028"}, patient).begin(guard));
     EXPECT_EQ(call(client).outcome, interrupted_earlier);
     EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2}, 7).outcome, failed);
     return 0;
@@ -203,7 +221,7 @@ TEST_F(OnceAtServer, StartCountsOnlyOnceReplicasHaveIt) {
   Client with_acks(server.url(), {.acks = 1});
   {
     const LeaseGuard guard(client, "job", patient);
-    detail::OnceCall unconfirmed(with_acks, "job", today, {});
+    OnceRun unconfirmed(with_acks, "job", today, {});
     EXPECT_FALSE(unconfirmed.begin(guard));
     EXPECT_EQ(unconfirmed.result().outcome, unknown);
   }

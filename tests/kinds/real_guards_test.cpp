@@ -27,7 +27,8 @@ TEST(RealGuards, NamesAtThreeNodesAndSharesSurviveSlotMigration) {
 
   SharedLeaseGuard reader{client, keys[2], patient};
   cluster.move(keys[2].str(), 0);
-  EXPECT_FALSE(MultiLeaseGuard(client, keys, std::try_to_lock, patient));
+  const MultiLeaseGuard none{client, keys, std::try_to_lock, patient};
+  EXPECT_FALSE(none);
   EXPECT_EQ(reader.release(), ReleaseOutcome::released);
 }
 

@@ -9,8 +9,8 @@
 namespace redlease::kinds_test {
 namespace {
 
-template <class Guard>
-concept FencesWrites = requires(Client& client, const Guard& guard) {
+template <class Kind>
+concept FencesWrites = requires(Client& client, const Kind& guard) {
   fenced_set(client, "", "", guard.fencing_token());
 };
 static_assert(FencesWrites<LeaseGuard> && !FencesWrites<SharedLeaseGuard> && !FencesWrites<SemaphoreGuard>);
@@ -24,7 +24,8 @@ TEST_P(Shares, WaiterGetsTheFreedSlotWithAHigherFence) {
   const SemaphoreGuard first{client, "gpu", {.limit = 2}, {.ttl = 1s}};
   SemaphoreGuard second{client, "gpu", {.limit = 2}, {.ttl = 1s}};
   EXPECT_EQ(first.slot()->index, 0U);
-  EXPECT_FALSE(SemaphoreGuard(client, "gpu", {.limit = 2}, std::try_to_lock, {.wait = forever}));
+  const SemaphoreGuard none{client, "gpu", {.limit = 2}, std::try_to_lock, {.wait = forever}};
+  EXPECT_FALSE(none);
   const AcquireError busy = thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); });
   EXPECT_EQ(busy.outcome(), AcquireOutcome::busy);
   EXPECT_TRUE(says(busy, "2 permits are in use, and 1 more would exceed that holder's lower limit of 2"));
@@ -55,7 +56,8 @@ TEST_P(Shares, NobodyPassesAHeavyWaiterUntilItIsCancelled) {
   EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(client, "gpu", {.limit = 3}); }), "earlier waiter"));
   stop.request_stop();
   heavy.join();
-  EXPECT_TRUE(SemaphoreGuard(client, "gpu", {.limit = 3}, std::try_to_lock));
+  const SemaphoreGuard light{client, "gpu", {.limit = 3}, std::try_to_lock};
+  EXPECT_TRUE(light);
 }
 
 TEST_P(Shares, ReadersWaitBehindAWriterAndEnterTogether) {

@@ -5,11 +5,9 @@
 #include <limits>
 
 #include "promise_support.hpp"
-#include "redlease/store/redis_store.hpp"
 #include "service/listener.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace testing_support;
@@ -35,11 +33,11 @@ class Bounds : public ::testing::Test {
 
  protected:
   void expect_refused(const LeaseOptions& options, const std::string& bound) {
-    for (const std::string& text : {refusal([&] { (void)client.try_acquire("k", options).outcome(); }),
-                                    refusal([&] { (void)client.acquire("k", options).outcome(); }),
-                                    refusal([&] { (void)LeaseGuard(client, "k", options).owns(); }),
-                                    refusal([&] { (void)LeaseGuard(client, "k", std::try_to_lock, options).owns(); }),
-                                    refusal([&] { (void)client.adopt("k", OwnerToken("t"), options).held(); })}) {
+    for (const std::string& text : {refusal([&] { (void)client.try_acquire("k", options); }),
+                                    refusal([&] { (void)client.acquire("k", options); }),
+                                    refusal([&] { (void)LeaseGuard(client, "k", options); }),
+                                    refusal([&] { (void)LeaseGuard(client, "k", std::try_to_lock, options); }),
+                                    refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
       EXPECT_TRUE(contains(text, bound)) << "\"" << bound << "\" is not in: \"" << text << "\"";
     }
   }
@@ -58,16 +56,31 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
   }
 }
 
+// Nothing watches or renews a Lease, so work that relied on these options would go on without the lease.
+TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
+  for (const LeaseOptions& options : {LeaseOptions{.renew = true}, LeaseOptions{.on_lost = [](LossCause) {}}}) {
+    const std::string complaint = options.on_lost ? "on_lost needs a guard" : "renew needs a guard";
+    for (const std::string& text : {refusal([&] { (void)client.try_acquire("k", options); }),
+                                    refusal([&] { (void)client.acquire("k", options); }), refusal([&] {
+                                      (void)client.acquire<Lease>(semaphore("k", {.limit = 2}), options);
+                                    }),
+                                    refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
+      EXPECT_TRUE(contains(text, complaint)) << text;
+    }
+  }
+  EXPECT_EQ(refusal([&] { (void)client.adopt("k", OwnerToken("t"), {.renew = false}); }), "");
+}
+
 TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {
-    EXPECT_NE(refusal([&] { (void)client.try_acquire(name).outcome(); }), "") << name;
+    EXPECT_NE(refusal([&] { (void)client.try_acquire(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.inspect(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.break_lease(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)fenced_set(client, name, "v", FencingToken{1}); }), "") << name;
   }
   const char* null = nullptr;
-  EXPECT_NE(refusal([&] { (void)client.try_acquire(null).outcome(); }), "");
+  EXPECT_NE(refusal([&] { (void)client.try_acquire(null); }), "");
   EXPECT_NE(refusal([&] { (void)Client(null); }), "");
   EXPECT_TRUE(contains(refusal([] { LeaseKey(std::string(513, 'x')); }), "512"));
 }
@@ -79,16 +92,15 @@ TEST_F(Bounds, MovedFromArgumentsAreRejected) {
   const LeaseKey moved = std::move(key);
   for (Client* of : {&client, &prefixed}) {
     for (const std::string& text :
-         {refusal([&] { (void)of->try_acquire(key).outcome(); }), refusal([&] { (void)of->acquire(key).outcome(); }),
-          refusal([&] { (void)LeaseGuard(*of, key).owns(); }), refusal([&] { (void)of->inspect(key); }),
-          refusal([&] { (void)of->break_lease(key); }),
-          refusal([&] { (void)of->adopt(key, OwnerToken("t")).held(); })}) {
+         {refusal([&] { (void)of->try_acquire(key); }), refusal([&] { (void)of->acquire(key); }),
+          refusal([&] { (void)LeaseGuard(*of, key); }), refusal([&] { (void)of->inspect(key); }),
+          refusal([&] { (void)of->break_lease(key); }), refusal([&] { (void)of->adopt(key, OwnerToken("t")); })}) {
       EXPECT_TRUE(contains(text, "moved from")) << text;
     }
   }
   OwnerToken token("t");
   const OwnerToken handed_on = std::move(token);
-  EXPECT_TRUE(contains(refusal([&] { (void)client.adopt(moved, token).held(); }), "moved from"));
+  EXPECT_TRUE(contains(refusal([&] { (void)client.adopt(moved, token); }), "moved from"));
 }
 // NOLINTEND(bugprone-use-after-move)
 
@@ -96,15 +108,14 @@ TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
   Client prefixed(listener.url(), {.key_prefix = std::string(400, 'p')});
   const std::string name(113, 'n');
   for (const std::string& text :
-       {refusal([&] { (void)prefixed.try_acquire(name).outcome(); }),
-        refusal([&] { (void)prefixed.acquire(name).outcome(); }), refusal([&] { (void)prefixed.inspect(name); }),
-        refusal([&] { (void)prefixed.break_lease(name); }),
-        refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")).held(); }),
+       {refusal([&] { (void)prefixed.try_acquire(name); }), refusal([&] { (void)prefixed.acquire(name); }),
+        refusal([&] { (void)prefixed.inspect(name); }), refusal([&] { (void)prefixed.break_lease(name); }),
+        refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")); }),
         refusal([&] { (void)fenced_set(prefixed, name, "v", FencingToken{1}); })}) {
     EXPECT_TRUE(contains(text, "512") && contains(text, "513")) << text;
   }
   Client ending(listener.url(), {.key_prefix = "lease:"});
-  EXPECT_NE(refusal([&] { (void)ending.try_acquire("meta").outcome(); }), "");
+  EXPECT_NE(refusal([&] { (void)ending.try_acquire("meta"); }), "");
 }
 
 TEST_F(Bounds, InvalidTokensAndFencesAreRejected) {
@@ -116,7 +127,6 @@ TEST_F(Bounds, InvalidTokensAndFencesAreRejected) {
 }
 
 TEST_F(Bounds, InvalidClientOptionsAreRejected) {
-  expect_refused_client({.max_connections = 0}, "max_connections must be between 1 and 65,535");
   for (const std::string& name : {std::string("with space"), std::string("line\n"), std::string(257, 'x')}) {
     expect_refused_client({.name = name}, "printable");
   }
@@ -150,17 +160,9 @@ TEST_F(Bounds, InvalidUrlsAreRejected) {
   EXPECT_TRUE(contains(refusal([&] { const Client never("redis+proxy://" + host); }), "redis+proxy"));
 }
 
-TEST_F(Bounds, ClientRejectsNullStoreAndAcksWithInjectedStore) {
-  EXPECT_NE(refusal([] { const Client never(std::shared_ptr<LeaseStore>{}); }), "");
-  const auto store = std::make_shared<RedisStore>(parse_endpoint(listener.url()));
-  EXPECT_TRUE(contains(refusal([&] { const Client never(store, {.acks = 1}); }), "Give acks to the constructor"));
-}
-
 TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
   RedisServer& server = shared_server();
-  Client client(
-      server.unix_url(),
-      {.max_connections = 1, .name = std::string(256, 'n'), .key_prefix = std::string(500, 'p'), .drift = 0.49});
+  Client client(server.unix_url(), {.name = std::string(256, 'n'), .key_prefix = std::string(500, 'p'), .drift = 0.49});
   const std::vector<LeaseOptions> accepted{
       {.ttl = 10ms, .op_timeout = 3ms},
       {.ttl = 24h, .wait = forever, .op_timeout = Millis(8h), .max_hold = Millis::max(), .stop_before = Millis(12h)},
@@ -181,8 +183,8 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
 TEST(BoundaryValues, ExtremeLimitsDoNotOverflow) {
   RedisServer& server = shared_server();
   Client client(server.unix_url());
-  EXPECT_EQ(client.acquire(fresh_key(), {.wait = Millis::max()}).outcome(), AcquireOutcome::acquired);
-  EXPECT_EQ(client.acquire(fresh_key(), {.wait = Millis::max() - 1ms}).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.acquire(fresh_key(), {.wait = Millis::max()})), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.acquire(fresh_key(), {.wait = Millis::max() - 1ms})), AcquireOutcome::acquired);
   LeaseOptions options;
   options.max_hold = Millis::max();
   const LeaseGuard guard(client, fresh_key(), options);

@@ -8,8 +8,8 @@
 
 #include "promise_support.hpp"
 #include "redlease/metrics.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/spy.hpp"
 
 namespace redlease {
 namespace {
@@ -20,14 +20,14 @@ class LateLeaseReply : public ::testing::Test {
  protected:
   // Time passes while the store does this.
   void take_for(std::string_view what, LeaseClock::duration time) {
-    store->behind = [=, this](std::string_view verb) {
+    spy.behind = [=, this](std::string_view verb) {
       if (verb == what) clock.advance(time);
     };
   }
 
   ManualClock clock;
-  const std::shared_ptr<SpyStore> store{std::make_shared<SpyStore>(std::make_shared<MemoryStore>(clock))};
-  Client client{store, {.clock = &clock}};
+  Spy spy;
+  Client client{spy.client("memory:late", {.clock = &clock})};
 };
 
 TEST_F(LateLeaseReply, LateRenewalReplyDoesNotReviveExpiredLease) {
@@ -53,7 +53,7 @@ TEST_F(LateLeaseReply, LateReleaseReplyReportsPassedDeadline) {
 
 TEST_F(LateLeaseReply, LateReleaseReplyCountsLeaseAsNoLongerHeld) {
   const auto metrics = std::make_shared<Metrics>();
-  Client counted(store, {.observer = metrics, .clock = &clock});
+  Client counted = spy.client("memory:late", {.observer = metrics, .clock = &clock});
   for (const auto late : {4s, 6s}) {
     Lease lease = taken(counted, "key", {.ttl = 10s});
     clock.advance(5s);
@@ -81,7 +81,7 @@ TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
     const std::thread::id holder{std::this_thread::get_id()};
   } clock;
   std::atomic<bool> lost{false};
-  Client client(std::make_shared<MemoryStore>(clock), {.clock = &clock});
+  Client client("memory:", {.clock = &clock});
   const LeaseGuard guard(client, "key", {.ttl = 10s, .on_lost = [&](LossCause) { lost = true; }});
   clock.meanwhile = [&] {
     EXPECT_TRUE(client.break_lease("key").value());
@@ -97,49 +97,20 @@ TEST(GuardLossCause, LossHasOneCauseWhenNotificationRacesWithCheck) {
 TEST_F(LateLeaseReply, AdoptionReplyAfterDeadlineYieldsNoLease) {
   Lease giver = taken(client, "key", {.ttl = 10s});
   giver.abandon();
-  class SlowAdoption final : public SpyStore {
-   public:
-    SlowAdoption(std::shared_ptr<LeaseStore> to, ManualClock& clock) : SpyStore(std::move(to)), clock_(clock) {}
-    Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-      Renewal renewal = SpyStore::adopt(key, token, ttl, limits);
-      renewal.counted_from = clock_.now();
-      clock_.advance(11s);
-      return renewal;
-    }
-
-   private:
-    ManualClock& clock_;
-  };
-  Client slow(std::make_shared<SlowAdoption>(store, clock), {.clock = &clock});
-  Lease lease = slow.adopt("key", giver.token(), {.ttl = 10s});
+  take_for("renew", 11s);
+  Lease lease = client.adopt("key", giver.token(), {.ttl = 10s});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_FALSE(lease.held());
 }
 
 // The call must not last for another op_timeout.
 TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
-  class SlowGrant final : public SpyStore {
-   public:
-    SlowGrant(std::shared_ptr<LeaseStore> to, ManualClock& clock) : SpyStore(std::move(to)), clock_(clock) {}
-    Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
-      asked = limits.deadline;
-      Acquisition granted = SpyStore::acquire(request, limits);
-      clock_.advance(11s);
-      return granted;
-    }
-    Released release(std::string_view key, std::string_view token, const Limits& limits) override {
-      withdrawn = limits.deadline;
-      return SpyStore::release(key, token, limits);
-    }
-    Deadline asked{}, withdrawn{};
-
-   private:
-    ManualClock& clock_;
-  };
-  const auto slow = std::make_shared<SlowGrant>(store, clock);
-  const AcquireResult result = Client(slow, {.clock = &clock}).try_acquire("key", {.ttl = 10s, .op_timeout = 3s});
-  EXPECT_EQ(result.outcome(), AcquireOutcome::unavailable);
-  EXPECT_EQ(slow->withdrawn, slow->asked);
+  Deadline asked{}, withdrawn{};
+  spy.before = [&](std::string_view verb) { (verb == "acquire" ? asked : withdrawn) = spy.limit; };
+  take_for("acquire", 11s);
+  EXPECT_EQ(outcome_of(client.try_acquire("key", {.ttl = 10s, .op_timeout = 3s})), AcquireOutcome::unavailable);
+  EXPECT_NE(withdrawn, Deadline{});
+  EXPECT_LE(withdrawn, asked);
 }
 
 TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {

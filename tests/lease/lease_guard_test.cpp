@@ -61,7 +61,7 @@ TEST_F(LeaseGuards, TryGuardOnHeldKeyOwnsNothingAndDoesNotThrow) {
   EXPECT_EQ(tried.loss(), std::nullopt);
   EXPECT_FALSE(tried.stop_token().stop_requested());
   EXPECT_EQ(tried.release(), ReleaseOutcome::not_held);
-  EXPECT_FALSE(tried.last_error().code);
+  EXPECT_EQ(tried.last_error().code, Errc::busy);
 }
 
 TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
@@ -71,7 +71,7 @@ TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
   EXPECT_FALSE(guard);
   EXPECT_FALSE(guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
-  EXPECT_EQ(guard.loss(), std::nullopt) << "given back is not lost";
+  EXPECT_EQ(guard.loss(), std::nullopt) << "released is not lost";
   EXPECT_FALSE(guard.stop_token().stop_requested());
 }
 
@@ -214,7 +214,7 @@ TEST_F(LeaseGuards, GuardTakesOverAdoptedLeaseByRenewingOnce) {
 
 TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   Lease gone = client.adopt(key, OwnerToken("nobody's"));
-  EXPECT_THROW((void)LeaseGuard(client, std::move(gone)).owns(), LeaseLost);
+  EXPECT_THROW((void)LeaseGuard(client, std::move(gone)), LeaseLost);
   Lease released = taken(client, key);
   released.release();
   try {
@@ -225,7 +225,15 @@ TEST_F(LeaseGuards, GuardRejectsLeaseThatIsNotHeld) {
   }
   Lease expired = taken(client, key);
   clock.advance(30s);
-  EXPECT_THROW((void)LeaseGuard(client, std::move(expired)).owns(), LeaseLost);
+  EXPECT_THROW((void)LeaseGuard(client, std::move(expired)), LeaseLost);
+}
+
+TEST_F(LeaseGuards, GuardTakesOverOnlyLeasesOfItsClientOrACopy) {
+  const Client other(server.unix_url());
+  EXPECT_THROW((void)LeaseGuard(other, taken(client, key)), std::invalid_argument);
+  EXPECT_FALSE(truth.exists(key)) << "the lease was not released";
+  const LeaseGuard guard(Client(client), taken(client, key));
+  EXPECT_TRUE(guard.held());
 }
 
 }  // namespace

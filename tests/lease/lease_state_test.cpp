@@ -184,7 +184,7 @@ TEST_F(LeaseStates, MovedFromLeaseIsEmpty) {
   EXPECT_FALSE(lease.last_error().code);
   lease.abandon();
   EXPECT_TRUE(moved.held());
-  EXPECT_THROW((void)LeaseGuard(client, std::move(lease)).owns(), LeaseLost);
+  EXPECT_THROW((void)LeaseGuard(client, std::move(lease)), LeaseLost);
 }
 
 TEST_F(LeaseStates, MoveAssignmentReleasesPreviousLease) {

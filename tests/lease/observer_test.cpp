@@ -16,23 +16,33 @@ struct Counts : Observer {
       failed_renewals{0}, losses{0}, releases{0}, failed_releases{0}, connections{0}, wrong{0};
   std::string server{"127.0.0.1"};
 
-  void check(const Event& event, bool has_key = true) {
+  void check(const Event& event, bool has_key) {
     const bool fine = event.elapsed >= 0ns && event.held >= 0ns && event.slack >= 0ns && event.key.empty() != has_key &&
                       contains(event.server, server);
     if (!fine) ++wrong;
   }
-  void acquired(const Event& e) noexcept override { check(e), ++acquisitions; }
-  void busy(const Event& e) noexcept override { check(e), ++refusals; }
-  void unknown(const Event& e) noexcept override { check(e), doubts += e.error != nullptr; }
-  void unavailable(const Event& e) noexcept override { check(e), absences += e.error != nullptr; }
-  void waiting(const Event& e) noexcept override { check(e), ++waiters; }
-  void waited(const Event& e) noexcept override { check(e), --waiters, waits += e.attempts > 0; }
-  void renewed(const Event& e) noexcept override { check(e), ++renewals; }
-  void renew_failed(const Event& e) noexcept override { check(e), failed_renewals += e.error != nullptr; }
-  void lost(const Event& e) noexcept override { check(e), losses += e.loss.has_value(); }
-  void released(const Event& e) noexcept override { check(e), ++releases; }
-  void release_failed(const Event& e) noexcept override { check(e), ++failed_releases; }
-  void connected(const Event& e) noexcept override { check(e, false), ++connections; }
+  void on_event(const Event& e) noexcept override {
+    using enum Event::Kind;
+    check(e, e.kind != connected && e.kind != connect_failed && e.kind != stalled);
+    switch (e.kind) {
+      case acquired: ++acquisitions; break;
+      case busy: ++refusals; break;
+      case unknown: doubts += e.error != nullptr; break;
+      case unavailable: absences += e.error != nullptr; break;
+      case wait_started: ++waiters; break;
+      case wait_ended:
+        --waiters;
+        waits += e.attempts > 0;
+        break;
+      case renewed: ++renewals; break;
+      case renew_failed: failed_renewals += e.error != nullptr; break;
+      case lost: losses += e.loss.has_value(); break;
+      case released: ++releases; break;
+      case release_failed: ++failed_releases; break;
+      case connected: ++connections; break;
+      default: break;
+    }
+  }
 };
 
 class ObservedLeaseCalls : public ::testing::Test {
@@ -57,7 +67,7 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   five[3].release();
   EXPECT_EQ(seen->connections, 1);
   proxy.withhold_replies();
-  { const Claim claim = claim_of(client.try_acquire(key + "5", limited(100ms))); }
+  (void)unknown_of(client.try_acquire(key + "5", limited(100ms)));
   proxy.refuse();
   proxy.cut_all();
   EXPECT_NE(five[4].renew(), RenewOutcome::renewed);
@@ -78,7 +88,7 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   EXPECT_EQ(seen->losses, 1);
   EXPECT_EQ(seen->releases, 1);
   EXPECT_EQ(seen->failed_releases, 1);
-  EXPECT_EQ(seen->waits, 2);
+  EXPECT_EQ(seen->waits, 1) << "an acquire without a wait is a try";
   EXPECT_EQ(seen->waiters, 0);
   EXPECT_EQ(seen->wrong, 0);
 }
@@ -137,19 +147,17 @@ TEST_F(ObservedLeaseCalls, ConcatenatedPrefixAndNameIdentifyTheKey) {
   const Lease first = taken(one, key);
   const Lease second = taken(two, key);
   const Lease third = taken(none, key);
-  EXPECT_EQ(none.try_acquire("prod:" + key).outcome(), AcquireOutcome::busy)
+  EXPECT_EQ(outcome_of(none.try_acquire("prod:" + key)), AcquireOutcome::busy)
       << "the key on the server is prefix + name";
 }
 
 TEST_F(ObservedLeaseCalls, NoEventContainsAPassword) {
   struct Details : Observer {
     std::string all;
-    void note(const Event& e) {
+    void on_event(const Event& e) noexcept override {
       all += std::string(e.key) + std::string(e.server);
       if (e.error != nullptr) all += e.error->detail;
     }
-    void unavailable(const Event& e) noexcept override { note(e); }
-    void connected(const Event& e) noexcept override { note(e); }
   };
   const auto details = std::make_shared<Details>();
   Client client("redis://me:" + secret + "@127.0.0.1:" + std::to_string(server.port()), {.observer = details});

@@ -47,7 +47,7 @@ TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(busy.remaining);
   EXPECT_GT(*busy.remaining, 30s);
   EXPECT_TRUE(plain_unlock(key, "plain"));
-  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
@@ -61,7 +61,7 @@ TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
 
 TEST_P(Promise10Interop, EmptyValueCountsAsForeignLock) {
   truth.command({"SET", key, "", "PX", "60000"});
-  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(truth.get(key), "");
 }
 
@@ -70,9 +70,9 @@ TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
   truth.command({"SET", key, "plain", "PX", "60000"});
   const LeaseInfo info = client.inspect(key).value();
   EXPECT_TRUE(info.held);
-  EXPECT_EQ(info.holder, "");
-  EXPECT_EQ(info.label, "");
-  EXPECT_EQ(info.held_for, std::nullopt);
+  EXPECT_EQ(info.holders.at(0).holder, "");
+  EXPECT_EQ(info.holders.at(0).label, "");
+  EXPECT_EQ(info.holders.at(0).held_for, std::nullopt);
   EXPECT_EQ(busy_of(client.try_acquire(key, limited(10s))).holder, "");
   ours.abandon();
 }

@@ -2,9 +2,8 @@
 #include <thread>
 
 #include "promise_support.hpp"
-#include "redlease/endpoint.hpp"
-#include "redlease/store/redis_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
+#include "support/spy.hpp"
 
 namespace redlease {
 namespace {
@@ -13,11 +12,9 @@ using namespace testing_support;
 
 class Promise1Validity : public OverBothWays {
  protected:
-  // A Client on a store that can be looked into, both on a clock that the test moves.
   ManualClock clock;
-  std::shared_ptr<SpyStore> spy{std::make_shared<SpyStore>(
-      std::make_shared<RedisStore>(parse_endpoint(url), 4, nullptr, static_cast<const Clock&>(clock)))};
-  Client spied{spy, {.clock = &clock}};
+  Spy spy;
+  Client spied{spy.client(url, {.clock = &clock})};
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise1Validity, both_ways, name_of);
 
@@ -93,7 +90,7 @@ TEST_P(Promise1Validity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
 TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
   Lease lease = taken(spied, key, limited(1s));
   int releases = 0;
-  spy->before = [&](std::string_view verb) {
+  spy.before = [&](std::string_view verb) {
     if (verb != "release") return;
     ++releases;
     EXPECT_FALSE(lease.held());
@@ -103,7 +100,7 @@ TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_EQ(releases, 1);
   LeaseGuard guard(spied, key);
-  spy->before = [&](std::string_view verb) {
+  spy.before = [&](std::string_view verb) {
     if (verb != "release") return;
     ++releases;
     EXPECT_FALSE(guard.held());
@@ -114,31 +111,27 @@ TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
 }
 
 TEST_P(Promise1Validity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
-  spy->behind = [&](std::string_view verb) {
+  spy.behind = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
   const Error error = error_of(spied.try_acquire(key, limited(1s)));
   EXPECT_EQ(error.code, Errc::timed_out);
-  expect_for_people(error, key, spy->server());
+  expect_for_people(error, key, spied.server());
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_P(Promise1Validity, LateGrantThatCannotBeReleasedIsUnknown) {
   ASSERT_TRUE(reachable(spied));
   std::optional<Stopped> stopped;
-  spy->behind = [&](std::string_view verb) {
+  spy.behind = [&](std::string_view verb) {
     if (verb != "acquire") return;
     clock.advance(30s);
     stopped.emplace(server);
   };
-  Claim claim = claim_of(spied.try_acquire(key, limited(500ms)));
-  expect_for_people(claim.error(), key, spy->server());
-  EXPECT_EQ(claim.error().code, Errc::unknown_outcome);
-  const std::string token = claim.token().str();
-  spy->behind = [](std::string_view) {};
+  const Error error = unknown_of(spied.try_acquire(key, limited(500ms)));
+  expect_for_people(error, key, spied.server());
+  EXPECT_EQ(error.code, Errc::unknown_outcome);
   stopped.reset();
-  const auto outcome = std::move(claim).withdraw(deadline_in(5s));
-  EXPECT_TRUE(outcome == ReleaseOutcome::released || outcome == ReleaseOutcome::not_held) << to_string(outcome);
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
 

@@ -37,10 +37,10 @@ TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
     const std::string name = key + (executed ? "yes" : "no");
     ASSERT_TRUE(reachable(cut_off));
     executed ? proxy.withhold_replies() : proxy.withhold_requests();
-    Claim claim = claim_of(cut_off.try_acquire(name, limited(1s)));
-    EXPECT_EQ(truth.get(name), executed ? std::optional(claim.token().str()) : std::nullopt);
-    EXPECT_EQ(claim.error().code, Errc::unknown_outcome);
-    expect_for_people(claim.error(), name, place_of(proxy.url()));
+    const Error error = unknown_of(cut_off.try_acquire(name, limited(1s)));
+    EXPECT_EQ(truth.exists(meta_of(name)), executed) << "a grant leaves its fence there, even if it is withdrawn";
+    EXPECT_EQ(error.code, Errc::unknown_outcome);
+    expect_for_people(error, name, place_of(proxy.url()));
     proxy.heal();
   }
 }
@@ -83,7 +83,7 @@ TEST_P(Promise2Outcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
     EXPECT_EQ(error.outcome(), AcquireOutcome::unknown);
     EXPECT_EQ(error.code(), Errc::unknown_outcome);
   }
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "the claim was not withdrawn";
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); })) << "the request was not withdrawn";
   proxy.cut_all();
   proxy.refuse();
   try {
@@ -106,8 +106,8 @@ TEST_P(Promise2Outcomes, ABareErrorFromWithinAScriptIsUnknown) {
     return "+OK\r\n";
   });
   Client asked(odd.url());
-  Claim claim = claim_of(asked.try_acquire(key));
-  EXPECT_TRUE(contains(claim.error().detail, "ERR something broke")) << claim.error().detail;
+  const Error error = unknown_of(asked.try_acquire(key));
+  EXPECT_TRUE(contains(error.detail, "ERR something broke")) << error.detail;
 }
 
 }  // namespace

@@ -22,6 +22,21 @@ class Promise3OwnerToken : public OverBothWays {
     }
     return tokens;
   }
+
+  // Waits for the lease through a proxy that withholds the replies. `meanwhile` runs on another thread, after the first
+  // request has got the lease and has timed out, and is given its token.
+  AcquireResult acquire_unanswered(FaultProxy& proxy, const std::function<void(const std::string&)>& meanwhile) {
+    const Client doubtful(proxy.url());
+    EXPECT_TRUE(reachable(doubtful));
+    proxy.withhold_replies();
+    const std::jthread other([&] {
+      ASSERT_TRUE(eventually([&] { return truth.exists(key); }));
+      const std::string token = truth.get(key).value();
+      std::this_thread::sleep_for(1'500ms);
+      meanwhile(token);
+    });
+    return doubtful.acquire(key, {.wait = 20s, .op_timeout = 1s});
+  }
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
 
@@ -38,23 +53,27 @@ TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
 TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
-  Claim claim = unanswered(doubtful, proxy, key);
+  ASSERT_TRUE(reachable(doubtful));
+  proxy.withhold_replies();
   Monitor monitor(server.url());
   std::vector<std::string> second;
+  std::stop_source stop;
   std::jthread cutter([&] {
-    EXPECT_TRUE(eventually([&] {
-      for (const MonitorLine& line : monitor.lines()) {
-        if (!line.by_script() && line.name().starts_with("EVAL") && line.argv[2] == "4") second = line.argv;
-      }
-      return !second.empty();
-    }));
+    EXPECT_TRUE(eventually(
+        [&] {
+          const std::vector<MonitorLine> lines = monitor.lines();
+          for (const MonitorLine& line : lines) {
+            if (!line.by_script() && line.name().starts_with("EVAL") && line.argv[2] == "4") second = line.argv;
+          }
+          return tokens_of(lines, "4").size() == 2;
+        },
+        10s));
+    stop.request_stop();
     proxy.cut_all();
   });
-  claim = claim_of(std::move(claim).retry(deadline_in(3s)));
+  (void)unknown_of(doubtful.acquire(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
   cutter.join();
-  EXPECT_EQ(std::move(claim).withdraw(deadline_in(1s)), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(key));
-  // The first withdrawal in the background leaves at once.
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
   EXPECT_TRUE(eventually([&] { return truth.command(second), truth.exists(key); })) << "it is refused already";
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 10s))
       << "nobody holds it for " << truth.pttl(key) << " ms";
@@ -62,13 +81,12 @@ TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
 
 TEST_P(Promise3OwnerToken, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  Claim claim = unanswered(doubtful, proxy, key);
-  const std::string token = claim.token().str();
-  ASSERT_EQ(truth.get(key), token);
-  const std::string fence_on_server = truth.get(meta_of(key)).value();
-  proxy.heal();
-  Lease lease = lease_of(std::move(claim).retry(deadline_in(5s)));
+  std::string token, fence_on_server;
+  Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
+    token = first;
+    fence_on_server = truth.get(meta_of(key)).value();
+    proxy.heal();
+  }));
   EXPECT_EQ(lease.token().str(), token);
   EXPECT_EQ(fence_on_server.substr(0, fence_on_server.find(' ')), std::to_string(fence_of(lease)));
   EXPECT_EQ(truth.get(meta_of(key)), fence_on_server) << "the retry made another fence";
@@ -76,79 +94,44 @@ TEST_P(Promise3OwnerToken, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise3OwnerToken, RetryStaysUnknownWithoutReply) {
+TEST_P(Promise3OwnerToken, WaitWithdrawsNothingWhileItGoesOn) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  ASSERT_TRUE(reachable(doubtful));
-  proxy.withhold_replies();
-  Claim claim = claim_of(doubtful.try_acquire(key, limited(1s)));
-  const OwnerToken token = claim.token();
-  for (int i = 0; i < 3; ++i) {
-    claim = claim_of(std::move(claim).retry(100ms));
-    EXPECT_EQ(claim.token(), token);
-    EXPECT_EQ(truth.get(key), token.str()) << "a claim that lives withdraws nothing";
-  }
-  proxy.heal();
-  EXPECT_EQ(lease_of(std::move(claim).retry(deadline_in(5s))).token(), token);
+  std::string token;
+  const Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
+    token = first;
+    proxy.on_new({.down = {.withhold = true}});
+    for (int i = 0; i < 50; ++i, std::this_thread::sleep_for(100ms)) EXPECT_EQ(truth.get(key), token);
+    proxy.heal();
+  }));
+  EXPECT_EQ(lease.token().str(), token);
 }
 
-TEST_P(Promise3OwnerToken, RetryAfterDisconnectWithdrawsAndUsesFreshToken) {
+// A withdrawal of the token might arrive after the retry, and end the lease under its holder.
+TEST_P(Promise3OwnerToken, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  Claim claim = unanswered(doubtful, proxy, key);
-  const std::string token = claim.token().str();
-  ASSERT_EQ(truth.get(key), token);
-  Monitor monitor(server.url());
-  proxy.cut_all();
-  proxy.heal();
-  // The first retry may be what finds the connection dead; a doubt that stays is tried again.
-  AcquireResult result = std::move(claim).retry(deadline_in(5s));
-  while (result.outcome() == AcquireOutcome::unknown) result = claim_of(std::move(result)).retry(deadline_in(5s));
-  const Lease lease = lease_of(std::move(result));
-  EXPECT_NE(lease.token().str(), token);
-  EXPECT_EQ(truth.get(key), lease.token().str());
-  bool withdrawn = false;
-  for (const auto& line : monitor.lines()) {
-    if (line.by_script() || line.argv.size() < 8 || line.argv[7] != token) continue;
-    if (line.argv.size() == 10) {  // only the token, the retention and the ID: a release
-      withdrawn = true;
-    } else {
-      EXPECT_FALSE(withdrawn) << "an acquire with a token that had been withdrawn";
-    }
-  }
-  EXPECT_TRUE(withdrawn);
+  std::string token;
+  const Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
+    token = first;
+    proxy.cut_all();
+  }));
+  EXPECT_EQ(lease.token().str(), token);
+  std::this_thread::sleep_for(5s);
+  EXPECT_EQ(truth.get(key), token);
 }
 
 TEST_P(Promise3OwnerToken, AWithdrawnTokenIsNeverSentAgain) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
-  Claim claim = unanswered(doubtful, proxy, key);
-  const std::string token = claim.token().str();
-  proxy.heal();
-  EXPECT_EQ(std::move(claim).withdraw(deadline_in(5s)), ReleaseOutcome::released);
   Monitor monitor(server.url());
-  // NOLINTBEGIN(bugprone-use-after-move): what a claim does after its end is the point
-  const Error error = error_of(std::move(claim).retry(deadline_in(1s)));
-  EXPECT_EQ(error.code, Errc::lost);
-  EXPECT_EQ(std::move(claim).withdraw(deadline_in(1s)), ReleaseOutcome::not_held);
-  std::move(claim).abandon();
-  // NOLINTEND(bugprone-use-after-move)
+  (void)unanswered(doubtful, proxy, key);
+  const std::string token = tokens_of(monitor.lines(), "4").at(0);
+  proxy.heal();
+  std::this_thread::sleep_for(1s);
+  EXPECT_FALSE(truth.exists(key));
+  monitor.clear();
   const Lease lease = taken(doubtful, key);
   EXPECT_NE(lease.token().str(), token);
   for (const auto& line : monitor.lines()) EXPECT_FALSE(contains(line.line, token)) << line.line;
-}
-
-TEST_P(Promise3OwnerToken, AnAbandonedClaimLeavesItsTokenToBeHandedOver) {
-  FaultProxy proxy(url);
-  Client doubtful(proxy.url());
-  Claim claim = unanswered(doubtful, proxy, key);
-  const OwnerToken token = claim.token();
-  std::move(claim).abandon();
-  proxy.heal();
-  Lease adopted = client.adopt(key, token);
-  EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
-  EXPECT_TRUE(adopted.held());
-  EXPECT_EQ(truth.get(key), token.str());
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ INSTANTIATE_TEST_SUITE_P(Over, Promise4TokenComparison, both_ways, name_of);
 
 TEST_P(Promise4TokenComparison, DestructorLeavesNextHolderAlone) {
   {
-    const Lease robbed = taken(client, key);
+    const Lease replaced = taken(client, key);
     truth.command({"SET", key, "another", "PX", "60000"});
   }
   EXPECT_EQ(truth.get(key), "another");
@@ -29,15 +29,15 @@ TEST_P(Promise4TokenComparison, RenewalDistinguishesGoneFromTaken) {
   EXPECT_EQ(gone.last_error().code, Errc::lost);
   expect_for_people(gone.last_error(), key, "");
 
-  Lease robbed = taken(client, key);
+  Lease replaced = taken(client, key);
   truth.command({"SET", key, "another", "PX", "60000"});
-  EXPECT_EQ(robbed.renew(), RenewOutcome::lost);
-  EXPECT_EQ(robbed.loss(), LossCause::taken);
-  EXPECT_FALSE(robbed.held());
+  EXPECT_EQ(replaced.renew(), RenewOutcome::lost);
+  EXPECT_EQ(replaced.loss(), LossCause::taken);
+  EXPECT_FALSE(replaced.held());
   EXPECT_EQ(truth.get(key), "another");
   EXPECT_LE(truth.pttl(key), 60'000);
-  EXPECT_EQ(robbed.renew(), RenewOutcome::lost) << "lost once, lost for good";
-  EXPECT_EQ(robbed.loss(), LossCause::taken);
+  EXPECT_EQ(replaced.renew(), RenewOutcome::lost) << "lost once, lost for good";
+  EXPECT_EQ(replaced.loss(), LossCause::taken);
 }
 
 TEST_P(Promise4TokenComparison, ReleaseDistinguishesGoneFromTaken) {
@@ -48,11 +48,11 @@ TEST_P(Promise4TokenComparison, ReleaseDistinguishesGoneFromTaken) {
   EXPECT_EQ(gone.last_error().code, Errc::lost);
   EXPECT_TRUE(contains(gone.last_error().detail, "no longer has it")) << gone.last_error().detail;
   expect_for_people(gone.last_error(), key, "");
-  Lease robbed = taken(client, key);
+  Lease replaced = taken(client, key);
   truth.command({"SET", key, "another", "PX", "60000"});
-  EXPECT_EQ(robbed.release(), ReleaseOutcome::not_held);
-  EXPECT_EQ(robbed.loss(), LossCause::taken);
-  EXPECT_TRUE(contains(robbed.last_error().detail, "another holds it")) << robbed.last_error().detail;
+  EXPECT_EQ(replaced.release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(replaced.loss(), LossCause::taken);
+  EXPECT_TRUE(contains(replaced.last_error().detail, "another holds it")) << replaced.last_error().detail;
   EXPECT_EQ(truth.get(key), "another");
 }
 
@@ -95,7 +95,7 @@ TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
     flush();
     Lease lease = taken(client, key, limited(10s));
     flush();
-    EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
     flush();
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     flush();

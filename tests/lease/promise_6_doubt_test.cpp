@@ -21,10 +21,9 @@ TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan)
   EXPECT_TRUE(reachable(client));
   Stopped stopped(server);
   const Stopwatch watch;
-  std::optional<Claim> claim = claim_of(client.try_acquire(key, limited(300ms)));
+  (void)unknown_of(client.try_acquire(key, limited(300ms)));
   EXPECT_LE(watch.elapsed_ms(), 350ms);
   EXPECT_GE(watch.elapsed_ms(), 299ms);
-  claim.reset();
   stopped.go_on();
   expect_gone_within_a_second(key);
   // By token: whoever comes next is left alone by whatever is still on its way.
@@ -39,10 +38,12 @@ TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection)
   ASSERT_TRUE(reachable(doubtful));
   Monitor monitor(server.url());
   proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(doubtful.try_acquire(key, limited(1s)));
-  const std::string token = claim->token().str();
-  ASSERT_EQ(truth.get(key), token) << "no orphan to withdraw";
-  claim.reset();
+  (void)unknown_of(doubtful.try_acquire(key, limited(1s)));
+  std::string token;
+  for (const auto& line : monitor.lines()) {
+    if (line.by_script() && line.name() == "SET" && line.argv[1] == key) token = line.argv[2];
+  }
+  ASSERT_NE(token, "") << "no orphan to withdraw";
   expect_gone_within_a_second(key);
   std::vector<MonitorLine> ours;
   for (const auto& line : monitor.lines()) {
@@ -58,12 +59,12 @@ TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
-  Claim claim = claim_of(doubtful.try_acquire(key, limited(150ms)));
+  (void)unknown_of(doubtful.try_acquire(key, limited(150ms)));
   std::this_thread::sleep_for(300ms);
   Monitor monitor(server.url());
-  const auto before = proxy.newest().down;
+  const auto before = proxy.stats(0).down;
   proxy.heal();
-  ASSERT_TRUE(eventually([&] { return proxy.newest().down > before; }));
+  ASSERT_TRUE(eventually([&] { return proxy.stats(0).down > before; }));
   std::size_t writes = 0;
   bool arrived = false;
   for (const auto& line : monitor.lines()) {
@@ -73,19 +74,20 @@ TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   EXPECT_TRUE(arrived);
   EXPECT_EQ(writes, 0U) << "an acquire from the past was carried out";
   EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(std::move(claim).withdraw(deadline_in(5s)), ReleaseOutcome::not_held);
 }
 
-TEST_P(Promise6UnknownOutcomes, ClaimRetriedAfterServerPauseGetsOneFence) {
+TEST_P(Promise6UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
   ASSERT_TRUE(reachable(client));
+  Monitor monitor(server.url());
   Stopped stopped(server);
-  Claim claim = claim_of(client.try_acquire(key, limited(150ms)));
-  const OwnerToken token = claim.token();
-  std::this_thread::sleep_for(250ms);  // its not-after is over
-  stopped.go_on();
-  Lease lease = lease_of(std::move(claim).retry(deadline_in(5s)));
-  EXPECT_EQ(lease.token(), token);
-  EXPECT_EQ(truth.get(key), token.str());
+  const std::jthread resumer([&] {
+    std::this_thread::sleep_for(400ms);  // the not-after of the first request is over
+    stopped.go_on();
+  });
+  Lease lease = lease_of(client.acquire(key, {.wait = 5s, .op_timeout = 150ms}));
+  EXPECT_EQ(truth.get(key), lease.token().str());
+  const auto is_grant = [&](const MonitorLine& line) { return line.name() == "SET" && line.argv[1] == key; };
+  EXPECT_EQ(std::ranges::count_if(monitor.lines(), is_grant), 1);
   const std::string remembered = truth.get(meta_of(key)).value();
   EXPECT_EQ(remembered.substr(0, remembered.find(' ')), std::to_string(fence_of(lease)));
   EXPECT_TRUE(lease.held());
@@ -94,15 +96,15 @@ TEST_P(Promise6UnknownOutcomes, ClaimRetriedAfterServerPauseGetsOneFence) {
 
 TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
   FaultProxy proxy(url);
-  Client doubtful(proxy.url());
+  const auto metrics = std::make_shared<Metrics>();
+  Client doubtful(proxy.url(), {.observer = metrics});
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
   const Deadline begun = LeaseClock::now();
-  Claim claim = claim_of(doubtful.try_acquire(key, limited(300ms)));
+  (void)unknown_of(doubtful.try_acquire(key, limited(300ms)));
   proxy.cut_all();  // the request dies on the way, which nobody here can know
   proxy.heal();
-  const auto outcome = std::move(claim).withdraw(deadline_in(5s));
-  EXPECT_EQ(outcome, ReleaseOutcome::not_held) << to_string(outcome);
+  EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn == 1; }));
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";
 }
 

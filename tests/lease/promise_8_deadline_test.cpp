@@ -2,7 +2,6 @@
 #include <thread>
 
 #include "promise_support.hpp"
-#include "support/foreground.hpp"
 
 namespace redlease {
 namespace {
@@ -11,8 +10,6 @@ using namespace testing_support;
 
 class Promise8OneDeadlinePerCall : public OverBothWays {
  protected:
-  Promise8OneDeadlinePerCall() : proxied(std::make_shared<Foreground>(proxy.url())) {}  // the newest connection is its
-
   // Each verb in turn, on a connection that stands and that this does harm to.
   template <class Harm>
   void expect_each_call_within(Millis maximum, Harm harm) {
@@ -27,15 +24,15 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
     };
     const std::string free = key + "free";
     time("try_acquire",
-         [&](const Lease&) { EXPECT_EQ(proxied.try_acquire(free, options).outcome(), AcquireOutcome::unknown); });
+         [&](const Lease&) { EXPECT_EQ(outcome_of(proxied.try_acquire(free, options)), AcquireOutcome::unknown); });
     time("acquire",
-         [&](const Lease&) { EXPECT_EQ(proxied.acquire(free, options).outcome(), AcquireOutcome::unknown); });
+         [&](const Lease&) { EXPECT_EQ(outcome_of(proxied.acquire(free, options)), AcquireOutcome::unknown); });
     time("renew", [&](Lease& lease) { EXPECT_NE(lease.renew(), RenewOutcome::lost); });
     time("release", [&](Lease& lease) { EXPECT_NE(lease.release(), ReleaseOutcome::not_held); });
   }
 
   FaultProxy proxy{url};
-  Client proxied;
+  Client proxied{proxy.url()};
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise8OneDeadlinePerCall, both_ways, name_of);
 
@@ -121,19 +118,6 @@ TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   const Stopwatch watch;
   const Lease lease = lease_of(client.acquire(key, {.wait = 10s}));
   EXPECT_LE(watch.elapsed(), 2ms);
-}
-
-TEST(ClaimRetry, GivingBackAnExpiredGrantEndsAtTheDeadline) {
-  RedisServer server;
-  FaultProxy proxy(server.url());
-  Client client(proxy.url());
-  (void)client.try_acquire("job");
-  proxy.delay(100ms);
-  Claim claim = client.try_acquire("job", {.ttl = 90ms}).claim().value();
-  const Deadline deadline = deadline_in(210ms);
-  const Claim late = std::move(claim).retry(deadline).claim().value();
-  EXPECT_LT(LeaseClock::now(), deadline + 5ms);
-  EXPECT_NE(late.error().detail.find("was granted"), std::string::npos) << late.error().detail;
 }
 
 }  // namespace

@@ -22,8 +22,8 @@ class Promise9Destructors : public OverBothWays {
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise9Destructors, both_ways, name_of);
 
-static_assert(std::is_nothrow_destructible_v<Lease> && std::is_nothrow_destructible_v<Claim> &&
-              std::is_nothrow_destructible_v<LeaseGuard> && std::is_nothrow_destructible_v<Client>);
+static_assert(std::is_nothrow_destructible_v<Lease> && std::is_nothrow_destructible_v<LeaseGuard> &&
+              std::is_nothrow_destructible_v<Client>);
 
 TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
   auto other = std::make_unique<Client>(url);
@@ -34,10 +34,9 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
   std::optional<Lease> of_other = taken(*other, key + "3", options);
   ASSERT_TRUE(reachable(client));
   const Stopped stopped(server);
-  std::optional<Claim> claim = claim_of(client.try_acquire(key + "4", options));
+  (void)unknown_of(client.try_acquire(key + "4", options));
   expect_within_one_op_timeout("Lease", [&] { lease.reset(); });
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
-  expect_within_one_op_timeout("Claim", [&] { claim.reset(); });
   expect_within_one_op_timeout("Client", [&] { other.reset(); });
   expect_within_one_op_timeout("Lease without its Client", [&] { of_other.reset(); });
 }
@@ -50,10 +49,9 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerIsDown) {
   std::optional<LeaseGuard> guard;
   guard.emplace(cut_off, key + "2", options);
   proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(cut_off.try_acquire(key + "3", options));
+  (void)unknown_of(cut_off.try_acquire(key + "3", options));
   proxy.refuse();
   proxy.cut_all();
-  expect_within_one_op_timeout("Claim", [&] { claim.reset(); });
   expect_within_one_op_timeout("Lease", [&] { lease.reset(); });
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
 }
@@ -73,16 +71,15 @@ TEST_P(Promise9Destructors, LeaseOutlivesClientAndStillReleases) {
   for (const char* suffix : {"1", "2", "3"}) EXPECT_FALSE(truth.exists(key + suffix));
 }
 
-TEST_P(Promise9Destructors, AClaimOutlivesItsClientAndStillWithdraws) {
+TEST_P(Promise9Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   FaultProxy proxy(url);
   auto mortal = std::make_unique<Client>(proxy.url());
   ASSERT_TRUE(reachable(*mortal));
   proxy.withhold_replies();
-  std::optional<Claim> claim = claim_of(mortal->try_acquire(key, limited(op_timeout)));
-  mortal.reset();
-  ASSERT_TRUE(truth.exists(key));
-  claim.reset();
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  (void)unknown_of(mortal->try_acquire(key, limited(op_timeout)));
+  expect_within_one_op_timeout("Client", [&] { mortal.reset(); });
+  EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
+  EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_P(Promise9Destructors, DestroyingLostLeaseCostsNothing) {
@@ -118,7 +115,7 @@ TEST_P(Promise9Destructors, NothingIsPrintedAndNoSignalIsRaised) {
     proxy.cut_all();
     proxy.refuse();
     if (lease) (void)lease->renew();
-    (void)cut_off.try_acquire(key, limited(op_timeout)).outcome();
+    (void)cut_off.try_acquire(key, limited(op_timeout));
     if (lease) (void)lease->release();
     (void)cut_off.ping();
   }

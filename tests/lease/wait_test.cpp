@@ -2,12 +2,10 @@
 #include <thread>
 
 #include "promise_support.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "service/listener.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace testing_support;
@@ -62,7 +60,7 @@ TEST_P(BlockingAcquire, KeyWithoutExpiryIsBusyWithoutTtlAndNeverStolen) {
   const LeaseInfo info = client.inspect(key).value();
   EXPECT_TRUE(info.held);
   EXPECT_EQ(info.remaining, std::nullopt);
-  EXPECT_EQ(info.holder, "");
+  EXPECT_EQ(info.holders.at(0).holder, "");
 }
 
 TEST_P(BlockingAcquire, ZeroWaitTriesOnceImmediately) {
@@ -74,6 +72,14 @@ TEST_P(BlockingAcquire, ZeroWaitTriesOnceImmediately) {
   std::size_t requests = 0;
   for (const auto& line : monitor.lines()) requests += !line.by_script();
   EXPECT_LE(requests, 3U) << "one try each (and once the script's text)";
+}
+
+TEST_P(BlockingAcquire, NegativeWaitIsOneTry) {
+  EXPECT_EQ(outcome_of(client.acquire(key, long_wait(-1s))), AcquireOutcome::acquired);
+  hold(60s);
+  const Stopwatch watch;
+  busy_of(client.acquire(key, long_wait(Millis::min())));
+  EXPECT_LE(watch.elapsed_ms(), 2ms);
 }
 
 TEST_P(BlockingAcquire, WaitMayExceedTtl) {
@@ -93,10 +99,8 @@ TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
 TEST_P(BlockingAcquire, StopWithPendingRequestIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
   Stopped stopped(server);
-  std::optional<Claim> claim;
   expect_prompt_stop(
-      [&](const std::stop_token& stop) { claim = claim_of(client.acquire(key, long_wait(forever, 9s), stop)); });
-  claim.reset();
+      [&](const std::stop_token& stop) { (void)unknown_of(client.acquire(key, long_wait(forever, 9s), stop)); });
   stopped.go_on();
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
 }
@@ -115,7 +119,7 @@ TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
   std::stop_source source;
   source.request_stop();
   EXPECT_EQ(error_of(client.acquire(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
-  EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()).owns(), AcquireError);
+  EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()), AcquireError);
   EXPECT_TRUE(monitor.lines().empty());
   EXPECT_FALSE(truth.exists(key));
 }
@@ -168,11 +172,9 @@ TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   silent.down.withhold = true;
   proxy.on_new(silent);
   const Stopwatch watch;
-  {
-    const Claim claim = claim_of(doubtful.acquire(key, long_wait(1'500ms, 500ms)));
-    EXPECT_LE(watch.elapsed_ms(), 2s);
-    EXPECT_EQ(truth.get(key), claim.token().str());
-  }
+  (void)unknown_of(doubtful.acquire(key, long_wait(1'500ms, 500ms)));
+  EXPECT_LE(watch.elapsed_ms(), 2s);
+  EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
 }
@@ -185,28 +187,6 @@ TEST_P(BlockingAcquire, TheFirstTryAlwaysGetsItsOpTimeout) {
   Client far(proxy.url());
   const AcquireResult result = far.acquire(key, long_wait(10ms, 5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
-}
-
-// Its first request gets no reply and may be executed at any later time.
-class StoreWithOneLostRequest final : public SpyStore {
- public:
-  using SpyStore::SpyStore;
-  Acquisition acquire(const AcquireRequest& request, const Limits& limits) override {
-    if (!lost_token.empty()) return SpyStore::acquire(request, limits);
-    lost_token = request.token;
-    return InDoubt{{Deadline::max()}, {Errc::unknown_outcome, "no reply"}};
-  }
-  std::string lost_token;
-};
-
-TEST(CustomStoreWait, WaiterGoesOnWithANewTokenWhileTheOldOneIsInDoubt) {
-  const auto store = std::make_shared<StoreWithOneLostRequest>(std::make_shared<MemoryStore>());
-  Client client(store);
-  EXPECT_EQ(client.acquire("job", {.wait = 10s}).outcome(), AcquireOutcome::acquired);
-
-  const AcquireRequest late{.key = "job", .token = store->lost_token, .ttl = 60s};
-  ASSERT_TRUE(std::holds_alternative<Granted>(store->acquire(late, {})));
-  EXPECT_TRUE(eventually([&] { return !client.inspect("job").value().held; }));
 }
 
 }  // namespace

@@ -25,6 +25,8 @@
 namespace redlease::inline v0 {
 namespace {
 
+using testing_support::outcome_of;
+
 constexpr const char* of_the_parent = "it belongs to the parent of this process";
 
 std::string client_id(const Lease& lease) { return lease.token().str().substr(0, 16); }
@@ -110,24 +112,25 @@ TEST_F(ForkedLease, LeaseSurvivesChildExitWithStaticDestructors) {
   parents.reset();
 }
 
-TEST_F(ForkedLease, OnlyParentResolvesInheritedClaim) {
+TEST_F(ForkedLease, OnlyParentWithdrawsWhatItHasLeft) {
+  if (sanitized) GTEST_SKIP() << "the sanitizers do not support a fork among running threads";
   FaultProxy proxy(server.url());
-  Client doubtful(proxy.url());
-  (void)acquire(doubtful, "so that the server knows the script");
-  proxy.withhold_replies();
-  const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(3'000)};
-  auto claim = doubtful.try_acquire("doubtful", brisk).claim();
-  ASSERT_TRUE(claim);
-  ASSERT_TRUE(eventually([&] { return raw.exists("doubtful"); }));
+  std::optional<Client> doubtful(proxy.url());
+  Lease lease = acquire(*doubtful, "doubtful");
+  proxy.stall();
+  proxy.refuse();
+  proxy.cut_all();
+  ASSERT_NE(lease.release(), ReleaseOutcome::released);
+  const Stopwatch watch;
   expect_well_in_child([&] {
-    require(!std::move(*claim).retry(deadline_in(Millis(1'000))).lease(), "the child got the parent's lease");
-    require(std::move(*claim).withdraw(deadline_in(Millis(1'000))) == ReleaseOutcome::not_held, "withdrawn");
+    { const Lease gone = std::move(lease); }
+    doubtful.reset();
   });
-  EXPECT_EQ(raw.get("doubtful"), claim->token().str());
-  proxy.withhold_replies(false);
-  auto lease = std::move(*claim).retry(deadline_in(Millis(20'000))).lease();
-  ASSERT_TRUE(lease);
-  EXPECT_EQ(raw.get("doubtful"), lease->token().str());
+  EXPECT_LT(watch.elapsed_ms(), *lasting.op_timeout) << "the child waited for the parent's withdrawal";
+  EXPECT_TRUE(raw.exists("doubtful"));
+  proxy.heal();
+  proxy.refuse(false);
+  EXPECT_TRUE(eventually([&] { return !raw.exists("doubtful"); }, Millis(60'000)));
 }
 
 TEST_F(ForkedLease, ChildAndGrandchildStartFreshOnSameClient) {
@@ -155,7 +158,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
   const auto connections = [&] { return std::stoi(raw.info("connected_clients")); };
   const int without = connections();
   auto parents = std::make_unique<Client>(server.url());
-  ASSERT_TRUE(acquire(*parents, "any").held());
+  ASSERT_EQ(acquire(*parents, "any").release(), ReleaseOutcome::released);
   ASSERT_EQ(connections(), without + 1);
   SharedPage page;
   Children child(1, [&](int) {
@@ -163,7 +166,7 @@ TEST_F(ForkedLease, ParentsConnectionLivesUntilTheParentClosesItAndNotLonger) {
     require(eventually([&] { return page.counter(1) == 1; }, Millis(60'000)), "nobody says that it is over");
   });
   ASSERT_TRUE(eventually([&] { return page.counter(0) == 1; }));
-  EXPECT_TRUE(acquire(*parents, "any").held());
+  EXPECT_EQ(acquire(*parents, "any").release(), ReleaseOutcome::released);
   EXPECT_EQ(connections(), without + 1);
   parents.reset();
   EXPECT_TRUE(eventually([&] { return connections() == without; })) << "the child keeps the connection alive";
@@ -205,7 +208,7 @@ TEST_F(ForkedLease, SharedMemoryStoreIsEmptyInTheChild) {
     }
   });
   EXPECT_TRUE(lease.held());
-  EXPECT_EQ(memory.try_acquire("parents", lasting).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(memory.try_acquire("parents", lasting)), AcquireOutcome::busy);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 

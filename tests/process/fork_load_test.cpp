@@ -18,9 +18,7 @@ namespace {
 
 TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   RedisServer server;
-  ClientOptions few;
-  few.max_connections = 2;
-  Client shared(server.unix_url(), few);
+  Client shared(server.unix_url());
   Client memory("memory:");
   std::atomic<bool> stop{false};
   std::atomic<int> cycles{0};

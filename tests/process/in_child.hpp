@@ -10,6 +10,7 @@
 
 #include "redlease/redlease.hpp"
 #include "support/children.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::inline v0 {
 
@@ -30,7 +31,7 @@ inline void expect_well_in_child(const std::function<void()>& body, Millis limit
   EXPECT_EQ(statuses, std::vector<int>{0});
 }
 
-inline Lease acquire(Client& client, const LeaseKey& key, const LeaseOptions& options = lasting) {
+inline Lease acquire(const Client& client, const LeaseKey& key, const LeaseOptions& options = lasting) {
   auto lease = client.try_acquire(key, options).lease();
   if (!lease) throw std::runtime_error("could not acquire " + key.str());
   return *std::move(lease);

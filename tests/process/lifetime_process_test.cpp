@@ -23,6 +23,8 @@
 namespace redlease::inline v0 {
 namespace {
 
+using testing_support::outcome_of;
+
 class ProcessEnd : public ::testing::Test {
  protected:
   RedisServer server;
@@ -135,7 +137,7 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
       LeaseOptions waiting = lasting;
       waiting.wait = Millis(300);
       const Stopwatch watch;
-      require(client.acquire("stormy", waiting).outcome() != AcquireOutcome::acquired, "acquired though held");
+      require(outcome_of(client.acquire("stormy", waiting)) != AcquireOutcome::acquired, "acquired though held");
       require(watch.elapsed_ms() >= Millis(270), "gave up too early");
     });
     if (HasFailure()) break;

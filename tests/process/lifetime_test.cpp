@@ -22,6 +22,8 @@
 namespace redlease::inline v0 {
 namespace {
 
+using testing_support::outcome_of;
+
 std::ptrdiff_t open_files() { return entries("/proc/self/fd"); }
 std::ptrdiff_t threads() { return entries("/proc/self/task"); }
 
@@ -42,7 +44,7 @@ TEST_F(Lifetime, ManualRenewalNeedsNoThreadAndWaitLeavesNone) {
   Lease lease = acquire(client, "held");
   LeaseOptions waiting = lasting;
   waiting.wait = Millis(100);
-  EXPECT_NE(client.acquire("held", waiting).outcome(), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.acquire("held", waiting)), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }

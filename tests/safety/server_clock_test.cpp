@@ -13,6 +13,8 @@
 namespace redlease {
 namespace {
 
+using testing_support::outcome_of;
+
 using namespace std::chrono_literals;
 
 // Servers whose clocks can be set one by one, and two clients.

@@ -6,7 +6,6 @@
 #include "process/in_child.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
-#include "support/sanitized.hpp"
 
 namespace redlease {
 namespace {
@@ -166,11 +165,7 @@ TEST_P(ConcurrentOnLost, AnyOfManyCallbacksMayDestroyClient) {
       }
     }
     clock.advance(10s);
-    // Those that the Renewer had not come to are told by whoever asks.
-    ASSERT_TRUE(eventually([&] {
-      for (const LeaseGuard& guard : guards) (void)guard.held();
-      return over == crowd;
-    })) << over;
+    ASSERT_TRUE(eventually([&] { return over == crowd; })) << over;
   }
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
@@ -212,17 +207,6 @@ void expect_to_end(std::unique_ptr<Ring> ring) {
   if (!ended) (void)ring.release();
 }
 
-TEST(OnLostGuardCycle, CallbacksDestroyingEachOthersGuardsDoNotDeadlock) {
-  for (const int size : {2, 3, 7}) {
-    for (const int clients : {1, 2}) {
-      SCOPED_TRACE(std::to_string(size) + " guards of " + std::to_string(clients));
-      auto ring = std::make_unique<Ring>(size, clients);
-      ring->lose_all([&ring = *ring](std::size_t i) { ring.guards[ring.next(i)].reset(); });
-      expect_to_end(std::move(ring));
-    }
-  }
-}
-
 TEST(OnLostClientCycle, CallbacksDestroyingEachOthersClientsDoNotDeadlock) {
   const auto before = threads();
   for (int round = 0; round < 20; ++round) {
@@ -247,7 +231,7 @@ TEST(OnLostClientGuardCycle, CallbacksDestroyingClientAndGuardDoNotDeadlock) {
   }
 }
 
-TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLostUnlessCyclic) {
+TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLost) {
   for (int round = 0; round < 5; ++round) {
     std::atomic<bool> slow_is_over{false}, was_over{false};
     auto ring = std::make_unique<Ring>(2, 1);
@@ -263,59 +247,6 @@ TEST(OnLostGuardDestruction, DestroyingOtherGuardWaitsForItsOnLostUnlessCyclic) 
     expect_to_end(std::move(ring));
     EXPECT_TRUE(was_over) << "what it refers to may be gone by now";
   }
-}
-
-TEST(OnLostGuardCycle, CallbackCycleDoesNotDeadlockInForkedChild) {
-#ifdef REDLEASE_THREAD_SANITIZED
-  GTEST_SKIP() << "ThreadSanitizer cannot follow threads of a forked child whose parent had some";
-#endif
-  ManualClock clock;
-  Client client("memory:", {.clock = &clock});
-  std::atomic<bool> loss{false}, go_on{false};
-  LeaseOptions options = watched(10s);
-  options.on_lost = [&](LossCause) {
-    loss = true;
-    while (!go_on) pause_for(1ms);
-  };
-  std::optional<LeaseGuard> guard(guarded(client, "lease", options));
-  clock.advance(10s);
-  ASSERT_TRUE(eventually([&] { return loss.load(); }));
-  const std::jthread waits([&] { guard.reset(); });
-  pause_for(50ms);
-  expect_well_in_child([] {
-    auto ring = std::make_unique<Ring>(3, 1);
-    ring->lose_all([&ring = *ring](std::size_t i) { ring.guards[ring.next(i)].reset(); });
-    require(eventually([&] { return ring->over == 3; }), "they wait for ever");
-  });
-  go_on = true;
-}
-
-// Its Client has ended, so whoever asks is the one that calls on_lost.
-TEST(OnLost, OnLostMayDestroyGuardBeingQueried) {
-  std::optional<LeaseGuard> guard;
-  const auto lost = [&] {
-    Client client("memory:");
-    LeaseOptions options = watched(50ms);
-    options.on_lost = [&](LossCause) { guard.reset(); };
-    guard.emplace(guarded(client, "asked", options));
-  };
-  const auto pass = [&] { std::this_thread::sleep_for(guard->deadline() - LeaseClock::now() + 1ms); };
-  lost();
-  pass();
-  EXPECT_FALSE(guard->held());
-  EXPECT_FALSE(guard);
-  lost();
-  pass();
-  try {
-    guard->ensure_held();
-    ADD_FAILURE() << "it is lost";
-  } catch (const LeaseLost& error) {
-    EXPECT_TRUE(contains(error.what(), "asked")) << error.what();
-  }
-  lost();
-  pass();
-  EXPECT_TRUE(guard->stop_token().stop_requested());
-  EXPECT_FALSE(guard);
 }
 
 }  // namespace

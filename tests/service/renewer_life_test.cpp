@@ -2,7 +2,6 @@
 #include <filesystem>
 #include <fstream>
 
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
 
@@ -65,18 +64,6 @@ TEST_F(RenewerLifecycle, RenewerStartsWithFirstLeaseAndStopsASecondAfterLast) {
   EXPECT_EQ(renewers(), 1);
 }
 
-// It may be impossible to start a thread when a renewal is due.
-TEST(CustomStore, WorkerThreadRunsForAsLongAsALeaseIsKept) {
-  Client client(std::make_shared<SpyStore>(std::make_shared<MemoryStore>()));
-  for (int i = 0; i < 2; ++i) {
-    std::optional<LeaseGuard> guard(guarded(client, "lease", with_ttl(600s)));
-    pause_for(1'300ms);
-    EXPECT_EQ(threads_named("redlease-store"), 1);
-    guard.reset();
-    EXPECT_TRUE(eventually([] { return threads_named("redlease-store") == 0; }, 10s));
-  }
-}
-
 TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
   const auto before_threads = threads();
   const auto before_files = open_files();
@@ -105,24 +92,6 @@ TEST_F(RenewerLifecycle, RenewerRestartsLeakNoThreadsOrDescriptors) {
   EXPECT_TRUE(eventually([&] { return truth.keys(key + "?").empty(); }));
 }
 
-// Nobody watches any more: whoever asks first signals all that is due, the request to stop ahead of it and the loss.
-TEST(LeasesWithoutTheirClient, LossWithoutClientIsDetectedByFirstQuery) {
-  std::optional<Client> client(std::in_place, "memory:");
-  LossRecorder loss;
-  LeaseOptions options{.ttl = 1'500ms, .stop_before = 100ms};
-  options.on_lost = loss.recorder();
-  const LeaseGuard guard = guarded(*client, "lease", options);
-  const StopTime stop(guard.stop_token());
-  client.reset();
-  std::this_thread::sleep_for(guard.deadline() - LeaseClock::now());
-  EXPECT_EQ(loss.times, 0) << "who told it?";
-  EXPECT_FALSE(guard.held());
-  EXPECT_EQ(loss.times, 1);
-  EXPECT_TRUE(stop.stopped());
-  EXPECT_FALSE(guard.held());
-  EXPECT_EQ(loss.times, 1);
-}
-
 enum class Server { up, stands_still, gone };
 
 class ClientShutdown : public RenewerLifecycle, public ::testing::WithParamInterface<Server> {
@@ -134,7 +103,7 @@ INSTANTIATE_TEST_SUITE_P(Where, ClientShutdown, ::testing::Values(Server::up, Se
                            return of.param == Server::up ? "Up" : of.param == Server::gone ? "Gone" : "StandsStill";
                          });
 
-TEST_P(ClientShutdown, ClientShutsDownPromptlyAndLeasesAreLostAtDeadline) {
+TEST_P(ClientShutdown, LastGuardEndsItsClientPromptly) {
   FaultProxy proxy(server.url());
   std::optional<Client> client(std::in_place, proxy.url());
   ASSERT_TRUE(reachable(*client));
@@ -143,7 +112,6 @@ TEST_P(ClientShutdown, ClientShutsDownPromptlyAndLeasesAreLostAtDeadline) {
   LossRecorder loss;
   options.on_lost = loss.recorder();
   for (int n = 0; n < 100; ++n) guards.push_back(guarded(*client, key + std::to_string(n), options));
-  const std::stop_token asked_before = guards.front().stop_token();
   std::optional<Stopped> stopped;
   if (GetParam() == Server::stands_still) stopped.emplace(server);
   if (GetParam() == Server::gone) {
@@ -153,23 +121,12 @@ TEST_P(ClientShutdown, ClientShutsDownPromptlyAndLeasesAreLostAtDeadline) {
   if (GetParam() != Server::up) pause_for(400ms);  // renewals are failing
   const Stopwatch watch;
   client.reset();
-  EXPECT_LE(watch.elapsed_ms(), op_timeout + 50ms);
-  stopped.reset();
-  proxy.refuse(false);
-
-  // Released as long as they are held; lost at the deadline, as whoever asks is told.
-  LeaseGuard& first = guards.front();
-  LeaseGuard& second = guards[1];
-  EXPECT_EQ(second.release(), ReleaseOutcome::released);
-  EXPECT_FALSE(truth.exists(second.key().str()));
-  EXPECT_TRUE(eventually([&] { return !first.held(); }));
-  EXPECT_GE(LeaseClock::now(), first.deadline());
-  EXPECT_EQ(first.loss(), LossCause::deadline);
-  EXPECT_TRUE(first.stop_token().stop_requested());
-  EXPECT_TRUE(asked_before.stop_requested());
-  EXPECT_GE(loss.times, 1);
+  EXPECT_LE(watch.elapsed_ms(), 1ms) << "the guards keep it alive";
   guards.clear();
-  EXPECT_LE(loss.times, 100);
+  EXPECT_LE(watch.elapsed_ms(), 2 * op_timeout + 50ms) << "one for the releases, and one for the withdrawals";
+  EXPECT_EQ(loss.times, 0);
+  if (GetParam() != Server::up) return;
+  for (int n = 0; n < 100; ++n) EXPECT_FALSE(truth.exists(key + std::to_string(n)));
 }
 
 }  // namespace

@@ -1,5 +1,4 @@
 // Leases next to others that are lost, and leases where no server is.
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
 
@@ -30,7 +29,7 @@ class CustomClockLeases : public ::testing::Test {
  protected:
   ManualClock clock;
   std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
-  Client client{std::make_shared<MemoryStore>(clock), {.observer = events, .clock = &clock}};
+  Client client{"memory:", {.observer = events, .clock = &clock}};
 };
 
 TEST_F(CustomClockLeases, LeasesAreRenewedAsClockAdvances) {
@@ -67,7 +66,7 @@ TEST_F(CustomClockLeases, LeasesAreLostIfClockJumps) {
   EXPECT_TRUE(eventually([&] { return lost_signal.times == 1 && stop.stopped(); }));
   EXPECT_EQ(lost_signal.cause, LossCause::deadline);
   EXPECT_EQ(events->renewals, 0) << "renewed behind its deadline";
-  EXPECT_EQ(client.try_acquire("lease").outcome(), AcquireOutcome::acquired) << "the next";
+  EXPECT_EQ(outcome_of(client.try_acquire("lease")), AcquireOutcome::acquired) << "the next";
 }
 
 }  // namespace

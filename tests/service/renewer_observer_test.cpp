@@ -11,25 +11,26 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
+using Kind = Event::Kind;
 
 // Takes long over everything that the library's own threads tell.
-struct Slow : AllEvents {
+struct Slow : Observer {
   explicit Slow(Millis each) : takes(each) {}
-  void event(std::string_view method, const Event&) noexcept override {
+  void on_event(const Event& event) noexcept override {
     misplaced += on_the_thread_that_renews();
     if (!on_a_thread_of_the_library()) return;
     pause_for(takes);
     const std::scoped_lock lock(mutex);
-    calls.emplace_back(method);
+    calls.push_back(event.kind);
   }
-  int times(std::string_view method) {
+  int times(Kind kind) {
     const std::scoped_lock lock(mutex);
-    return static_cast<int>(std::count(calls.begin(), calls.end(), method));
+    return static_cast<int>(std::count(calls.begin(), calls.end(), kind));
   }
   const Millis takes;
   std::atomic<int> misplaced{0};
   std::mutex mutex;
-  std::vector<std::string> calls;
+  std::vector<Kind> calls;
 };
 
 TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
@@ -46,7 +47,7 @@ TEST(SlowObserverDelivery, SlowObserverCostsNoLeaseAndDelaysNoSignal) {
   pause_for(3s);
   EXPECT_TRUE(other.held());
   EXPECT_EQ(slow->misplaced, 0);
-  EXPECT_GT(slow->times("renewed"), 0);
+  EXPECT_GT(slow->times(Kind::renewed), 0);
   EXPECT_EQ(fault_of("the stop", stop.at(), lost.deadline()), "");
 }
 
@@ -60,18 +61,20 @@ TEST(SlowObserverDelivery, SlowObserverDelaysShutdownAtMostOneEventAndOpTimeout)
                         LeaseOptions{.ttl = 10s, .op_timeout = 500ms, .renew = false});
   }
   clock.advance(10s);
-  EXPECT_TRUE(eventually([&] { return slow->times("lost") > 0; }));
+  EXPECT_TRUE(eventually([&] { return slow->times(Kind::lost) > 0; }));
   const Stopwatch watch;
   client.reset();
+  guards.clear();
   EXPECT_LE(watch.elapsed_ms(), 810ms);
-  const int calls = slow->times("lost");
+  const int calls = slow->times(Kind::lost);
   pause_for(350ms);
-  EXPECT_EQ(slow->times("lost"), calls) << "behind its Client's end";
+  EXPECT_EQ(slow->times(Kind::lost), calls) << "behind its Client's end";
 }
 
 TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
   struct Order : Observer {
-    void lost(const Event& event) noexcept override {
+    void on_event(const Event& event) noexcept override {
+      if (event.kind != Kind::lost) return;
       const std::scoped_lock lock(mutex);
       keys.emplace_back(event.key);
     }
@@ -101,77 +104,80 @@ TEST(ObserverDelivery, ObserverReceivesBackgroundEventsInOrder) {
   EXPECT_EQ(order->keys, names);
 }
 
+// All that keeps a Client alive.
+struct Handles {
+  Client client;
+  std::vector<LeaseGuard> guards{};
+};
+
 // Destroys a Client when it is told of something for the first time; then it looks at itself, so it has to be there.
-class EndsTheClient final : public AllEvents {
+class EndsTheClient final : public Observer {
  public:
   struct Report {
-    std::atomic<Client*> client{nullptr};
+    std::atomic<Handles*> handles{nullptr};
     std::atomic<bool> ended{false}, gone{false};
     std::atomic<int> misplaced{0}, behind{0};
   };
-  // `method`: empty for any. `background`: only where it is told by a thread of the library.
-  EndsTheClient(Report& report, std::string method, bool background)
-      : report_(report), method_(std::move(method)), background_(background) {}
+  // `kind`: none for any. `background`: only where it is told by a thread of the library.
+  EndsTheClient(Report& report, std::optional<Kind> kind, bool background)
+      : report_(report), kind_(kind), background_(background) {}
   ~EndsTheClient() override {
     report_.misplaced += on_the_thread_that_renews();
     report_.gone = true;
   }
-  void event(std::string_view method, const Event&) noexcept override {
+  void on_event(const Event& event) noexcept override {
     report_.misplaced += on_the_thread_that_renews();
     report_.behind += background_ && report_.ended && on_a_thread_of_the_library();
-    if ((!method_.empty() && method != method_) || on_a_thread_of_the_library() != background_) return;
-    Client* const client = report_.client.exchange(nullptr);
-    if (client == nullptr) return;
-    delete client;
+    if (kind_.value_or(event.kind) != event.kind || on_a_thread_of_the_library() != background_) return;
+    Handles* const handles = report_.handles.exchange(nullptr);
+    if (handles == nullptr) return;
+    delete handles;
     report_.ended = true;
   }
 
  private:
   Report& report_;
-  const std::string method_;
+  const std::optional<Kind> kind_;
   const bool background_;
 };
 
-class BackgroundClientShutdown : public ::testing::TestWithParam<const char*> {
+class BackgroundClientShutdown : public ::testing::TestWithParam<Kind> {
  protected:
   ManualClock clock;
   RedisServer server;
   FaultProxy proxy{server.url()};
 };
 INSTANTIATE_TEST_SUITE_P(ByItsObserver, BackgroundClientShutdown,
-                         ::testing::Values("renewed", "renew_failed", "lost", "orphan_withdrawn", "connected"),
-                         [](const auto& of) { return std::string(of.param); });
+                         ::testing::Values(Kind::renewed, Kind::renew_failed, Kind::lost, Kind::withdrawn,
+                                           Kind::connected),
+                         [](const auto& of) { return std::string(to_string(of.param)); });
 
 TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
-  const std::string method = GetParam();
+  const Kind kind = GetParam();
   const auto before = threads();
   for (int round = 0; round < 3; ++round) {
     SCOPED_TRACE(round);
     proxy.refuse(false);
     EndsTheClient::Report report;
     std::atomic<int> calls{0};
-    std::vector<LeaseGuard> guards;
     {
-      auto client = std::make_unique<Client>(
-          proxy.url(),
-          ClientOptions{
-              .drift = 0, .observer = std::make_shared<EndsTheClient>(report, method, true), .clock = &clock});
-      ASSERT_TRUE(reachable(*client));
+      const auto observer = std::make_shared<EndsTheClient>(report, kind, true);
+      auto handles =
+          std::make_unique<Handles>(Handles{Client(proxy.url(), {.drift = 0, .observer = observer, .clock = &clock})});
+      ASSERT_TRUE(reachable(handles->client));
       LeaseOptions options = lasting;
       options.on_lost = [&](LossCause) { ++calls; };
       for (int i = 0; i < 50; ++i) {
-        options.renew = method != "orphan_withdrawn";
-        guards.push_back(guarded(*client, std::to_string(round) + "/" + std::to_string(i), options));
+        options.renew = kind != Kind::withdrawn;
+        handles->guards.push_back(guarded(handles->client, std::to_string(round) + "/" + std::to_string(i), options));
       }
-      report.client = client.release();
+      report.handles = handles.release();
     }
-    if (method == "lost") RawClient(server.url()).flushall();
-    if (method == "renew_failed") proxy.refuse();
-    if (method == "renew_failed" || method == "connected") proxy.cut_all();
-    clock.advance(method == "orphan_withdrawn" ? lasting.ttl : lasting_renewal);
+    if (kind == Kind::lost) RawClient(server.url()).flushall();
+    if (kind == Kind::renew_failed) proxy.refuse();
+    if (kind == Kind::renew_failed || kind == Kind::connected) proxy.cut_all();
+    clock.advance(kind == Kind::withdrawn ? lasting.ttl : lasting_renewal);
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
-    pause_for(20ms);
-    guards.clear();
     EXPECT_TRUE(eventually([&] { return report.gone.load(); })) << "something of the Client is left";
     EXPECT_EQ(report.misplaced, 0);
     EXPECT_EQ(report.behind, 0) << "told behind its Client's end";
@@ -206,7 +212,7 @@ TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
       {"busy guard", [&](Client&) { truth.set("key", "another's"); },
        [&](Client& c) { EXPECT_THROW(guard.emplace(c, "key", waiting), AcquireError); }},
       {"unavailable", [&](Client&) { proxy.refuse(); },
-       [&](Client& c) { EXPECT_EQ(c.acquire("key", waiting).outcome(), AcquireOutcome::unavailable); }},
+       [&](Client& c) { EXPECT_EQ(outcome_of(c.acquire("key", waiting)), AcquireOutcome::unavailable); }},
       {"renew", take, [&](Client&) { EXPECT_EQ(lease->renew(), RenewOutcome::renewed); }},
       {"release", take, [&](Client&) { EXPECT_EQ(lease->release(), ReleaseOutcome::released); }},
       {"abandon", take, [&](Client&) { lease->abandon(); }},
@@ -218,20 +224,21 @@ TEST(ClientShutdownByObserver, ObserverMayDestroyClientDuringObservedCall) {
     proxy.refuse(false);
     truth.flushall();
     EndsTheClient::Report report;
-    auto* const client =
-        new Client(proxy.url(), ClientOptions{.observer = std::make_shared<EndsTheClient>(report, "", false)});
-    each.prepare(*client);
-    report.client = client;
-    each.act(*client);
+    auto* const handles =
+        new Handles{Client(proxy.url(), {.observer = std::make_shared<EndsTheClient>(report, std::nullopt, false)})};
+    each.prepare(handles->client);
+    report.handles = handles;
+    each.act(handles->client);
     lease.reset();
     guard.reset();
-    EXPECT_EQ(report.client, nullptr);
+    EXPECT_EQ(report.handles, nullptr);
     EXPECT_TRUE(eventually([&] { return report.gone.load(); })) << "something of the Client is left";
   }
 }
 
 TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
   struct Owner : Observer {
+    void on_event(const Event&) noexcept override {}
     std::shared_ptr<Client> client;
   };
   const auto before = threads();
@@ -247,26 +254,25 @@ TEST(ObserverDelivery, ObserverMayOwnLastReferenceToAnotherClient) {
     owner->client = std::move(other);
     auto* const client = new Client("memory:", {.observer = std::move(owner), .clock = &clock});
     std::vector<std::optional<LeaseGuard>> guards(20);
-    std::atomic<bool> ended{false};
+    std::atomic<std::size_t> ended{0};
     for (std::size_t i = 0; i < guards.size(); ++i) {
       LeaseOptions options = watched(10s);
       options.on_lost = [&, i](LossCause) {
-        if (i == 7) delete client;  // waits for the others
+        if (i == 7) delete client;
         guards[i].reset();
-        if (i == 7) ended = true;
+        ++ended;
       };
       guards[i].emplace(*client, "lease " + std::to_string(i), options);
     }
     clock.advance(10s);
-    ASSERT_TRUE(eventually([&] { return ended.load(); }));
-    guards.clear();
+    ASSERT_TRUE(eventually([&] { return ended == guards.size(); }));
     others.reset();
     EXPECT_TRUE(eventually([&] { return gone.load(); }));
   }
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
 
-TEST(ObserverDelivery, ObserverIsNotifiedOfLossAfterClientShutdown) {
+TEST(ObserverDelivery, ObserverIsNotifiedOfLossBeforeLastGuardEnds) {
   const auto metrics = std::make_shared<Metrics>();
   std::optional<Client> client(std::in_place, "memory:", ClientOptions{.observer = metrics});
   std::optional<LeaseGuard> guard(guarded(*client, "lease", watched(1s)));

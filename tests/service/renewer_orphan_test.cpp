@@ -2,7 +2,6 @@
 #include "renewer_support.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace testing_support;
@@ -28,15 +27,11 @@ class OrphanedLease : public OnItsOwnServer {
   }
 };
 
-TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawnWhenDropped) {
+TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawn) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  {
-    const Claim claim = unanswered(client, proxy, key);
-    ASSERT_TRUE(eventually([&] { return truth.exists(key); }));
-    pause_for(300ms);
-    EXPECT_TRUE(truth.exists(key)) << "withdrawn though it is still claimed";
-  }
+  (void)unanswered(client, proxy, key);
+  ASSERT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
   const Stopwatch watch;
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
   EXPECT_LE(watch.elapsed_ms(), 2s);
@@ -47,10 +42,13 @@ TEST_F(OrphanedLease, AcquireWithoutReplyIsWithdrawnWhenDropped) {
 TEST_F(OrphanedLease, OrphanIsWithdrawnOverNewConnectionAfterDisconnect) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  std::optional<Claim> claim = unanswered(client, proxy, key);
-  proxy.cut_all();
+  const std::jthread network([&] {
+    EXPECT_TRUE(eventually([&] { return RawClient(server.unix_url()).exists(key); }));
+    proxy.withhold_requests();  // so that the first withdrawal dies with the connection
+  });
+  (void)unanswered(client, proxy, key);
   ASSERT_TRUE(truth.exists(key));
-  claim.reset();
+  proxy.cut_all();
   expect_withdrawn();
 }
 
@@ -92,13 +90,11 @@ TEST_F(OrphanedLease, ReleaseWithoutReplyIsFollowedByWithdrawal) {
 TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
   FaultProxy proxy(server.url());
   Client client(proxy.url(), {.observer = events});
-  std::optional<Claim> claim;
   ASSERT_TRUE(reachable(client));
   proxy.withhold_replies();
-  claim = claim_of(client.try_acquire(key, limited(100ms, 500ms)));
+  (void)unknown_of(client.try_acquire(key, limited(100ms, 500ms)));
   proxy.refuse();
   proxy.cut_all();
-  claim.reset();
   EXPECT_TRUE(eventually([&] { return events->given_up == 1; }));
   EXPECT_EQ(events->withdrawn, 0);
 }

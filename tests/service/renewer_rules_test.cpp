@@ -1,8 +1,8 @@
 // What a reply means to a lease, and what happens to leases that are past their deadlines. The test says when the store
 // replies, and what time it is.
-#include "redlease/store/memory_store.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
+#include "support/spy.hpp"
 
 namespace redlease {
 namespace {
@@ -12,30 +12,26 @@ using namespace testing_support;
 class RenewerRules : public ::testing::Test {
  protected:
   RenewerRules() {
-    store->before = [this](std::string_view verb) {
-      if (verb != "renew") return;
-      ++renewals;
-      while (blocked) pause_for(1ms);
-    };
+    spy.stalls_renewals = true;
+    spy.before = [this](std::string_view verb) { begun += verb == "renew"; };
+    spy.behind = [this](std::string_view verb) { executed += verb == "renew"; };
   }
-  ~RenewerRules() override { blocked = false; }
 
-  std::atomic<int> renewals{0};
-  std::atomic<bool> blocked{true};
+  std::atomic<int> begun{0}, executed{0};  // renewals
   ManualClock clock;
-  const std::shared_ptr<SpyStore> store{std::make_shared<SpyStore>(std::make_shared<MemoryStore>(clock))};
+  Spy spy;
   const std::shared_ptr<RenewerEvents> events{std::make_shared<RenewerEvents>()};
-  Client client{store, {.observer = events, .clock = &clock}};
+  Client client{spy.client("memory:", {.observer = events, .clock = &clock})};
   const LeaseOptions options{.ttl = 100s, .op_timeout = 20s};
 };
 
 TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
   std::optional<LeaseGuard> former(guarded(client, "former", options));
   clock.advance(40s);
-  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  ASSERT_TRUE(eventually([&] { return begun == 1; }));
   former.reset();
   const LeaseGuard next = guarded(client, "next", options);
-  blocked = false;
+  spy.stalls_renewals = false;
   clock.advance(40s);
   EXPECT_TRUE(eventually([&] { return events->renewals == 1; }));
   EXPECT_TRUE(next.held());
@@ -44,19 +40,19 @@ TEST_F(RenewerRules, ReplyForEndedLeaseIsNotAppliedToNext) {
 TEST_F(RenewerRules, ReleaseCancelsQueuedRenewal) {
   LeaseGuard first = guarded(client, "first", options), second = guarded(client, "second", options);
   clock.advance(40s);
-  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  ASSERT_TRUE(eventually([&] { return begun == 2; }));
   for (LeaseGuard* guard : {&first, &second}) ASSERT_EQ(guard->release(), ReleaseOutcome::released);
   const LeaseGuard next = guarded(client, "next", options);
-  blocked = false;
+  spy.stalls_renewals = false;
   clock.advance(40s);
   ASSERT_TRUE(eventually([&] { return events->renewals == 1; }));
-  EXPECT_EQ(renewals, 2);
+  EXPECT_EQ(executed, 1);
 }
 
 // The holder may have seen the deadline pass since the Renewer last read the clock.
 TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
-  blocked = false;
-  store->behind = [this](std::string_view verb) {
+  spy.stalls_renewals = false;
+  spy.behind = [this](std::string_view verb) {
     if (verb == "renew") clock.advance(60s);
   };
   const LeaseGuard guard = guarded(client, "lease", options);
@@ -65,17 +61,17 @@ TEST_F(RenewerRules, ReplyNearDeadlineIsJudgedWhenRead) {
   EXPECT_EQ(events->renewals, 0);
 }
 
-// More leases than one step can signal. Their renewals wait behind the first until all deadlines have passed.
+// More leases than one step can signal. Their renewals are stalled until all deadlines have passed.
 TEST_F(RenewerRules, NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled) {
   std::vector<LeaseGuard> guards;
   for (int i = 0; i < 600; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), options));
   clock.advance(40s);
-  ASSERT_TRUE(eventually([&] { return renewals == 1; }));
+  ASSERT_TRUE(eventually([&] { return begun > 0; }));
   clock.advance(60s);
   ASSERT_TRUE(eventually([&] { return events->losses == 600; }));
-  blocked = false;
+  spy.stalls_renewals = false;
   ASSERT_TRUE(eventually([&] { return events->withdrawn > 0; }, 30s));
-  EXPECT_EQ(renewals, 1);
+  EXPECT_EQ(executed, 0);
 }
 
 }  // namespace

@@ -1,9 +1,7 @@
-// Keeping on a store of the program's own, and leases of very different options on one Client.
+// Leases with very different options on one Client, and leases that are kept while the process exits.
 #include <cstdlib>
 
-#include "handed_in.hpp"
 #include "process/in_child.hpp"
-#include "redlease/store/memory_store.hpp"
 #include "renewer_support.hpp"
 #include "store/tls_redis_server.hpp"
 #include "support/sanitized.hpp"
@@ -12,67 +10,6 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
-
-TEST(CustomStoreRenewal, StoreExceptionCountsAsFailure) {
-  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
-  const auto events = std::make_shared<RenewerEvents>();
-  std::atomic<int> thrown{0};
-  store->before = [&](std::string_view verb) {
-    if (verb == "renew" && thrown < 2) {
-      ++thrown;
-      throw std::runtime_error("the store's own");
-    }
-  };
-  Client client(store, {.observer = events});
-  const LeaseGuard guard = guarded(client, "lease", with_ttl(1s));
-  EXPECT_TRUE(eventually([&] { return events->renewals > 1; }));
-  EXPECT_EQ(thrown, 2);
-  EXPECT_EQ(events->failed_renewals, 2);
-}
-
-// Ten renewals take it longer than anybody would wait for one.
-class PonderousStore final : public SpyStore {
- public:
-  static constexpr Millis each{30};
-  PonderousStore() : SpyStore(std::make_shared<MemoryStore>()) {}
-  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) override {
-    misplaced += on_the_thread_that_renews();
-    if (deadline_in(each) > limits.deadline) return {.outcome = RenewOutcome::unavailable};
-    pause_for(each);
-    return SpyStore::renew(key, token, ttl, limits);
-  }
-  std::atomic<int> misplaced{0};
-};
-
-TEST(CustomStoreRenewal, CustomStoreMayBeSlowOnEveryCall) {
-  const auto store = std::make_shared<PonderousStore>();
-  Client client(store);
-  std::vector<LeaseGuard> guards;
-  for (int i = 0; i < 10; ++i) guards.push_back(guarded(client, "lease " + std::to_string(i), with_ttl(2s)));
-  pause_for(3s);
-  EXPECT_EQ(store->misplaced, 0);
-  for (const LeaseGuard& guard : guards) EXPECT_TRUE(guard.held());
-}
-
-TEST(CustomStoreRenewal, BlockedStoreDelaysNoSignalAndRenewalsResume) {
-  const auto store = std::make_shared<SpyStore>(std::make_shared<MemoryStore>());
-  std::atomic<bool> still{false};
-  store->before = [&](std::string_view verb) {
-    while (still && verb == "renew") pause_for(1ms);
-  };
-  Client client(store);
-  const LeaseGuard lost = guarded(client, "lost", with_ttl(900ms));
-  const LeaseGuard other = guarded(client, "other", with_ttl(6s));
-  const StopTime stop(lost.stop_token());
-  still = true;
-  const bool stopped = eventually([&] { return stop.stopped(); }, 4s);
-  pause_for(500ms);
-  still = false;
-  ASSERT_TRUE(stopped);
-  const Deadline deadline = other.deadline();
-  ASSERT_TRUE(eventually([&] { return other.deadline() > deadline; }, 4s));
-  EXPECT_EQ(fault_of("the stop", stop.at(), lost.deadline()), "");
-}
 
 class MixedTtlLeases : public OnItsOwnServer {};
 

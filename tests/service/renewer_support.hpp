@@ -49,11 +49,14 @@ struct LossRecorder {
 struct RenewerEvents : Observer {
   std::atomic<int> renewals{0}, failed_renewals{0}, losses{0}, withdrawn{0}, given_up{0}, connections{0};
 
-  void renewed(const Event&) noexcept override { ++renewals; }
-  void renew_failed(const Event&) noexcept override { ++failed_renewals; }
-  void lost(const Event&) noexcept override { ++losses; }
-  void orphan_withdrawn(const Event& e) noexcept override { ++(e.error == nullptr ? withdrawn : given_up); }
-  void connected(const Event& e) noexcept override { connections += e.error == nullptr; }
+  void on_event(const Event& event) noexcept override {
+    if (event.kind == Event::Kind::renewed) ++renewals;
+    if (event.kind == Event::Kind::renew_failed) ++failed_renewals;
+    if (event.kind == Event::Kind::lost) ++losses;
+    if (event.kind == Event::Kind::withdrawn) ++withdrawn;
+    if (event.kind == Event::Kind::withdraw_failed) ++given_up;
+    if (event.kind == Event::Kind::connected) ++connections;
+  }
 };
 
 inline std::string in_ms(LeaseClock::duration d) {
@@ -89,7 +92,7 @@ inline LeaseOptions with_ttl(Millis ttl) { return {.ttl = ttl}; }
 inline LeaseOptions watched(Millis ttl) { return {.ttl = ttl, .renew = false}; }
 
 // A guard to begin with, however many tries a loaded machine needs for that.
-inline LeaseGuard guarded(Client& client, const LeaseKey& key, const LeaseOptions& options) {
+inline LeaseGuard guarded(const Client& client, const LeaseKey& key, const LeaseOptions& options) {
   for (int i = 0;; ++i) {
     try {
       return {client, key, options};

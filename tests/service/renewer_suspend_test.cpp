@@ -33,7 +33,7 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
   EXPECT_EQ(guard.loss(), LossCause::deadline);
   EXPECT_EQ(loss.cause, LossCause::deadline);
 
-  // The server's time did not leap with it: what it still keeps is given back.
+  // The server's time did not leap with it: what it still keeps is released.
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
   EXPECT_TRUE(guarded(client, key, options).held());
 }

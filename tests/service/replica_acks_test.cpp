@@ -170,12 +170,12 @@ TEST_F(Acks, AcksCountWhenAllSentinelsAreDown) {
   Lease lease = taken(client, key, limited(10s));
   sentinel.kill();
   truth.command({"CLIENT", "KILL", "TYPE", "normal"});
-  EXPECT_EQ(client.try_acquire(key, limited(10s)).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   const Lease next = taken(client, fresh_key());
   EXPECT_TRUE(replica_has(next.key().str()));
   const Stopped hung(replica);
-  EXPECT_NE(client.try_acquire(fresh_key(), limited(500ms)).outcome(), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire(fresh_key(), limited(500ms))), AcquireOutcome::acquired);
 }
 
 // Servers before Redis 7.2 cannot tell what is on disk. Then nothing is granted.
@@ -260,7 +260,7 @@ TEST_F(AcksOnDisk, ReplicasMustAlsoHaveLeaseOnDisk) {
   EXPECT_TRUE(contains(error.detail, "0 of the 1 replicas")) << error.detail;
   at_replica.config_set("appendonly", "yes");
   EXPECT_TRUE(
-      eventually([&] { return both.try_acquire(key, limited(5s)).outcome() == AcquireOutcome::acquired; }, 30s));
+      eventually([&] { return outcome_of(both.try_acquire(key, limited(5s))) == AcquireOutcome::acquired; }, 30s));
 }
 
 TEST(ClientWithAcks, AcksAreRejectedForStoresWithoutReplicas) {

@@ -1,14 +1,9 @@
 #include "short_memory.hpp"
 
-#include <dlfcn.h>
-#include <netdb.h>
-
-#include <atomic>
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
 #include <new>
-#include <utility>
 
 #include "support/sanitized.hpp"
 
@@ -16,45 +11,28 @@ namespace redlease::testing_support {
 namespace {
 
 thread_local std::uint64_t allocated = 0;
-thread_local bool spared = false;
-thread_local bool short_here = false;
-[[maybe_unused]] const bool first_thread_is_spared = spared = true;
-
-std::atomic<bool> short_for_library{false};
-std::atomic<int> first{0}, count{0};
-std::atomic<LeaseClock::duration> lasts{};
-std::atomic<Deadline> until{Deadline::min()};
+thread_local std::uint64_t failing = 0;  // the number of the allocation that fails; 0: none
+thread_local bool failed = false;
 
 // Called for each allocation. Allocates nothing.
 bool fails() noexcept {
-  ++allocated;
-  if (!short_here && (spared || !short_for_library)) return false;
-  const int number = ++count;
-  if (number == first) until = deadline_in(lasts.load());
-  return number == first || (number > first && LeaseClock::now() < until.load());
+  if (++allocated != failing) return false;
+  failed = true;
+  return true;
 }
 
 }  // namespace
 
 std::uint64_t allocations() noexcept { return allocated; }
 
-void spare_this_thread() noexcept { spared = true; }
-
-ShortMemory::ShortMemory(For whom, int which, LeaseClock::duration how_long) noexcept : first_(which) {
-  first = which;
-  count = 0;
-  lasts = how_long;
-  until = Deadline::min();
-  short_here = whom == For::this_thread;
-  short_for_library = whom == For::the_library;
+ShortMemory::ShortMemory(int which) noexcept {
+  failing = allocated + static_cast<std::uint64_t>(which);
+  failed = false;
 }
 
-void ShortMemory::end() noexcept {
-  short_here = false;
-  short_for_library = false;
-}
+void ShortMemory::end() noexcept { failing = 0; }
 
-int ShortMemory::seen() const noexcept { return count; }
+bool ShortMemory::came() const noexcept { return failed; }
 
 }  // namespace redlease::testing_support
 
@@ -91,15 +69,6 @@ void* calloc(std::size_t number, std::size_t size) noexcept { return fails() ? n
 void* realloc(void* memory, std::size_t size) noexcept { return fails() ? none() : __libc_realloc(memory, size); }
 void* aligned_alloc(std::size_t alignment, std::size_t size) noexcept {
   return fails() ? none() : __libc_memalign(alignment, size);
-}
-
-// glibc itself ends the process when it looks for a name and memory is short: an assertion of its nss.
-int getaddrinfo(const char* name, const char* service, const addrinfo* hints, addrinfo** found) {
-  static const auto real = reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
-  const bool before = std::exchange(redlease::testing_support::spared, true);
-  const int code = real(name, service, hints, found);
-  redlease::testing_support::spared = before;
-  return code;
 }
 }
 

@@ -7,6 +7,9 @@
 #include <latch>
 #include <system_error>
 
+#include "async/event_loop.hpp"
+#include "handed_in.hpp"
+#include "redlease/testing/manual_clock.hpp"
 #include "renewer_support.hpp"
 #include "support/sanitized.hpp"
 
@@ -50,7 +53,7 @@ TEST_F(ResourceExhaustion, WaitersAreServedIfNoThreadCanBeStarted) {
   for (std::jthread& waiter : waiters) {
     waiter = std::jthread([&] {
       start.wait();
-      for (int i = 0; i < 20; ++i) EXPECT_EQ(client.acquire(key, options).outcome(), AcquireOutcome::acquired);
+      for (int i = 0; i < 20; ++i) EXPECT_EQ(outcome_of(client.acquire(key, options)), AcquireOutcome::acquired);
     });
   }
   const NoThreads no_threads;
@@ -63,6 +66,43 @@ TEST_F(ResourceExhaustion, GuardReleasesAndThrowsIfNoThreadCanBeStarted) {
   const NoThreads no_threads;
   EXPECT_THROW((void)LeaseGuard(client, key, options), std::system_error);
   EXPECT_FALSE(truth.exists(key));
+}
+
+// One thread stands by for losses. The first on_lost keeps it, and no other can be started.
+TEST_F(ResourceExhaustion, OnLostIsDeferredUntilThreadCanStart) {
+  ManualClock clock;
+  Client client("memory:", {.clock = &clock});
+  std::atomic<int> losses{0}, misplaced{0};
+  std::atomic<bool> busy{false}, go_on{false};
+  const auto take_long = [&](LossCause) {
+    busy = true;
+    EXPECT_TRUE(eventually([&] { return go_on.load(); }));
+  };
+  const auto count = [&](LossCause) {
+    misplaced += on_the_thread_that_renews();
+    ++losses;
+  };
+  const LeaseGuard first(client, "first", {.ttl = 5s, .renew = false, .on_lost = take_long});
+  const LeaseGuard second(client, "second", {.ttl = 10s, .renew = false, .on_lost = count});
+  {
+    const NoThreads no_threads;
+    clock.advance(5s);
+    ASSERT_TRUE(eventually([&] { return busy.load(); }));
+    clock.advance(5s);
+    pause_for(50ms);
+    EXPECT_EQ(losses, 0);
+  }
+  EXPECT_TRUE(eventually([&] { return losses == 1; }));
+  EXPECT_EQ(misplaced, 0);
+  go_on = true;
+}
+
+TEST_F(ResourceExhaustion, AsyncAcquireThrowsAndSendsNothingIfNoThreadCanBeStarted) {
+  AsyncCaller caller{Client(server.unix_url())};
+  const NoThreads no_threads;
+  EXPECT_THROW((void)caller.acquire(key, {}), std::system_error);
+  EXPECT_FALSE(caller.loop.has_work());
+  EXPECT_FALSE(truth.exists(meta_of(key)));
 }
 
 TEST_F(ResourceExhaustion, LossIsSignalledIfNoDescriptorIsLeft) {

@@ -6,6 +6,7 @@ add_library(redlease_test_support STATIC
   raw_reply.cpp
   scripted_server.cpp
   shared_page.cpp
+  spy.cpp
   still_server.cpp)
 target_include_directories(redlease_test_support PUBLIC ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::under_test Threads::Threads PRIVATE fmt::fmt hiredis::hiredis)

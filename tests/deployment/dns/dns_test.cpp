@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "deployment/lone_sentinel.hpp"
+#include "support/outcome.hpp"
 #include "support/sockets.hpp"
 #include "support/temp_dir.hpp"
 #include "wire/certificates.hpp"
@@ -83,7 +84,7 @@ TEST_F(Dns, LateDnsReplyServesLaterAttempt) {
 TEST_F(Dns, LateDnsReplyServesSentinelDiscovery) {
   const LoneSentinel sentinel(server);
   name_server.set({.delay = 2'500ms});
-  EXPECT_EQ(Client(sentinels(sentinel)).acquire("job", {.wait = 15s}).outcome(), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(Client(sentinels(sentinel)).acquire("job", {.wait = 15s})), AcquireOutcome::acquired);
 }
 
 TEST_F(Dns, GuardSurvivesAnOutageBeforeItsFirstRenewal) {

@@ -1,0 +1,74 @@
+// The kinds of thread that a Client has.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <set>
+#include <string>
+#include <thread>
+
+#include "async/event_loop.hpp"
+#include "redlease/metrics.hpp"
+#include "store/tls_redis_server.hpp"
+#include "support/sleepless.hpp"
+
+namespace redlease::thread_names_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+// A thread has its creator's name until it has named itself, so the names of the test's own threads come up too.
+void add_thread_names(std::set<std::string>& names) {
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    if (std::ifstream(task.path() / "comm") >> name) names.insert(name);
+  }
+}
+
+// Counts the threads that have no name of the library's.
+std::ptrdiff_t other_threads() {
+  std::ptrdiff_t count = 0;
+  for (const auto& task : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string name;
+    if (std::ifstream(task.path() / "comm") >> name && !name.starts_with("redlease-")) ++count;
+  }
+  return count;
+}
+
+TEST(ThreadNames, BusyClientHasAtMostFiveKindsOfThread) {
+  const testing_support::TlsRedisServer server;
+  std::thread([] {}).join();  // a sanitizer starts a thread of its own with the first
+  const std::ptrdiff_t of_the_test = other_threads();
+  std::set<std::string> names;
+  add_thread_names(names);
+  std::set<std::string> allowed = names;
+  allowed.insert({"redlease-io", "redlease-renew", "redlease-async", "redlease-notify", "redlease-helper"});
+
+  ClientOptions options = server.options();
+  options.tls.server_name = "127.0.0.1";
+  options.credentials = [](const Endpoint&) { return Credentials{.valid_for = 1s}; };
+  const auto metrics = std::make_shared<Metrics>();
+  options.observer = metrics;
+  const Client client("rediss://localhost:" + std::to_string(server.port()), options);
+  testing_support::AsyncCaller caller(client);
+  std::atomic<bool> lost{false};
+  const LeaseGuard renewed(client, "renewed", {.ttl = 3s, .wait = 1min});
+  const LeaseGuard expiring(client, "expiring",
+                            {.wait = 1min, .max_hold = 1s, .on_lost = [&](LossCause) { lost = true; }});
+  caller.leases->acquire("renewed", {.wait = 1h}, [](AsyncResult) {});
+  const auto keep_busy = [&] {
+    const AsyncResult result = caller.acquire(OwnerToken::generate().str(), {.wait = 1min});
+    add_thread_names(names);
+    return lost && metrics->snapshot().renewed > 0;
+  };
+  EXPECT_TRUE(eventually(keep_busy, 60s));
+
+  for (const std::string& name : names) EXPECT_TRUE(allowed.contains(name)) << name;
+  for (const char* name : {"redlease-renew", "redlease-async", "redlease-notify", "redlease-helper"})
+    EXPECT_TRUE(names.contains(name)) << name << " never ran, so the Client was not busy";
+  EXPECT_TRUE(eventually([&] { return other_threads() <= of_the_test; })) << "a thread of the library has no name";
+}
+
+}  // namespace
+}  // namespace redlease::thread_names_test

@@ -1,0 +1,140 @@
+// Calls that would run work without its lease do not compile, and calls on a holder without a lease are defined.
+#include <optional>
+#include <utility>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+template <class T>
+concept HasBool = requires {
+  static_cast<bool>(std::declval<T>());
+};
+template <class T>
+concept HasOwns = requires {
+  std::declval<T>().owns();
+};
+template <class T>
+concept HasHeld = requires {
+  std::declval<T>().held();
+};
+template <class T>
+concept HasArrow = requires {
+  std::declval<T>()->held();
+};
+
+// A temporary releases its lease before the work begins, so only a variable may be asked.
+template <class T>
+constexpr bool guard_needs_a_name =
+    HasBool<const T&>&& HasOwns<const T&>&& HasHeld<const T&> && !HasBool<T> && !HasOwns<T> && !HasHeld<T> &&
+    !HasBool<const T> && !HasOwns<const T> && !HasHeld<const T>;
+template <class T>
+constexpr bool result_needs_a_name = HasBool<const T&>&& HasArrow<const T&> && !HasBool<T> && !HasArrow<T> &&
+                                     !HasBool<const T> && !HasHeld<decltype(*std::declval<T>())>;
+template <class Kind>
+constexpr bool kind_needs_a_name = guard_needs_a_name<Kind>&& guard_needs_a_name<Async<Kind>>&&
+    result_needs_a_name<BasicAcquireResult<Kind>>&& result_needs_a_name<BasicAcquireResult<Async<Kind>>>;
+
+static_assert(kind_needs_a_name<Guard>);
+static_assert(kind_needs_a_name<LeaseGuard>);
+static_assert(kind_needs_a_name<SemaphoreGuard>);
+static_assert(kind_needs_a_name<SharedLeaseGuard>);
+static_assert(kind_needs_a_name<MultiLeaseGuard>);
+static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> && result_needs_a_name<AcquireResult>);
+
+// NOLINTBEGIN(bugprone-use-after-move): what a holder says after a move is the point
+void expect_no_lease(Guard& guard) {
+  EXPECT_FALSE(guard || guard.owns() || guard.held());
+  EXPECT_THROW(guard.ensure_held(), LeaseLost);
+  EXPECT_FALSE(guard.stop_token().stop_possible());
+  EXPECT_EQ(guard.deadline(), Deadline::min());
+  EXPECT_EQ(guard.loss(), std::nullopt);
+  EXPECT_EQ(guard.token().str(), "");
+  EXPECT_TRUE(guard.grants().empty());
+  EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
+  EXPECT_EQ(guard.cancel(), ReleaseOutcome::not_held);
+}
+
+void expect_no_fence(const Guard&) {}
+void expect_no_fence(const LeaseGuard& guard) { EXPECT_THROW((void)guard.fencing_token(), LeaseLost); }
+void expect_no_fence(const SharedLeaseGuard& guard) { EXPECT_THROW((void)guard.fencing_token(), LeaseLost); }
+void expect_no_fence(const MultiLeaseGuard& guard) { EXPECT_THROW((void)guard.fencing_token("job"), LeaseLost); }
+void expect_no_fence(const SemaphoreGuard& guard) {
+  EXPECT_THROW((void)guard.fencing_token(), LeaseLost);
+  EXPECT_THROW((void)guard.slot(), LeaseLost);
+}
+
+void expect_empty_after_move(Guard& guard) {
+  const Guard taken = std::move(guard);
+  expect_no_lease(guard);
+  EXPECT_EQ(guard.key().str(), "");
+  EXPECT_EQ(guard.busy(), nullptr);
+  EXPECT_FALSE(guard.last_error().code);
+}
+
+void expect_name_and_holder(Guard& guard) {
+  expect_no_lease(guard);
+  EXPECT_EQ(guard.key().str(), "job");
+  ASSERT_NE(guard.busy(), nullptr);
+  EXPECT_TRUE(guard.busy()->holder.ends_with(" nightly run")) << guard.busy()->holder;
+  EXPECT_EQ(guard.last_error().code, Errc::busy);
+  EXPECT_TRUE(says(thrown_by<LeaseLost>([&] { guard.ensure_held(); }), "nightly run"));
+}
+
+using WithoutALease = OneServer;
+
+TEST_F(WithoutALease, FailedTryTellsNameAndHolder) {
+  const LeaseGuard holder{other, "job", {.label = "nightly run"}};
+  const auto check = [](auto guard) {
+    expect_no_fence(guard);
+    expect_name_and_holder(guard);
+    expect_empty_after_move(guard);
+  };
+  check(Guard(client, "job", std::try_to_lock));
+  check(LeaseGuard(client, "job", std::try_to_lock));
+  check(SemaphoreGuard(client, "job", {.limit = 2}, std::try_to_lock));
+  check(SharedLeaseGuard(client, "job", std::try_to_lock));
+  check(MultiLeaseGuard(client, {"a", "job", "z"}, std::try_to_lock));
+}
+
+TEST_F(WithoutALease, MovedFromGuardIsEmpty) {
+  const auto check = [](auto guard) {
+    expect_empty_after_move(guard);
+    expect_no_fence(guard);
+  };
+  check(Guard(client, "job"));
+  check(LeaseGuard(client, "job"));
+  check(SemaphoreGuard(client, "job", {.limit = 2}));
+  check(SharedLeaseGuard(client, "job"));
+  check(MultiLeaseGuard(client, {"a", "job"}));
+  check(testing_support::AsyncCaller(client).hold("job", {}));
+}
+
+TEST_F(WithoutALease, MovedFromLeaseIsEmpty) {
+  Lease lease = *client.try_acquire("job");
+  const Lease taken = std::move(lease);
+  EXPECT_FALSE(lease.held() || lease.loss() || lease.fencing_token());
+  EXPECT_EQ(lease.key().str() + lease.token().str(), "");
+  EXPECT_EQ(lease.deadline(), Deadline::min());
+  EXPECT_EQ(lease.remaining(), 0ms);
+  EXPECT_EQ(lease.renew(), RenewOutcome::lost);
+  EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
+  lease.abandon();
+  EXPECT_FALSE(lease.last_error().code);
+  EXPECT_TRUE(taken.held());
+}
+// NOLINTEND(bugprone-use-after-move)
+
+TEST_F(WithoutALease, ResultThrowsItsErrorInsteadOfGivingAHolder) {
+  const LeaseGuard holder{other, "job"};
+  auto result = client.try_acquire<LeaseGuard>("job");
+  EXPECT_FALSE(result);
+  EXPECT_EQ(thrown_by([&] { (void)result->held(); }).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(thrown_by([&] { (void)*result; }).what(), result.error().detail);
+  EXPECT_FALSE(std::move(result).guard());
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

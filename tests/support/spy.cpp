@@ -1,0 +1,77 @@
+#include "spy.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "lease/core.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+class SpyBackend final : public Backend {
+ public:
+  SpyBackend(testing_support::Spy& spy, std::unique_ptr<Backend> real)
+      : Backend(real->loop(), real->server()), spy_(spy), real_(std::move(real)) {}
+
+  Task<WaitReply> acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) override {
+    return spied("acquire", limits, real_->acquire(waiter, how, lifetime, limits));
+  }
+  Task<Renewal> renew(const RenewRequest& request, const Limits& limits) override {
+    return spied("renew", limits, real_->renew(request, limits));
+  }
+  Task<Released> release(const ReleaseRequest& request, const Limits& limits) override {
+    return spied("release", limits, real_->release(request, limits));
+  }
+
+  bool has_queue() const noexcept override { return real_->has_queue(); }
+  bool attach(Waiter& waiter) override { return real_->attach(waiter); }
+  Task<Subscribed> subscribe(Waiter& waiter, const Limits& limits) override { return real_->subscribe(waiter, limits); }
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits& limits) override {
+    return real_->inspect(key, limits);
+  }
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only,
+                                 const Limits& limits) override {
+    return real_->break_lease(key, only, limits);
+  }
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                  const Limits& limits) override {
+    return real_->fenced_set(key, value, fence, limits);
+  }
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits& limits) override {
+    return real_->fenced_get(key, limits);
+  }
+  Task<Result<Unit>> ping(const Limits& limits) override { return real_->ping(limits); }
+  Task<Result<RecordReply>> swap_record(const RecordRequest& request, const Limits& limits) override {
+    return real_->swap_record(request, limits);
+  }
+
+ private:
+  // `request` has not begun, since a Task starts when it is awaited.
+  template <class Reply>
+  Task<Reply> spied(std::string_view verb, const Limits& limits, Task<Reply> request) {
+    spy_.limit = limits.deadline;
+    spy_.before(verb);
+    while (verb == "renew" && spy_.stalls_renewals) co_await loop().sleep_until(loop().now() + Millis(5));
+    Reply reply = co_await request;
+    spy_.behind(verb);
+    co_return std::move(reply);
+  }
+
+  testing_support::Spy& spy_;
+  const std::unique_ptr<Backend> real_;
+};
+
+}  // namespace
+}  // namespace redlease::inline v0::detail
+
+redlease::Client redlease::testing_support::Spy::client(std::string_view url, const ClientOptions& options) {
+  detail::Store store = detail::open_store(url, options);
+  store.add_backends = [this, add_real = store.add_backends](detail::Engine& engine) {
+    add_real(engine);
+    for (auto* backend : {&engine.calls, &engine.renewals})
+      *backend = std::make_unique<detail::SpyBackend>(*this, std::move(*backend));
+  };
+  return detail::Core::make_client(std::move(store), options);
+}

@@ -1,0 +1,21 @@
+#pragma once
+#include <atomic>
+#include <functional>
+#include <string_view>
+
+#include "redlease/client.hpp"
+
+namespace redlease::testing_support {
+
+// Calls a test around each "acquire", "renew" and "release" that a Client sends to its store. The hooks run under the
+// lock of one of the Client's loops, so they must not call that Client.
+struct Spy {
+  // The Client must end before this object.
+  Client client(std::string_view url, const ClientOptions& = {});
+
+  std::function<void(std::string_view verb)> before{[](std::string_view) {}}, behind{[](std::string_view) {}};
+  std::atomic<bool> stalls_renewals{false};  // while true, renewals wait after `before`, without blocking their loop
+  std::atomic<Deadline> limit{};             // of the latest request
+};
+
+}  // namespace redlease::testing_support
