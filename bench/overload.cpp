@@ -34,7 +34,7 @@ class Scenario {
     count("unavailable", outcomes.unavailable);
     count("unknown", outcomes.unknown);
     count("failed_releases", outcomes.failed_releases);
-    count("lost_guards", std::ranges::count(guards_, false, &redlease::LeaseGuard::held));
+    count("lost_guards", std::ranges::count_if(guards_, [](const redlease::Guard& guard) { return !guard.held(); }));
     state.counters["bytes_received"] = deployment.bytes_received() - bytes_before_;
   }
 

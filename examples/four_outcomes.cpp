@@ -27,12 +27,8 @@ AcquireOutcome report(redlease::AcquireResult result) {
         std::printf("busy: %s holds it\n", busy.holder.c_str());
         return AcquireOutcome::busy;
       },
-      [](redlease::Claim doubtful) {
-        std::printf("unknown: %s\n", doubtful.error().detail.c_str());
-        ::kill(server_pid(), SIGCONT);
-        // The cure goes the way of the doubtful request and with its token. retry() would ask for the lease again.
-        const auto withdrawn = std::move(doubtful).withdraw(redlease::deadline_in(10s));
-        expect(withdrawn == redlease::ReleaseOutcome::released, "the server had granted it; now it is taken back");
+      [](redlease::Unknown unknown) {
+        std::printf("unknown: %s\n", unknown.error.detail.c_str());
         return AcquireOutcome::unknown;
       },
       [](redlease::Unavailable unavailable) {
@@ -52,7 +48,9 @@ int main() {
 
   ::kill(server_pid(), SIGSTOP);
   expect(report(redis.try_acquire("example:free", {.op_timeout = 200ms})) == AcquireOutcome::unknown, "unknown");
-  expect(!redis.inspect("example:free").value().held, "nothing is left of the doubtful one");
+  ::kill(server_pid(), SIGCONT);
+  // The server now executes the request, and then the withdrawal that the Client has sent behind it.
+  expect(report(redis.acquire("example:free", {.wait = 10s})) == AcquireOutcome::acquired, "it was withdrawn");
 
   redlease::Client nowhere{"redis://127.0.0.1:1"};
   expect(report(nowhere.try_acquire("example:free")) == AcquireOutcome::unavailable, "unavailable");

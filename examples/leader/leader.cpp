@@ -14,9 +14,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-void lead(const std::stop_token& stop, redlease::FencingToken term) {
-  std::cout << "leader, term " << term << std::endl;
-  while (!stop.stop_requested()) {
+void lead(const redlease::LeaseGuard& lease) {
+  std::cout << "leader, term " << lease.fencing_token() << std::endl;
+  // held() is false at once after a pause of this process. The token also stops for a shutdown, and at stop_before.
+  while (lease.held() && !lease.stop_token().stop_requested()) {
     std::this_thread::sleep_for(100ms);  // one short step of your work. Pass the term to whatever it writes to
   }
   std::cout << "hands over" << std::endl;

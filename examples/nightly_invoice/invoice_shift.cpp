@@ -13,18 +13,17 @@ ExitCode try_to_work(redlease::Client& redis, const Shift& shift) {
   redlease::LeaseOptions options{.ttl = nightly_ttl, .wait = shift.wait, .label = shift.worker};
   const bool short_job = shift.min_hold > 0ms;
   if (short_job) options.min_hold = shift.min_hold;
-  return redis.acquire(nightly_lease, options)
+  return redis.acquire<redlease::LeaseGuard>(nightly_lease, options)
       .match(
-          [&](redlease::Lease lease) {
-            redlease::LeaseGuard guard(redis, std::move(lease), options);
+          [&](redlease::LeaseGuard guard) {
             return short_job ? mail_summary(shift, std::move(guard)) : post_invoices(shift, std::move(guard));
           },
           [&](redlease::Busy busy) {
             shift.log((busy.released ? "skips the night: done by " : "skips the night: held by ") + busy.holder);
             return skipped;
           },
-          [&](redlease::Claim doubtful) {  // dropping it withdraws it
-            shift.log("does not know: " + doubtful.error().detail);
+          [&](redlease::Unknown unknown) {
+            shift.log("does not know: " + unknown.error.detail);
             return out_of_reach;
           },
           [&](redlease::Unavailable unavailable) {

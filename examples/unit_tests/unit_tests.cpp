@@ -5,13 +5,12 @@
 #include <iostream>
 #include <mutex>
 #include <redlease/redlease.hpp>
-#include <redlease/store/memory_store.hpp>
 #include <redlease/testing/manual_clock.hpp>
 
 using namespace std::chrono_literals;
 
 // The function under test. Returns how many letters it has sent.
-static int send_letters(redlease::Client& redis, int letters, const std::function<void(int)>& send) {
+static int send_letters(const redlease::Client& redis, int letters, const std::function<void(int)>& send) {
   const redlease::LeaseGuard lease{redis, "letters", std::try_to_lock, {.ttl = 30s}};
   if (!lease) return 0;  // somebody else sends them
   int sent = 0;
@@ -26,9 +25,8 @@ static void check(bool holds, const char* what) {
 
 int main() {
   redlease::ManualClock clock;
-  const auto store = std::make_shared<redlease::MemoryStore>(clock);
-  redlease::Client redis{store, {.clock = &clock}};
-  redlease::Client other_process{store, {.clock = &clock}};
+  const redlease::Client redis{"memory:test", {.clock = &clock}};
+  const redlease::Client other_process{"memory:test", {.clock = &clock}};  // the same name: the same leases
 
   check(send_letters(redis, 3, [](int) {}) == 3, "all letters are sent");
   {

@@ -20,8 +20,8 @@ class Cache {
     redis_.try_acquire("refresh:rates", {.ttl = 10s, .op_timeout = 100ms})
         .match([](redlease::Lease) { ask_source("with the lease"); },  // released when this returns
                [](redlease::Busy) { std::cout << "kept, since another process refreshes it" << std::endl; },
-               // The server may have granted the lease. Dropping the Claim gives it back in the background.
-               [this](redlease::Claim doubtful) { go_without(doubtful.error()); },
+               // The server may have granted the lease. The Client withdraws it in the background.
+               [this](redlease::Unknown unknown) { go_without(unknown.error); },
                [this](redlease::Unavailable unavailable) { go_without(unavailable.error); });
   }
 

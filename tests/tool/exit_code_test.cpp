@@ -32,9 +32,7 @@ TEST(ExitCode, ExitCodeNamesMatchDocs) {
   for (std::string line; std::getline(page, line);) {
     if (std::regex_match(line, name, row)) reported.insert(name[1]);
   }
-  for (int code = 1; cli::code_name({code, category()}) != "unknown_error"; ++code) {
-    named.emplace(cli::code_name({code, category()}));
-  }
+  for (int code = 1; to_string(Errc{code}) != "?"; ++code) named.emplace(cli::code_name(Errc{code}));
   EXPECT_EQ(named, reported);
 }
 

@@ -11,32 +11,24 @@ namespace redlease::inline v0 {
 
 inline LeaseInfo held_by(const std::string& holder, std::uint64_t fence, Millis held_for,
                          Millis remaining = Millis(60'000)) {
-  LeaseInfo info;
-  info.held = true;
-  info.holder = holder;
-  info.remaining = remaining;
-  info.held_for = held_for;
-  info.fence = FencingToken{fence};
-  return info;
+  return {.held = true,
+          .remaining = remaining,
+          .fence = FencingToken{fence},
+          .holders = {{.holder = holder, .fence = FencingToken{fence}, .remaining = remaining, .held_for = held_for}}};
 }
 
 inline LeaseInfo held_by_another(std::optional<Millis> remaining) {
-  LeaseInfo info;
-  info.held = true;
-  info.remaining = remaining;
-  return info;
+  return {.held = true, .remaining = remaining, .holders = {{.remaining = remaining}}};
 }
 
 // These holders together, as readers. Oldest first.
 inline LeaseInfo read_by(const std::vector<LeaseInfo>& readers) {
   LeaseInfo info = readers.front();
   info.fence = readers.back().fence;
+  info.holders.clear();
   for (const LeaseInfo& reader : readers) {
-    info.holders.push_back({.holder = reader.holder,
-                            .share = {Share::Kind::reader, 1, Share::max_holders},
-                            .fence = reader.fence,
-                            .remaining = reader.remaining,
-                            .held_for = reader.held_for});
+    info.holders.push_back(reader.holders.front());
+    info.holders.back().share = {Share::Kind::reader, 1, Share::max_holders};
   }
   return info;
 }

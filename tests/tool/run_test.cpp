@@ -30,7 +30,8 @@ TEST_F(ToolRun, TheLeaseIsHeldAndRenewedWhileTheCommandRuns) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "6s", "--label", "backup"}),
                    "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
   EXPECT_TRUE(is_renewed());
-  EXPECT_EQ(Client(server_.unix_url(), {.call_timeout = Millis(10'000)}).inspect("nightly").value().label, "backup");
+  EXPECT_EQ(Client(server_.unix_url(), {.call_timeout = Millis(10'000)}).inspect("nightly").value().holders.at(0).label,
+            "backup");
   std::ofstream(file("end")) << "";
   EXPECT_EQ(tool.wait().exit, 0);
   EXPECT_FALSE(raw_.exists("nightly"));

@@ -17,7 +17,6 @@ LeaseInfo held(const std::string& holder, std::uint64_t fence, int held_for, int
 
 LeaseInfo queued(LeaseInfo info, const std::vector<std::pair<std::string, int>>& queue) {
   for (const auto& [who, waited] : queue) {
-    info.queue.push_back(who);
     info.waiting.push_back({who, "", Millis(waited)});
   }
   info.waiters = queue.size();
@@ -71,7 +70,7 @@ TEST_F(TimelineSpans, AHandOverHasNoGapAndEndsTheWait) {
   see(100, queued(held("a:1", 7, 100), {{"b:2 late", 30}}));
   see(200, queued(held("a:1", 7, 200), {{"b:2 late", 131}}));
   auto b = held("b:2", 8, 50);
-  b.label = "late";
+  b.holders.front().label = "late";
   see(300, b);
   EXPECT_EQ(ends(400), "a:1[held 0-250 f7] b:2 late[waited 70-250, held 250-400~ f8]");
 }
@@ -180,7 +179,7 @@ TEST_F(TimelineSvg, SvgShowsHoldersWaitersFencesAndGaps) {
 
 TEST_F(TimelineSvg, SvgEscapesUntrustedText) {
   auto info = held("a:1", 7, 0);
-  info.label = "</text><script>&\"\x1b[31m\xff\xef\xbf\xbe";
+  info.holders.front().label = "</text><script>&\"\x1b[31m\xff\xef\xbf\xbe";
   builder_.see("<k>&", Millis(0), info);
   caption_.title = "<k>";
   const std::string svg = drawn();
