@@ -109,7 +109,7 @@ Task<void> AckGroup::commit(Link& link) {
     wait_reply = out.replies;
     // WAIT's reply is a bare number. The request ID of a script behind it proves that it was not a surplus one.
     out.asking = false;
-    out.must_run = true;
+    out.by_text = true;
     out.script(Scripts::time, 0, {});
   };
   std::uint32_t replies = 0;
