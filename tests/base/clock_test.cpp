@@ -10,6 +10,7 @@ namespace redlease {
 namespace {
 
 using namespace std::chrono_literals;
+using detail::deadline_after;
 
 static_assert(std::chrono::is_clock_v<LeaseClock>);
 static_assert(noexcept(LeaseClock::now()));

@@ -59,9 +59,7 @@ std::string some_text(std::string_view labels = {}) {
   metrics.on_event({.kind = Kind::lost, .held = 1s, .loss = LossCause::taken});
   metrics.on_event({.kind = Kind::renewed, .slack = 20s});
   metrics.on_event({.kind = Kind::connected, .server = "redis://a:6379/0"});
-  const bool fails = server % 2 == 1;
-  metrics.on_event(
-      {.kind = fails ? Kind::connect_failed : Kind::connected, .server = name, .error = fails ? &refused : nullptr});
+  metrics.on_event({.kind = Kind::connected, .server = "unix:///run/\"\\\n\xff/b?db=0"});
   metrics.on_event({.kind = Kind::polling});
   metrics.on_event({.kind = Kind::stalled, .elapsed = 1500ms});
   metrics.on_event({.kind = Kind::dropped, .count = 70'000});

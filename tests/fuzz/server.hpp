@@ -16,6 +16,8 @@
 
 namespace redlease::fuzz {
 
+using detail::Limits;
+
 // The corpus has replies as lines, which are easier to write and to vary than the protocol. Removes the first reply
 // from `lines`, and returns it as a server sends it. ":1" is an integer, "+OK" a status, "-ERR no" an error, "$text" a
 // text, whose further lines begin with ">". An array is its items between "[" and "]". Anything else is nil.

@@ -12,7 +12,6 @@
 #include "support/wall_clock.hpp"
 
 namespace redlease {
-using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
@@ -30,14 +29,14 @@ TEST(QuorumClock, LeaseIsRestoredAtServersWhoseClocksJumpedForward) {
   EXPECT_TRUE(servers.renew_until_all_hold(*lease));
 }
 
-struct SystemAhead final : System {
+struct SystemAhead final : detail::System {
   Deadline now() noexcept override { return real().now() + ahead.load(); }
   std::uint32_t random_seed() noexcept override { return real().random_seed(); }
-  Task<Result<Resolved>> resolve(Loop& loop, const std::string& host, std::uint16_t port,
-                                 const Limits& limits) override {
+  detail::Task<Result<detail::Resolved>> resolve(detail::Loop& loop, const std::string& host, std::uint16_t port,
+                                                 const detail::Limits& limits) override {
     return real().resolve(loop, host, port, limits);
   }
-  std::unique_ptr<Stream> connect(const SocketAddress& address, std::error_code& error) override {
+  std::unique_ptr<detail::Stream> connect(const detail::SocketAddress& address, std::error_code& error) override {
     return real().connect(address, error);
   }
   void poll(std::span<pollfd> descriptors, LeaseClock::duration timeout) noexcept override {
@@ -50,21 +49,22 @@ struct SystemAhead final : System {
 TEST(QuorumClock, SlowServerGetsLeaseWhenItsClockSampleIsOld) {
   QuorumServers servers(3);
   SystemAhead system;
-  Loop loop("test-loop", nullptr, system);
-  QuorumBackend backend(loop, std::make_shared<Quorum>(parse_quorum(servers.url()), 0ms), {.retention = 10min},
-                        "quorum");
-  const Limits limits{deadline_in(11min), {}};
-  loop.run([&] { return backend.inspect_each("key", limits, VoteCount::Until::all); });
+  detail::Loop loop("test-loop", nullptr, system);
+  detail::QuorumBackend backend(loop, std::make_shared<detail::Quorum>(detail::parse_quorum(servers.url()), 0ms),
+                                {.retention = 10min}, "quorum");
+  const detail::Limits limits{deadline_in(11min), {}};
+  loop.run([&] { return backend.inspect_each("key", limits, detail::VoteCount::Until::all); });
 
   system.ahead = 10min;
   servers[2].pause();
-  const AcquireRequest request{.key = "key", .token = "mine", .ttl = 60s};
-  Doubt doubt;
+  const detail::AcquireRequest request{.key = "key", .token = "mine", .ttl = 60s};
+  detail::Doubt doubt;
   OwnerToken token("mine");
-  Waiter waiter(loop, request, token, doubt);
-  const Acquisition outcome = loop.run([&] { return backend.acquire(waiter, QueueMode::once, 0ms, limits); }).outcome;
+  detail::Waiter waiter(loop, request, token, doubt);
+  const detail::Acquisition outcome =
+      loop.run([&] { return backend.acquire(waiter, detail::QueueMode::once, 0ms, limits); }).outcome;
   servers[2].resume();
-  EXPECT_TRUE(std::holds_alternative<Granted>(outcome));
+  EXPECT_TRUE(std::holds_alternative<detail::Granted>(outcome));
   EXPECT_TRUE(eventually([&] { return servers.holding("key", "mine") == 3; }));
   loop.stop();  // the loop's thread must end before the backend
 }

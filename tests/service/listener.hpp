@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/limits.hpp"
 #include "os/socket.hpp"
 #include "redlease/endpoint.hpp"
 #include "support/sleepless.hpp"

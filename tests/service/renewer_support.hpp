@@ -49,11 +49,14 @@ struct LossRecorder {
 struct RenewerEvents : Observer {
   std::atomic<int> renewals{0}, failed_renewals{0}, losses{0}, withdrawn{0}, given_up{0}, connections{0};
 
-  void renewed(const Event&) noexcept override { ++renewals; }
-  void renew_failed(const Event&) noexcept override { ++failed_renewals; }
-  void lost(const Event&) noexcept override { ++losses; }
-  void orphan_withdrawn(const Event& e) noexcept override { ++(e.error == nullptr ? withdrawn : given_up); }
-  void connected(const Event& e) noexcept override { connections += e.error == nullptr; }
+  void on_event(const Event& event) noexcept override {
+    renewals += event.kind == Event::Kind::renewed;
+    failed_renewals += event.kind == Event::Kind::renew_failed;
+    losses += event.kind == Event::Kind::lost;
+    withdrawn += event.kind == Event::Kind::withdrawn;
+    given_up += event.kind == Event::Kind::withdraw_failed;
+    connections += event.kind == Event::Kind::connected;
+  }
 };
 
 inline std::string in_ms(LeaseClock::duration d) {

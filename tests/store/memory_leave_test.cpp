@@ -53,7 +53,7 @@ TEST_F(MemoryQueue, LastRequestLeavesQueue) {
 }
 
 TEST_F(MemoryQueue, WaiterIsSkippedWithErrorIfFencesAreExhausted) {
-  const auto hopeless = queued({}, 1min, highest_fencing_token), next = queued();
+  const auto hopeless = queued({}, 1min, detail::highest_fencing_token), next = queued();
   release();
   EXPECT_TRUE(granted(*next));
   EXPECT_EQ(receive(*hopeless)->fence, FencingToken{}) << "a hint";
