@@ -133,6 +133,8 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     // that reply were lost, the release could arrive after the next grant and end it. Leaving gives it back.
     doubt.unordered_until = std::max(doubt.unordered_until, loop().now());
     doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
+    // A code such as connection_closed would tell the caller that the server has executed nothing.
+    if (!error->is_final() && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
     // Whatever happened to this request, an earlier one may have been executed.
     waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);
