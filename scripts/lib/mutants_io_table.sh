@@ -337,7 +337,7 @@ mutant 'a caller that gives up does not close a shared connection' wire/connecti
   faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
 mutant 'an abandoned request keeps its connection open' wire/connection.cpp \
   's/^  entry_of(request).request = nullptr;/  if (in_flight_.size() == 1) return close(no_reply(server_, stopped));&/' \
-  faults_test InDoubtAcquireRules.AbandonedInDoubtAcquireLeavesConnectionOpen
+  faults_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' wire/connection.cpp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
 mutant 'a pushed message is not a reply' wire/connection.cpp '/if (subscriber_ && is_message(reply))/d' \
@@ -354,7 +354,7 @@ mutant 'the number of draining connections is bounded' wire/link_connect.cpp 's/
   protocol_test LinkTest.DrainingConnectionsAreBounded
 mutant 'a draining connection that a caller waits for is not dropped' wire/link_connect.cpp 's/unused != draining_.end() ? unused : //' \
   protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
-mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (!is_idle())/if (false)/' \
+mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (is_idle())/if (true)/' \
   protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
 mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(Deadline::min())/d' \
   protocol_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
@@ -395,15 +395,13 @@ mutant 'a request that gets NOSCRIPT twice sends the text itself' store/redis/ex
 mutant 'a retry keeps the latest cutoff of its requests' store/redis/redis_backend.cpp \
   's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
-mutant 'a dropped acquire in doubt is withdrawn' store/redis/redis_backend.cpp '/command.behind = request.doubt/d' \
-  faults_test InDoubtAcquireRules.DroppedInDoubtAcquireIsWithdrawnBehindItsRequest
-mutant '"not held" is final only after the cutoff' store/backend.cpp 's/if (sent >= doubt.refused_after ||/if (true ||/' \
+mutant 'an acquire in doubt is withdrawn behind its request' store/redis/redis_backend.cpp '/command.behind = request.doubt/d' \
+  faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
+mutant '"not held" is final only after the cutoff' store/withdrawal_queue.cpp 's/|| sent >= refused_after ||/|| true ||/' \
   faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
-mutant 'a withdrawal fails at once if the cutoff is past its deadline' store/backend.cpp \
-  's/doubt.refused_after >= limits.deadline || //' \
-  faults_test InDoubtAcquireRules.WithdrawalReturnsUnknownEarlyIfCutoffIsPastDeadline
-mutant 'a withdrawal of several requests is repeated until their cutoff' store/backend.cpp 's/ && !doubt.several//' \
-  faults_test InDoubtAcquireRules.WithdrawalOfLaterGrantLeavesLostRequestInDoubt
+mutant 'a withdrawal of several requests is repeated until their cutoff' store/withdrawal_queue.cpp \
+  's/(is_unbounded && released/(released/' \
+  command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
 
 # --- Waiting ---
 mutant 'a request does not follow another onto a closed connection' wire/link.cpp '/earlier->catch_up();/d' \
@@ -504,7 +502,7 @@ mutant 'a renewal counts once enough replicas have it' store/redis/redis_backend
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
 mutant 'a redirection after the grant is a transient error' store/redis/ack_group.cpp 's/if (word == "MOVED".*/if (false)/' \
   faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
-mutant 'a released token is not used again' store/redis/redis_backend.cpp '/if (!is_final(error->code) /d' \
+mutant 'a grant whose WAIT fails is too_few_acks' store/redis/redis_queue.cpp '/if (!error->is_final() /d' \
   faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' store/redis/ack_group.cpp \
   's/if (!has_its_ttl(.*/if (false) {/' \
@@ -567,7 +565,7 @@ mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirec
   cluster_move_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
 mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
-  cluster_move_test ClusterSlotMigration.ClaimIsWithdrawnAtNewSlotOwner
+  cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---
 script 'kinds: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' simulate single

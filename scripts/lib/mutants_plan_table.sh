@@ -36,8 +36,6 @@ plan 'the pauses between failed renewals grow' 's/ \* (1 << failures_)//' \
   FailedRenewalIsRetriedWithBackoffBeforeDeadline
 plan 'a successful renewal makes the pauses after failures short again' 's/  failures_ = 0;//' \
   SuccessfulRenewalResetsBackoff
-plan 'a renewal that was not executed is sent again at once' 's/renew_at(now);/renew_at(now + ttl());/' \
-  ARequestThatWasNotExecutedIsSentAgainAtOnce
 plan 'a renewal without an answer is given up after op_timeout' \
   's/std::min(deadline_after(now, op_timeout()), deadline_)/deadline_/' \
   RenewalWithoutReplyIsRetriedAfterOpTimeout

@@ -229,7 +229,7 @@ class MemoryModel {
   }
   Compared write(StillServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
-    const std::string value = "value " + std::to_string(dice.one_of(100));
+    const std::string value = "value " + std::to_string(dice.one_of(2));
     encode_fenced_set(server.script(), names[1], value, fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
             text_of(store_.fenced_set(names[1], value, fence, ample())),

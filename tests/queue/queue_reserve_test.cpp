@@ -35,7 +35,7 @@ class QueueReserve : public QueueTest {
     EXPECT_LE(truth.pttl(key), ttl.count());
     EXPECT_GT(truth.pttl(key), ttl.count() - 20'000);
   }
-  // Three wait, somebody who cannot tell them gives back, and each makes its turn whole.
+  // The releaser cannot notify the three waiters, so each gets a reservation, and its full ttl when it asks.
   void expect_served_in_order_by(const BlockingStore& releaser) {
     hold();
     TestWaiter a(store, key, "a", 120s), b(store, key, "b", 120s), c(store, key, "c", 120s);

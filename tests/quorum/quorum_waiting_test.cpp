@@ -106,7 +106,7 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
   }
 }
 
-// What a waiter gets at a minority and gives back at once is no release of the lease.
+// A waiter releases what it has got at a minority, and that must wake no other waiter.
 TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
   Client client(servers.url(), without_quarantine());
   auto lease = client.try_acquire("turn", {.ttl = Millis(60'000)}).lease();

@@ -41,7 +41,7 @@ class Acl : public ::testing::Test {
                                             "+unsubscribe",
                                             "+pubsub",
                                             "+ping"};
-  // The queue is out of sight for those who have no more than this; they take leases and give them back all the same.
+  // A user with only these rules cannot use the queue, but still acquires and releases leases.
   const std::vector<std::string> no_queue{"+eval", "+evalsha", "+get", "+set", "+del", "+pttl", "+pexpire", "+time"};
 
   std::string url_as(const std::string& user, const std::string& password) const {

@@ -272,7 +272,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
         EXPECT_TRUE(there) << where;
       }
       if (comes_back) {
-        EXPECT_FALSE(there) << "with a server to be reached it is given back: " << where;
+        EXPECT_FALSE(there) << "with a server to be reached it is released: " << where;
       }
       truth.del(of);
     }

@@ -56,7 +56,7 @@ TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
   EXPECT_EQ(renewed, RenewOutcome::unavailable);
   EXPECT_EQ(released, ReleaseOutcome::unavailable);
   EXPECT_EQ(error.code, Errc::not_ready);
-  EXPECT_TRUE(eventually([&] { return !truth.exists(key + "held"); })) << "given back as soon as that can be";
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key + "held"); })) << "the Client repeats the release";
 }
 
 TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
