@@ -50,12 +50,12 @@ struct RenewerEvents : Observer {
   std::atomic<int> renewals{0}, failed_renewals{0}, losses{0}, withdrawn{0}, given_up{0}, connections{0};
 
   void on_event(const Event& event) noexcept override {
-    if (event.kind == Event::Kind::renewed) ++renewals;
-    if (event.kind == Event::Kind::renew_failed) ++failed_renewals;
-    if (event.kind == Event::Kind::lost) ++losses;
-    if (event.kind == Event::Kind::withdrawn) ++withdrawn;
-    if (event.kind == Event::Kind::withdraw_failed) ++given_up;
-    if (event.kind == Event::Kind::connected) ++connections;
+    renewals += event.kind == Event::Kind::renewed;
+    failed_renewals += event.kind == Event::Kind::renew_failed;
+    losses += event.kind == Event::Kind::lost;
+    withdrawn += event.kind == Event::Kind::withdrawn;
+    given_up += event.kind == Event::Kind::withdraw_failed;
+    connections += event.kind == Event::Kind::connected;
   }
 };
 
