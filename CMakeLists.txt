@@ -216,39 +216,6 @@ target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
   include/redlease/url.hpp
   include/redlease/version.hpp)
 target_compile_features(redlease PUBLIC cxx_std_20)
-# Optimized for size, because the library mostly waits for a server. The sources below run in each cycle or renewal, and
-# are optimized for speed.
-target_compile_options(redlease PRIVATE $<$<CONFIG:Release>:-Os>)
-# Sources with options of their own stay out of the groups of CMAKE_UNITY_BUILD, so other builds have none.
-if(CMAKE_BUILD_TYPE STREQUAL "Release" OR CMAKE_CONFIGURATION_TYPES)
-  set_source_files_properties(
-    src/io/loop.cpp
-    src/io/loop_driver.cpp
-    src/io/signal.cpp
-    src/io/task.cpp
-    src/lease/client.cpp
-    src/lease/guard.cpp
-    src/lease/guard_builder.cpp
-    src/lease/guard_state.cpp
-    src/lease/lease_state.cpp
-    src/lease/wait.cpp
-    src/plan/wait_plan.cpp
-    src/plan/quorum_round.cpp
-    src/plan/renewal_plan.cpp
-    src/service/renewer.cpp
-    src/service/renewer_requests.cpp
-    src/service/renewer_step.cpp
-    src/store/quorum/fan_out.cpp
-    src/store/redis/commands.cpp
-    src/store/redis/execute.cpp
-    src/store/redis/redis_backend.cpp
-    src/store/redis/redis_queue.cpp
-    src/wire/connection.cpp
-    src/wire/encoder.cpp
-    src/wire/link.cpp
-    src/wire/resp.cpp
-    PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
-endif()
 # cmake/redlease-config.cmake.in defines redlease::fmt.
 target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
 target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
@@ -266,16 +233,9 @@ if(BUILD_SHARED_LIBS AND CMAKE_SYSTEM_NAME MATCHES "Linux|FreeBSD")  # other lin
   # Visibility alone lets through what std instantiates and what a static hiredis brings along.
   target_link_options(redlease PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/cmake/exports.map)
   set_property(TARGET redlease PROPERTY LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cmake/exports.map)
-  # Its own calls need not go through a table for symbols that a program might replace. Aligned loops gain it nothing.
-  target_compile_options(redlease PRIVATE -fno-semantic-interposition
-    $<$<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:Release>>:-fno-align-functions;-fno-align-loops;-fno-align-jumps>)
+  # Its own calls need not go through a table for symbols that a program might replace.
+  target_compile_options(redlease PRIVATE -fno-semantic-interposition)
   target_link_options(redlease PRIVATE LINKER:-Bsymbolic-functions)
-  # A seventh smaller. Not the static one, whose objects then only the same compiler could link.
-  include(CheckIPOSupported)
-  check_ipo_supported(RESULT ipo OUTPUT ipo_output LANGUAGES CXX)
-  if(ipo)
-    set_property(TARGET redlease PROPERTY INTERPROCEDURAL_OPTIMIZATION_RELEASE ON)
-  endif()
 endif()
 
 # For programs that include <redlease/src.hpp> in one of their files instead of linking the library.

@@ -1,6 +1,8 @@
 #pragma once
 #include <algorithm>
 #include <charconv>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <system_error>
@@ -16,6 +18,30 @@ std::optional<Number> number_in(std::string_view text) noexcept {
   const auto read = std::from_chars(text.data(), end, value);
   if (read.ec != std::errc{} || read.ptr != end) return std::nullopt;
   return value;
+}
+
+// Removes the digits at the start of the text, and returns their number. Returns nothing if there are none, or more
+// than
+// 18. Each reply has several numbers, and this takes half the instructions of std::from_chars.
+inline std::optional<std::int64_t> take_digits(std::string_view& text) noexcept {
+  constexpr std::size_t max_digits = 18;
+  std::uint64_t value = 0;
+  std::size_t count = 0;
+  for (; count < text.size(); ++count) {
+    const auto digit = static_cast<unsigned>(text[count] - '0');
+    if (digit > 9) break;
+    value = value * 10 + digit;
+  }
+  if (count == 0 || count > max_digits) return std::nullopt;
+  text.remove_prefix(count);
+  return static_cast<std::int64_t>(value);
+}
+
+// Removes this character from the start of the text. Returns whether it was there.
+inline bool take_char(std::string_view& text, char wanted) noexcept {
+  if (!text.starts_with(wanted)) return false;
+  text.remove_prefix(1);
+  return true;
 }
 
 // Removes the text up to the next space, and that space. Returns the text.

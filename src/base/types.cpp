@@ -1,6 +1,8 @@
 #include "redlease/types.hpp"
 
+#include <algorithm>
 #include <array>
+#include <cstdint>
 #include <span>
 #include <stdexcept>
 #include <system_error>
@@ -21,11 +23,6 @@ void randomize(std::span<unsigned char> bytes) {
     throw std::system_error(error, "no owner token could be made: getentropy");
 }
 
-struct ClientId {
-  ClientId() { randomize(bytes); }
-  std::array<unsigned char, 8> bytes{};
-};
-
 char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
   constexpr std::string_view digits = "0123456789abcdef";
   for (const unsigned char byte : bytes) {
@@ -34,6 +31,41 @@ char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
   }
   return to;
 }
+
+// The part of a token that stands for the process, with the dot behind it.
+struct ProcessId {
+  ProcessId() {
+    std::array<unsigned char, 8> bytes;
+    randomize(bytes);
+    *put_hex(text.data(), bytes) = '.';
+  }
+  std::array<char, 17> text{};
+};
+
+// Random bytes for the tokens of one thread, so that a burst of acquires needs one system call for 16 tokens. They are
+// never kept for long: the clones of a virtual machine's snapshot, like a forked child, must not repeat them.
+class NonceBuffer {
+ public:
+  static constexpr std::size_t nonce_size = 16;
+
+  std::span<const unsigned char, nonce_size> take() {
+    const Deadline now = LeaseClock::now();
+    if (used_ == bytes_.size() || now >= fresh_until_ || generation_ != fork_generation()) {
+      randomize(bytes_);
+      used_ = 0;
+      fresh_until_ = now + max_age;
+      generation_ = fork_generation();
+    }
+    return std::span(bytes_).subspan(std::exchange(used_, used_ + nonce_size)).first<nonce_size>();
+  }
+
+ private:
+  static constexpr Millis max_age{10};
+  std::array<unsigned char, 256> bytes_{};
+  std::size_t used_{0};
+  Deadline fresh_until_{Deadline::min()};
+  std::uint64_t generation_{0};
+};
 
 }  // namespace
 
@@ -60,11 +92,11 @@ OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
 }
 
 OwnerToken OwnerToken::generate() {
-  std::array<unsigned char, 16> nonce;
-  randomize(nonce);
-  std::string value(2 * (sizeof(ClientId::bytes) + nonce.size()) + 1, '.');
-  put_hex(put_hex(value.data(), process_wide<ClientId>().bytes) + 1, nonce);
-  return OwnerToken(std::move(value));
+  static constinit thread_local NonceBuffer nonces;
+  const auto& process = process_wide<ProcessId>().text;
+  std::array<char, sizeof process + 2 * NonceBuffer::nonce_size> text;
+  put_hex(std::ranges::copy(process, text.begin()).out, nonces.take());
+  return OwnerToken(std::string(text.data(), text.size()));
 }
 
 std::string_view to_string(AcquireOutcome outcome) noexcept {

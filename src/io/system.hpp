@@ -9,6 +9,7 @@
 #include <system_error>
 #include <vector>
 
+#include "../base/limits.hpp"
 #include "../os/poll.hpp"
 #include "../os/socket.hpp"
 #include "redlease/clock.hpp"

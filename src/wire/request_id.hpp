@@ -1,7 +1,6 @@
 #pragma once
 // Replies are matched to requests by their order alone, so one surplus reply would give each later request the reply to
 // another. Therefore a script's last argument is an ID, which its reply repeats: see store/redis/lua/lib/frame.lua.
-#include <charconv>
 #include <cstdint>
 #include <string_view>
 
@@ -19,16 +18,14 @@ inline bool strip_request_id(Reply& reply, std::uint64_t id) noexcept {
     return reply.elements > 0 && number_in<std::uint64_t>(reply.items[--reply.elements].text) == id;
   if (reply.kind != Reply::Kind::text) return false;
 
-  const char *const begin = reply.text.data(), *const end = begin + reply.text.size();
-  std::uint64_t found = 0;
-  const auto [separator, error] = std::from_chars(begin, end, found);
-  if (error != std::errc{} || found != id || separator == end) return false;
-  if (*separator == ' ') {
-    reply.text.erase(0, static_cast<std::size_t>(separator - begin) + 1);
+  std::string_view rest = reply.text;
+  if (take_digits(rest) != static_cast<std::int64_t>(id)) return false;
+  if (take_char(rest, ' ')) {
+    reply.text.erase(0, reply.text.size() - rest.size());
     return true;
   }
-  const auto integer = number_in<long long>(std::string_view(separator + 1, end));
-  if (*separator != ':' || !integer) return false;
+  const auto integer = take_char(rest, ':') ? number_in<long long>(rest) : std::nullopt;
+  if (!integer) return false;
   reply.kind = Reply::Kind::integer;
   reply.integer = *integer;
   reply.text.clear();

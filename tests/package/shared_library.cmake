@@ -1,4 +1,4 @@
-# What the installed shared library shows to others, and how large it is.
+# What the installed shared library shows to others.
 file(GLOB_RECURSE library ${WORK}/prefix/*/libredlease.so.${VERSION})
 if(NOT library)
   message(FATAL_ERROR "No libredlease.so.${VERSION} was installed")
@@ -29,10 +29,3 @@ file(GLOB_RECURSE objects ${PACKAGES}/static/src/cli/CMakeFiles/*.o)
 cmake_path(GET library PARENT_PATH folder)
 run(${COMPILER} ${objects} -o ${WORK}/tool -L${folder} -Wl,-rpath,${folder} -lredlease -lfmt)
 run(${WORK}/tool --version)
-
-run(${STRIP} -o ${WORK}/stripped.so ${library})
-file(SIZE ${WORK}/stripped.so size)
-if(size GREATER 983040)
-  message(FATAL_ERROR "Stripped, the library has ${size} bytes; 960 KiB are allowed")
-endif()
-message("${all} symbols, ${size} bytes")

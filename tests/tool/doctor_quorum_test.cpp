@@ -1,5 +1,6 @@
 // doctor on a quorum: what concerns its servers together.
 #include "quorum/quorum_servers.hpp"
+#include "redlease/endpoint.hpp"
 #include "tool/doctor.hpp"
 #include "tool/played.hpp"
 

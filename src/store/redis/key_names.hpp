@@ -54,9 +54,10 @@ class HelperNames {
       more_.resize(3 * helper_name_room(key.size()));
       to = more_.data();
     }
+    const std::string_view stem(to, put_helper_stem(to, key));
     const auto name = [&](std::string_view suffix) {
       char* const from = to;
-      to = put(put_helper_stem(to, key), suffix);
+      to = put(from == stem.data() ? from + stem.size() : put(from, stem), suffix);
       return std::string_view(from, to);
     };
     meta_ = name(meta_suffix);

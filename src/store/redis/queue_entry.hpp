@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "../../base/number.hpp"
 #include "../../wire/decimal.hpp"
@@ -29,7 +30,7 @@ inline std::string who_asks(const AcquireRequest& request) {
   return std::string(request.holder).append(" ").append(request.label);
 }
 
-// A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was given back.
+// A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was released.
 struct HolderText {
   explicit HolderText(std::string_view encoded) noexcept
       : who(shown_holder(encoded.substr(std::min<std::size_t>(1, encoded.size())))),
@@ -61,14 +62,16 @@ struct QueueEntry {
 
 // "fence", or "fence/slot" for a semaphore's single permit. The fence is 0 if the text is anything else.
 struct FenceText {
-  explicit FenceText(std::string_view encoded) noexcept {
-    const std::size_t slash = encoded.find('/');
-    if (slash != std::string_view::npos) {
-      slot = number_in<std::uint8_t>(encoded.substr(slash + 1));
-      if (!slot) return;
-    }
-    const std::int64_t number = number_in<std::int64_t>(encoded.substr(0, slash)).value_or(0);
-    if (number > 0 && number <= largest_number) fence = static_cast<FencingToken>(number);
+  // Reads the first word of the text, and removes it with the space behind it.
+  explicit FenceText(std::string_view& text) noexcept {
+    const std::int64_t number = take_digits(text).value_or(0);
+    const std::optional<std::int64_t> index =
+        take_char(text, '/') ? take_digits(text).value_or(-1) : std::optional<std::int64_t>();
+    const bool is_whole_word = text.empty() || take_char(text, ' ');
+    if (!is_whole_word) take_word(text);
+    if (!is_whole_word || number > largest_number || (index && !std::in_range<std::uint8_t>(*index))) return;
+    fence = static_cast<FencingToken>(number);
+    if (index) slot = static_cast<std::uint8_t>(*index);
   }
 
   FencingToken fence{};
@@ -77,8 +80,9 @@ struct FenceText {
 
 // "fence[/slot] time": the lease was granted to whoever asked, at this server time (microseconds).
 struct GrantText : FenceText {
-  explicit GrantText(std::string_view encoded) noexcept
-      : FenceText(take_word(encoded)), server_time(number_in<std::int64_t>(encoded).value_or(0)) {}
+  explicit GrantText(std::string_view text) noexcept : FenceText(text), server_time(take_digits(text).value_or(0)) {
+    if (!text.empty()) server_time = 0;
+  }
   // Both numbers are there, and nothing else.
   bool valid() const noexcept { return fence != FencingToken{} && server_time > 0 && server_time <= largest_number; }
 
@@ -98,7 +102,7 @@ struct GrantMessage {
   // A grant of another key counts as a message of only the token.
   static GrantMessage read(std::string_view message, std::string_view key) noexcept {
     take_word(message);
-    const FenceText granted(take_word(message));
+    const FenceText granted(message);
     const GrantMessage grant{granted.fence, to_number(take_word(message)), granted.slot.value_or(0)};
     return message == key ? grant : GrantMessage{};
   }

@@ -40,7 +40,7 @@ void read_usage(Busy& busy, const Reply& usage) {
 LeaseInfo::Holder read_share(std::string_view line, std::int64_t now) {
   LeaseInfo::Holder holder{.share = share_of(take_word(line))};
   holder.remaining = std::max(Millis(0), Millis(to_number(take_word(line)) - now / 1'000));
-  const FenceText granted(take_word(line));
+  const FenceText granted(line);
   holder.fence = granted.fence;
   holder.slot = granted.slot;
   holder.held_for = elapsed(to_number(take_word(line)), now);
