@@ -78,9 +78,9 @@ class MemoryModel {
                         : what < 75 ? release(server, *asker)
                         : what < 90 ? renew(server, *asker, dice.chance(50))
                         : what < 95 || asker->name == 0 ? take(server, names[asker->name])
-                        : dice.chance(60)               ? write(server, dice)
-                                                        : read(server);
+                                                        : write(server, dice);
     compared.asked = std::to_string((now_ - beginning) / 1'000) + " ms: " + compared.asked;
+    if (asker->name == 1) compared = with_value(server, std::move(compared));
     return with_state(server, asker->name, std::move(compared));
   }
 
@@ -229,7 +229,7 @@ class MemoryModel {
   }
   Compared write(StillServer& server, Dice& dice) {
     const FencingToken fence{1 + dice.one_of(5)};
-    const std::string value = "value " + std::to_string(dice.one_of(2));
+    const std::string value = "value " + std::to_string(dice.one_of(100));
     encode_fenced_set(server.script(), names[1], value, fence);
     return {"somebody writes with fence " + std::to_string(static_cast<std::uint64_t>(fence)),
             text_of(store_.fenced_set(names[1], value, fence, ample())),
@@ -237,13 +237,17 @@ class MemoryModel {
   }
 
   static std::string text_of(const Result<std::optional<std::string>>& reply) {
-    if (!reply.has_value()) return "refused";
-    return reply.value() ? "read, " + *reply.value() : "nothing to read";
+    if (!reply.has_value()) return "\n    no fenced value";
+    return "\n    " + reply.value().value_or("nothing to read");
   }
-  Compared read(StillServer& server) {
+  Compared with_value(StillServer& server, Compared compared) {
     encode_fenced_get(server.script(), names[1]);
-    return {"somebody reads", text_of(store_.fenced_get(names[1], ample())),
-            [](StillServer& at) { return text_of(decode_fenced_get(at.response())); }};
+    compared.expected += text_of(store_.fenced_get(names[1], ample()));
+    compared.answered = [answered = std::move(compared.answered)](StillServer& at) {
+      std::string real = answered(at);
+      return real + text_of(decode_fenced_get(at.response()));
+    };
+    return compared;
   }
 
   static std::string text_of(const Result<LeaseInfo>& reply, Fences& fences) {
@@ -279,9 +283,8 @@ class MemoryModel {
 };
 
 TEST(ServerConformance, AMemoryStoreKeepsTheRulesOfAServer) {
-  AgainstServer<MemoryModel>().run(
-      2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break", "nothing to read", "queued", "read",
-              "refused", "released", "renewed", "written"});
+  AgainstServer<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
+                                           "queued", "refused", "released", "renewed", "written"});
 }
 
 }  // namespace
