@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "redlease/export.hpp"
+#include "redlease/format.hpp"
 
 namespace redlease::inline v0 {
 
@@ -26,6 +27,11 @@ struct Endpoint {
   std::string display{};                  ///< for messages: "redis://host:6379/0", without user and password
   std::string primary{};                  ///< the name under which sentinels know the server; empty without sentinels
 };
+
+/// The enumerator's name, for logs; "?" for any other value.
+REDLEASE_EXPORT std::string_view to_string(Endpoint::Kind) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<Endpoint::Kind> = true;
 
 /// Reads the URL of one server, for a program that connects to it with another library too. The forms are those of
 /// Client's constructor, without `quorum:` and `memory:`. For sentinels and clusters, `host` and `port` mean nothing.

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "redlease/types.hpp"
@@ -25,6 +26,11 @@ struct Share {
   std::uint32_t permits{1};    ///< 1 to `limit`
   std::uint32_t limit{1};      ///< 1 to max_limit
 };
+
+/// The enumerator's name, for logs; "?" for any other value.
+REDLEASE_EXPORT std::string_view to_string(Share::Kind) noexcept;
+template <>
+inline constexpr bool detail::is_named_enum<Share::Kind> = true;
 
 /// The reply if somebody else holds the lease.
 struct Busy {

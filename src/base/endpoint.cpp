@@ -223,6 +223,15 @@ void read_unix(const Url& url, ServerConfig& endpoint) {
 
 }  // namespace
 
+std::string_view to_string(Endpoint::Kind kind) noexcept {
+  switch (kind) {
+    case Endpoint::Kind::tcp: return "tcp";
+    case Endpoint::Kind::tls: return "tls";
+    case Endpoint::Kind::unix_socket: return "unix_socket";
+  }
+  return "?";
+}
+
 Endpoint parse_endpoint(std::string_view url) { return parse_server(url); }
 
 ServerConfig detail::parse_server(std::string_view url) {

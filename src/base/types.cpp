@@ -12,6 +12,7 @@
 #include "../os/entropy.hpp"
 #include "helper_names.hpp"
 #include "process_wide.hpp"
+#include "redlease/lease_info.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -125,6 +126,15 @@ std::string_view to_string(ReleaseOutcome outcome) noexcept {
     case ReleaseOutcome::not_held: return "not_held";
     case ReleaseOutcome::unknown: return "unknown";
     case ReleaseOutcome::unavailable: return "unavailable";
+  }
+  return "?";
+}
+
+std::string_view to_string(Share::Kind kind) noexcept {
+  switch (kind) {
+    case Share::Kind::exclusive: return "exclusive";
+    case Share::Kind::semaphore: return "semaphore";
+    case Share::Kind::reader: return "reader";
   }
   return "?";
 }
