@@ -126,6 +126,9 @@ ReleaseOutcome LeaseState::release(bool at_the_end) noexcept {
   std::optional<Releasing> releasing = begin_release(at_the_end);
   if (!releasing) return ReleaseOutcome::not_held;
   releasing->result = core().run([&](Backend&) { return send_release(*releasing); });
+  // The destructor of the last handle also ends the Client, and has one op_timeout for both.
+  if (at_the_end && !nothing_left(releasing->result.outcome) && context.core.use_count() == 1)
+    core().services.get().withdrawals.close_by(deadline_in(context.op_timeout - (now() - releasing->begun)));
   return end_release(*releasing);
 }
 

@@ -57,13 +57,18 @@ void Withdrawals::on_end(const Orphan& orphan, const Error& why_not) noexcept {
   (void)notifier_->post(calls);
 }
 
+void Withdrawals::close_by(Deadline limit) noexcept {
+  const std::scoped_lock lock(backend_.loop());
+  close_by_ = limit;
+}
+
 Deadline Withdrawals::close() noexcept {
   return backend_.loop().run([this] { return drain(); });
 }
 
 Task<Deadline> Withdrawals::drain() {
   Loop& loop = backend_.loop();
-  const Deadline until = loop.now() + max_op_timeout_;
+  const Deadline until = std::min(loop.now() + max_op_timeout_, close_by_);
   Signal progress(loop);
   for (auto& each : queues_) each.second.hurry();
   on_progress_ = &progress;

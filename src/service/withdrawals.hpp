@@ -25,6 +25,8 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   void add_locked(Orphan);
   // Makes all withdrawals due, and waits for them for up to one op_timeout. Returns the end of that time.
   Deadline close() noexcept;
+  // Gives the coming close() less time than that.
+  void close_by(Deadline) noexcept;
 
  private:
   Task<Released> withdraw(Orphan&, const Limits&) override;
@@ -36,6 +38,7 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   const std::string prefix_;
   std::map<ServerId, WithdrawalQueue> queues_;
   Millis max_op_timeout_{0};
+  Deadline close_by_{Deadline::max()};
   Signal* on_progress_{nullptr};  // of drain()
 };
 
