@@ -62,7 +62,7 @@ TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
         co_await leases.async_run(semaphore(key + "1", {.limit = 2}), no_wait, slot_of, asio::use_awaitable);
     EXPECT_EQ(slot, 1U);
     const auto work = [&](const Async<MultiLeaseGuard>& both) {
-      (void)other.break_lease(both.guards().back().key());
+      (void)other.break_lease(both.grants().back().key);
       return await_cancellation();
     };
     co_await leases.async_run(multi_lease(key + "2", key), {.ttl = 9s, .wait = 1h}, work, asio::use_awaitable);

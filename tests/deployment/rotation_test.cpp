@@ -65,7 +65,7 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
   const Deadline renewed = deadline_in(options.ttl);  // only a later renewal gets past this
   const auto settled = [&](const LeaseGuard& guard) { return !guard.held() || guard.deadline() > renewed; };
   for (const LeaseGuard& guard : guards) ASSERT_TRUE(eventually([&] { return settled(guard); }, rotation_timeout));
-  EXPECT_EQ(std::ranges::count_if(guards, &LeaseGuard::held), 1'000);
+  EXPECT_EQ(std::ranges::count_if(guards, [](const LeaseGuard& guard) { return guard.held(); }), 1'000);
   EXPECT_EQ(finished, 0);
   guards.clear();
   for (std::jthread& waiter : waiters) waiter.join();

@@ -81,7 +81,7 @@ TEST(TlsAtAQuorum, MissingFileEndsAWait) {
   Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + servers[2].url(),
                 {.quarantine = 0ms, .tls = {.ca_file = "/no/such/file"}});
   EXPECT_EQ(error_of(client.acquire("job", {.wait = forever})).code, Errc::tls_failed);
-  EXPECT_THROW(run_as_leader(client, "job", {}, {}, [](const std::stop_token&, FencingToken) {}), AcquireError);
+  EXPECT_THROW(run_as_leader(client, "job", {}, {}, [](const LeaseGuard&) {}), AcquireError);
 }
 
 }  // namespace redlease::testing_support::tls_files

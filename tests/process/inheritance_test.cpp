@@ -65,7 +65,7 @@ TEST(ThreadScheduling, PollingAGuardDoesNotTakeTheLockOfTheRenewals) {
   Client client("memory:");
   const LeaseGuard guard(client, "job", lasting);
   (void)guard.stop_token();
-  const std::scoped_lock lock(LeaseMaker::core(client)->engine().renewal_loop);
+  const std::scoped_lock lock(detail::Core::of(client)->engine.get().renewal_loop);
   std::jthread([&] {
     EXPECT_FALSE(guard.stop_token().stop_requested());
     EXPECT_TRUE(guard.held());

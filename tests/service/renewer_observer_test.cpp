@@ -13,12 +13,12 @@ namespace {
 using namespace testing_support;
 using Kind = Event::Kind;
 
-// Takes long over everything that the library's own threads tell.
+// Takes long over everything that the library's own threads report, except for the count of what it has missed.
 struct Slow : Observer {
   explicit Slow(Millis each) : takes(each) {}
   void on_event(const Event& event) noexcept override {
     misplaced += on_the_thread_that_renews();
-    if (!on_a_thread_of_the_library()) return;
+    if (!on_a_thread_of_the_library() || event.kind == Kind::dropped) return;
     pause_for(takes);
     const std::scoped_lock lock(mutex);
     calls.push_back(event.kind);
@@ -177,6 +177,8 @@ TEST_P(BackgroundClientShutdown, ObserverMayDestroyClientDuringManyLosses) {
     if (kind == Kind::renew_failed) proxy.refuse();
     if (kind == Kind::renew_failed || kind == Kind::connected) proxy.cut_all();
     clock.advance(kind == Kind::withdrawn ? lasting.ttl : lasting_renewal);
+    ASSERT_TRUE(eventually([&] { return report.handles == nullptr; }));
+    proxy.refuse(false);  // or each release would wait for an attempt to connect
     ASSERT_TRUE(eventually([&] { return report.ended.load(); }));
     EXPECT_TRUE(eventually([&] { return report.gone.load(); })) << "something of the Client is left";
     EXPECT_EQ(report.misplaced, 0);

@@ -35,7 +35,8 @@ TEST_F(HostSuspend, SuspendBeyondTtlLosesLeaseAndSignalsWithinASecond) {
 
   // The server's time did not leap with it: what it still keeps is released.
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
-  EXPECT_TRUE(guarded(client, key, options).held());
+  const LeaseGuard next = guarded(client, key, options);
+  EXPECT_TRUE(next.held());
 }
 
 TEST_F(HostSuspend, LeaseIsRenewedWithinASecondAfterShortSuspend) {

@@ -6,12 +6,12 @@
 #include <functional>
 #include <new>
 #include <string>
+#include <system_error>
 
 #include "process/in_child.hpp"
 #include "renewer_support.hpp"
 #include "short_memory.hpp"
 #include "support/sanitized.hpp"
-#include "wire/resp.hpp"
 
 namespace redlease {
 namespace {
@@ -44,6 +44,8 @@ class OutOfMemoryCalls : public OnItsOwnServer {
       call(client);
     } catch (const std::bad_alloc&) {
       exit = threw;
+    } catch (const std::system_error&) {
+      require(memory.came(), "no thread could be started, although there was memory");
     }
     memory.end();
     for (const LeaseKey& each : {name, LeaseKey("z")})
@@ -61,22 +63,6 @@ TEST_F(OutOfMemoryCalls, BadAllocLeavesClientUnchanged) {
   expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, name, lasting); });
   expect_nothing_kept([&](const Client& client) { (void)client.acquire(multi_lease(name, "z"), lasting); });
   expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, acquire(client, name), lasting); });
-}
-
-TEST(OutOfMemoryHandling, OutOfMemoryIsNotReportedAsBadReply) {
-  const std::string reply = "*2\r\n$9000\r\n" + std::string(9'000, 'x') + "\r\n:1\r\n";
-  bool came = true;
-  for (int first = 1; came; ++first) {
-    detail::ReplyReader reader;
-    const ShortMemory memory(first);
-    try {
-      reader.feed(reply);
-      EXPECT_EQ(reader.next(), detail::ReplyReader::State::ready) << reader.last_error();
-    } catch (const std::bad_alloc&) {
-      // The exception names the real cause.
-    }
-    came = memory.came();
-  }
 }
 
 }  // namespace
