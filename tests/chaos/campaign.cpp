@@ -92,7 +92,7 @@ class Round {
     const Deadline end = deadline_in(length);
     // A short round goes on until it has seen an overlap: judge() wants one. Then only what surely loses leases
     // strikes.
-    const Deadline latest = deadline_after(end, lossy_ ? Millis(60'000) : Millis(0));
+    const Deadline latest = detail::deadline_after(end, lossy_ ? Millis(60'000) : Millis(0));
     const std::size_t surely_lossy = faults_that_lose_data({}).size();  // the first of Deployment::lossy_faults()
     while (LeaseClock::now() < end || (LeaseClock::now() < latest && total().overlaps == 0)) {
       const std::size_t kinds = LeaseClock::now() < end ? faults.size() : surely_lossy;

@@ -56,7 +56,7 @@ TEST_F(LeaseStates, HeldLeaseIsLostAtDeadline) {
   EXPECT_EQ(lease.last_error().code, Errc::lost);
   EXPECT_EQ(requests(), 0U);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
-  EXPECT_FALSE(truth.exists(key)) << "it is still given back on the server";
+  EXPECT_FALSE(truth.exists(key)) << "it is still released on the server";
   EXPECT_EQ(lease.loss(), LossCause::deadline);
   EXPECT_TRUE(contains(lease.last_error().detail, "deadline passed")) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
@@ -153,7 +153,7 @@ TEST_F(LeaseStates, ReleasedLeaseIsNeitherHeldNorLost) {
   EXPECT_EQ(lease.loss(), std::nullopt);
   EXPECT_EQ(lease.remaining(), 0ms);
   pass_deadline(lease);
-  EXPECT_EQ(lease.loss(), std::nullopt) << "what was given back is not lost";
+  EXPECT_EQ(lease.loss(), std::nullopt) << "what was released is not lost";
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(requests(), 0U);

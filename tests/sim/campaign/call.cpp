@@ -8,7 +8,7 @@ namespace redlease::sim {
 
 void Call::expect_by(Duration due, std::string_view what) const {
   const Duration pauses = machine.paused - paused_before;
-  // A grant that expires during a pause is given back, which may take 25 ms.
+  // A grant that expires during a pause is released, which may take 25 ms.
   const Duration tolerance = pauses > 0s ? pauses + pauses / 100 + 30ms : 5ms;
   const Duration late = machine.host.monotonic_time() - due;
   if (late > tolerance)
