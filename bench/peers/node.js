@@ -130,7 +130,7 @@ const commands = {
       }
       log_event('out', now());
       if (owned) owned = await lock.release();
-      if (!owned && now() < until) log_event('robbed', now());
+      if (!owned && now() < until) log_event('lost_lease', now());
     }
   },
 };

@@ -72,7 +72,7 @@ def contend(seed, file):
             if isinstance(error, ResponseError) and "WRONGTYPE" not in str(error):
                 raise
             if now() < until:
-                log_event("robbed", now())
+                log_event("lost_lease", now())
 
 
 print("redis-py", redis.__version__, flush=True)

@@ -89,7 +89,7 @@ class Contender {
     }
     log_.report("out", now_ns());
     if (ours) ours = lease.release() != redlease::ReleaseOutcome::not_held;
-    if (!ours && now_ns() < valid) log_.report("robbed", now_ns());
+    if (!ours && now_ns() < valid) log_.report("lost_lease", now_ns());
   }
 
   redlease::Client& client_;

@@ -80,13 +80,13 @@ function contend($seed, $file): never
                 $log_event('in', $me, hrtime(true), $until);
             }
             if (!$lock->isAcquired() && hrtime(true) < $until) {
-                $log_event('robbed', $me, hrtime(true));
+                $log_event('lost_lease', $me, hrtime(true));
             }
             $log_event('out', $me, hrtime(true));
             $lock->release();
         } catch (LockConflictedException) { // while it was refreshed
             if (hrtime(true) < $until) {
-                $log_event('robbed', $me, hrtime(true));
+                $log_event('lost_lease', $me, hrtime(true));
             }
         } catch (LockAcquiringException $e) { // this process was paused meanwhile
             if (!$e->getPrevious() instanceof LockExpiredException) {

@@ -2,11 +2,18 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "../base/helper_names.hpp"
 
 namespace redlease::inline v0::detail {
+
+namespace {
+
+constexpr Millis slow_failure{20};
+
+}  // namespace
 
 Error named(std::string_view verb, std::string_view key, Error error) {
   error.detail = fmt::format("{} {}: {}", verb, in_quotes(key), error.detail);
@@ -29,9 +36,11 @@ Task<Released> Backend::release_within(const ReleaseRequest& request, Millis op_
       co_return Released{.error = named("release", request.key, std::move(error))};
     }
   }
-  const Limits limits{loop_.cached_now() + op_timeout, {}};
+  const Deadline begun = loop_.cached_now();
+  const Limits limits{begun + op_timeout, {}};
   Released released = co_await release(request, limits);
-  if (!nothing_left(released.outcome) && loop_.now() >= limits.deadline)
+  // A server that refuses connections delays each release too, by the reconnect backoff.
+  if (!nothing_left(released.outcome) && loop_.now() >= begun + std::min(op_timeout, slow_failure))
     silent_servers_[server_of(request.key)] = {loop_.cached_now(), loop_.cached_now() + op_timeout};
   co_return std::move(released);
 }

@@ -81,7 +81,7 @@ class Backend {
   };
   Loop& loop_;
   const std::string server_;
-  std::map<ServerId, Silence> silent_servers_;  // whose latest release has timed out
+  std::map<ServerId, Silence> silent_servers_;  // whose latest release has failed slowly
 };
 
 }  // namespace redlease::inline v0::detail

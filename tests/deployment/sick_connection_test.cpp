@@ -80,6 +80,17 @@ TEST(Reconnect, WaitersOfAServerThatIsDownShareTheBackoff) {
   EXPECT_TRUE(eventually([&] { return served == 200; }, 1s)) << served;
 }
 
+TEST(Reconnect, GuardsAtAServerThatIsDownDoNotEachWaitForTheBackoff) {
+  SimulatedServers servers{sim::Topology::single};
+  const Client client(servers.url());
+  std::deque<LeaseGuard> guards;
+  for (int i = 0; i < 200; ++i) guards.emplace_back(client, fresh_key());
+  servers.primary().kill();
+  const Stopwatch watch;
+  guards.clear();
+  EXPECT_LE(watch.elapsed(), 500ms);
+}
+
 TEST(Reconnect, ConnectionThatIsAcceptedAndCutCountsAsAnAttempt) {
   RedisServer server;
   FaultProxy proxy(server.url());

@@ -113,7 +113,7 @@ TEST(SafetyAmongLanguages, CheckerTracksHoldersAndTheirDeadlines) {
   EXPECT_EQ(violations("in 1 10 50\nin 1 40 80\nin 2 60 90\n"), 1U) << "he had extended it";
   EXPECT_EQ(violations("in 1 10 50\nin 1 20 80\nout 1 30\nin 2 31 90\n"), 0U) << "he left after he had extended it";
   EXPECT_EQ(violations("in 2 60 50\nin 1 10 100\n"), 0U) << "he came too late, and saw it";
-  EXPECT_EQ(violations("in 1 10 50\nrobbed 1 20\n"), 1U);
+  EXPECT_EQ(violations("in 1 10 50\nlost_lease 1 20\n"), 1U);
   EXPECT_EQ(last_inside("in 1 10 50\n"), 1);
   EXPECT_EQ(last_inside("in 1 10 50\nout 1 20\n"), 0);
   EXPECT_EQ(last_inside(""), 0);

@@ -22,7 +22,7 @@ Line parse(const std::string& text) {
   Line line;
   words >> line.what >> line.hold.who >> line.hold.from;
   if (line.what == "in") words >> line.hold.until;
-  if (!words || (line.what != "in" && line.what != "out" && line.what != "robbed")) {
+  if (!words || (line.what != "in" && line.what != "out" && line.what != "lost_lease")) {
     throw std::runtime_error("not a line of a contender: " + text);
   }
   return line;
@@ -69,7 +69,7 @@ Roll judge_roll(const std::string& lines) {
     } else if (what == "out" && before != open.end()) {
       leave(holds[before->second], hold.from);
       open.erase(before);
-    } else if (what == "robbed") {
+    } else if (what == "lost_lease") {
       lost_early.push_back("the lock of " + std::to_string(hold.who) + " was deleted before its time, as it found at " +
                            std::to_string(hold.from));
     }
