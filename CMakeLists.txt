@@ -78,149 +78,18 @@ include(cmake/embed_lua.cmake)
 
 add_library(redlease)
 add_library(redlease::redlease ALIAS redlease)
-target_sources(redlease PRIVATE
-  src/base/clock.cpp
-  src/base/endpoint.cpp
-  src/base/error.cpp
-  src/base/event_queue.cpp
-  src/base/logger.cpp
-  src/base/metrics.cpp
-  src/base/metrics_text.cpp
-  src/base/options.cpp
-  src/base/quorum_url.cpp
-  src/base/types.cpp
-  src/io/helper_pool.cpp
-  src/io/loop.cpp
-  src/io/loop_driver.cpp
-  src/io/resolve.cpp
-  src/io/signal.cpp
-  src/io/system.cpp
-  src/io/task.cpp
-  src/lease/async_acquire.cpp
-  src/lease/async_release.cpp
-  src/lease/busy_error.cpp
-  src/lease/client.cpp
-  src/lease/core.cpp
-  src/lease/fenced.cpp
-  src/lease/guard.cpp
-  src/lease/guard_builder.cpp
-  src/lease/guard_kinds.cpp
-  src/lease/guard_state.cpp
-  src/lease/leader.cpp
-  src/lease/lease.cpp
-  src/lease/lease_state.cpp
-  src/lease/once.cpp
-  src/lease/once_rules.cpp
-  src/lease/once_run.cpp
-  src/lease/wait.cpp
-  src/os/fork.cpp
-  src/os/poll.cpp
-  src/os/socket.cpp
-  src/os/thread.cpp
-  src/os/waker.cpp
-  src/plan/quorum_round.cpp
-  src/plan/renewal_plan.cpp
-  src/plan/wait_plan.cpp
-  src/service/dispatcher.cpp
-  src/service/notifier.cpp
-  src/service/renewer.cpp
-  src/service/renewer_requests.cpp
-  src/service/renewer_step.cpp
-  src/service/withdrawals.cpp
-  src/store/backend.cpp
-  src/store/blocking.cpp
-  src/store/cluster/cluster_router.cpp
-  src/store/cluster/cluster_topology.cpp
-  src/store/cluster/membership.cpp
-  src/store/cluster/slot_refresher.cpp
-  src/store/cluster/slots.cpp
-  src/store/memory/memory_backend.cpp
-  src/store/memory/memory_table.cpp
-  src/store/open_store.cpp
-  src/store/quorum/fan_out.cpp
-  src/store/quorum/fenced_round.cpp
-  src/store/quorum/local_queues.cpp
-  src/store/quorum/quorum_acquire.cpp
-  src/store/quorum/quorum_admission.cpp
-  src/store/quorum/quorum_backend.cpp
-  src/store/quorum/quorum_commands.cpp
-  src/store/quorum/quorum_dialer.cpp
-  src/store/quorum/quorum_grants.cpp
-  src/store/quorum/quorum_nodes.cpp
-  src/store/quorum/quorum_release.cpp
-  src/store/quorum/quorum_renew.cpp
-  src/store/quorum/vote_count.cpp
-  src/store/redis/ack_group.cpp
-  src/store/redis/commands.cpp
-  src/store/redis/execute.cpp
-  src/store/redis/redis_backend.cpp
-  src/store/redis/redis_queue.cpp
-  src/store/redis/redis_record.cpp
-  src/store/redis/replica_acks.cpp
-  src/store/redis/replies.cpp
-  src/store/redis/script_reply.cpp
-  src/store/redis/subscriber.cpp
-  src/store/withdrawal_queue.cpp
-  src/wire/connect.cpp
-  src/wire/connection.cpp
-  src/wire/credential_cache.cpp
-  src/wire/dialer.cpp
-  src/wire/encoder.cpp
-  src/wire/handshake.cpp
-  src/wire/link.cpp
-  src/wire/link_connect.cpp
-  src/wire/primary_dialer.cpp
-  src/wire/primary_tracker.cpp
-  src/wire/resp.cpp
-  src/wire/sentinel_query.cpp
-  src/wire/sentinels.cpp
-  src/wire/server_errors.cpp
-  src/wire/tls.cpp
-  src/wire/tls_context.cpp
-  src/wire/tls_stream.cpp)
-# These compile only with Asio, which the library does not need.
-target_sources(redlease PUBLIC FILE_SET asio TYPE HEADERS BASE_DIRS include FILES
-  include/redlease/asio.hpp
-  include/redlease/async/asio_client.hpp
-  include/redlease/async/asio_handler.hpp
-  include/redlease/async/asio_run.hpp
-  include/redlease/boost_asio.hpp)
-target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES
-  include/redlease/acquire_result.hpp
-  include/redlease/async.hpp
-  include/redlease/async/receiver.hpp
-  include/redlease/async/scope.hpp
-  include/redlease/async_guard.hpp
-  include/redlease/client.hpp
-  include/redlease/clock.hpp
-  include/redlease/endpoint.hpp
-  include/redlease/error.hpp
-  include/redlease/export.hpp
-  include/redlease/fenced.hpp
-  include/redlease/format.hpp
-  include/redlease/guard.hpp
-  include/redlease/leader.hpp
-  include/redlease/lease.hpp
-  include/redlease/lease_guard.hpp
-  include/redlease/lease_info.hpp
-  include/redlease/metrics.hpp
-  include/redlease/multi_guard.hpp
-  include/redlease/observer.hpp
-  include/redlease/once.hpp
-  include/redlease/options.hpp
-  include/redlease/redlease.hpp
-  include/redlease/share_guard.hpp
-  include/redlease/target.hpp
-  include/redlease/testing/manual_clock.hpp
-  include/redlease/types.hpp
-  include/redlease/url.hpp
-  include/redlease/version.hpp)
+target_sources(redlease PRIVATE src/background.cpp src/base.cpp src/lease.cpp src/quorum.cpp src/redis.cpp src/resp.cpp)
+# The headers that must compile alone. The others need Asio, the test kit or the library's dependencies.
+file(GLOB public_headers CONFIGURE_DEPENDS include/redlease/*.hpp include/redlease/testing/manual_clock.hpp)
+list(FILTER public_headers EXCLUDE REGEX "(asio|/src)\\.hpp$")
+target_sources(redlease PUBLIC FILE_SET HEADERS BASE_DIRS include FILES ${public_headers})
 target_compile_features(redlease PUBLIC cxx_std_20)
 # cmake/redlease-config.cmake.in defines redlease::fmt.
 target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
 target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
 set_target_properties(redlease PROPERTIES
+  UNITY_BUILD OFF
   CXX_EXTENSIONS OFF
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
@@ -238,13 +107,14 @@ if(BUILD_SHARED_LIBS AND CMAKE_SYSTEM_NAME MATCHES "Linux|FreeBSD")  # other lin
   target_link_options(redlease PRIVATE LINKER:-Bsymbolic-functions)
 endif()
 
-# For programs that include <redlease/src.hpp> in one of their files instead of linking the library.
-add_library(redlease_header_only INTERFACE)
+# The library as one file, without the settings above. cmake/redlease-config.cmake.in defines the same for an installation.
+add_library(redlease_header_only STATIC EXCLUDE_FROM_ALL include/redlease/src.cpp)
 add_library(redlease::header_only ALIAS redlease_header_only)
-target_include_directories(redlease_header_only INTERFACE include)
-target_compile_features(redlease_header_only INTERFACE cxx_std_20)
-target_compile_definitions(redlease_header_only INTERFACE ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
-target_link_libraries(redlease_header_only INTERFACE fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
+target_include_directories(redlease_header_only PUBLIC include)
+target_compile_features(redlease_header_only PUBLIC cxx_std_20)
+target_compile_definitions(redlease_header_only PUBLIC ${tls_definitions} $<$<BOOL:${REDLEASE_PORTABLE}>:REDLEASE_PORTABLE>)
+target_link_libraries(redlease_header_only PUBLIC fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
+set_target_properties(redlease_header_only PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
 
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   add_subdirectory(src/testing)

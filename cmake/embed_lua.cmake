@@ -1,4 +1,4 @@
-# Writes src/store/redis/lua_text.hpp from src/store/redis/lua/*.lua: each script as the server gets it, minified, and
+# Writes include/redlease/detail/backend/redis/lua_text.hpp from src/lua/*.lua: each script as the server gets it, minified, and
 # its SHA-1. The header is part of the repository, so that the sources compile without a build system. Each run of CMake
 # writes it anew if a script has changed.
 #
@@ -6,9 +6,10 @@
 # for luacheck.
 cmake_minimum_required(VERSION 3.25)
 include(${CMAKE_CURRENT_LIST_DIR}/minify_lua.cmake)
-set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/store/redis)
-file(GLOB scripts ${lua_source}/lua/*.lua)
-file(GLOB library ${lua_source}/lua/lib/*.lua)
+set(lua_source ${CMAKE_CURRENT_LIST_DIR}/../src/lua)
+set(lua_header ${CMAKE_CURRENT_LIST_DIR}/../include/redlease/detail/backend/redis/lua_text.hpp)
+file(GLOB scripts ${lua_source}/*.lua)
+file(GLOB library ${lua_source}/lib/*.lua)
 if(NOT CMAKE_SCRIPT_MODE_FILE)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${scripts} ${library})
 endif()
@@ -26,7 +27,7 @@ function(resolve_imports text out)
     foreach(name IN LISTS names)
       if(NOT name IN_LIST imported)
         list(APPEND imported ${name})
-        file(READ ${lua_source}/lua/lib/${name}.lua functions)
+        file(READ ${lua_source}/lib/${name}.lua functions)
         resolve_imports("${functions}" functions)
         string(APPEND result "${functions}")
       endif()
@@ -36,7 +37,7 @@ function(resolve_imports text out)
   return(PROPAGATE ${out} imported)
 endfunction()
 
-file(READ ${lua_source}/lua/lib/frame.lua frame)
+file(READ ${lua_source}/lib/frame.lua frame)
 set(header "#pragma once
 // Written by cmake/embed_lua.cmake from lua/*.lua. Change those, not this.
 // clang-format off
@@ -62,9 +63,9 @@ string(APPEND header "
 }  // namespace redlease::inline v0::detail::lua
 ")
 set(written "")
-if(EXISTS ${lua_source}/lua_text.hpp)
-  file(READ ${lua_source}/lua_text.hpp written)
+if(EXISTS ${lua_header})
+  file(READ ${lua_header} written)
 endif()
 if(NOT written STREQUAL header)
-  file(WRITE ${lua_source}/lua_text.hpp "${header}")
+  file(WRITE ${lua_header} "${header}")
 endif()

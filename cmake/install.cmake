@@ -11,8 +11,8 @@ endif()
 install(TARGETS redlease EXPORT redlease-targets
   LIBRARY COMPONENT library NAMELINK_COMPONENT development
   ARCHIVE COMPONENT development
-  FILE_SET HEADERS COMPONENT development
-  FILE_SET asio COMPONENT development)
+  FILE_SET HEADERS COMPONENT development)
+install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT development)
 install(EXPORT redlease-targets NAMESPACE redlease:: FILE redlease-${kind}.cmake
   DESTINATION ${package_dir} COMPONENT development)
 
@@ -57,15 +57,6 @@ if(TARGET redlease_testing)
   configure_file(cmake/redlease-testing.pc.in ${PROJECT_BINARY_DIR}/redlease-testing.pc @ONLY)
   install(FILES ${PROJECT_BINARY_DIR}/redlease-testing.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT development)
 endif()
-
-# src.hpp and what it includes, which lies beside it once installed.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS include/redlease/src.hpp)
-file(READ include/redlease/src.hpp src_hpp)
-string(REPLACE "../../src/" "src/" src_hpp "${src_hpp}")
-file(CONFIGURE OUTPUT src.hpp CONTENT "${src_hpp}" @ONLY)
-install(FILES ${PROJECT_BINARY_DIR}/src.hpp DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/redlease COMPONENT development)
-install(DIRECTORY src/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/redlease/src COMPONENT development
-  FILES_MATCHING PATTERN "*.hpp" PATTERN "*.cpp" PATTERN cli EXCLUDE PATTERN lua EXCLUDE PATTERN testing EXCLUDE)
 
 foreach(component library development tool)
   install(FILES LICENSE CHANGELOG.md DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT ${component})

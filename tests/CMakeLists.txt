@@ -22,10 +22,12 @@ file(WRITE ${PROJECT_BINARY_DIR}/CTestCustom.cmake "set(CTEST_CUSTOM_POST_TEST [
 # everything. It is shared too, so that `scripts/mutants --io` can change a part of it without linking the tests again.
 get_target_property(library_type redlease TYPE)
 if(library_type STREQUAL "SHARED_LIBRARY")
-  get_target_property(sources redlease SOURCES)
-  list(TRANSFORM sources PREPEND ${PROJECT_SOURCE_DIR}/)
+  # From the single sources, in small groups, so that a mutant is quick to compile.
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/redlease/detail/*.ipp)
+  list(FILTER sources EXCLUDE REGEX "/detail/([a-z]+|backend/redis|backend/quorum)\\.ipp$")  # the lists of sources
+  set_source_files_properties(${sources} PROPERTIES LANGUAGE CXX)
   add_library(redlease_whole SHARED ${sources})
-  target_include_directories(redlease_whole PUBLIC ${PROJECT_SOURCE_DIR}/include PRIVATE ${PROJECT_SOURCE_DIR}/src)
+  target_include_directories(redlease_whole PUBLIC ${PROJECT_SOURCE_DIR}/include)
   target_compile_features(redlease_whole PUBLIC cxx_std_20)
   target_link_libraries(redlease_whole PUBLIC fmt::fmt hiredis::hiredis OpenSSL::SSL Threads::Threads)
   set_target_properties(redlease_whole PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 4)
@@ -101,7 +103,7 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan wire store sentinel cluster quorum queue service lease kinds async safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base io plan resp backend sentinel cluster quorum queue background lease kinds async safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
 add_subdirectory(sim)  # the other folders link its libraries
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
   if(NOT folder STREQUAL "sim")

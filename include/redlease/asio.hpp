@@ -22,5 +22,5 @@ namespace net = ::asio;
 }
 
 #define REDLEASE_ASIO standalone_asio
-#include "redlease/async/asio_client.hpp"
+#include "redlease/detail/async/asio_client.hpp"
 #undef REDLEASE_ASIO

@@ -5,10 +5,10 @@
 #include <stop_token>
 #include <utility>
 
-#include "redlease/async/receiver.hpp"
-#include "redlease/async/scope.hpp"
 #include "redlease/async_guard.hpp"
 #include "redlease/client.hpp"
+#include "redlease/detail/async/receiver.hpp"
+#include "redlease/detail/async/scope.hpp"
 #include "redlease/multi_guard.hpp"
 #include "redlease/share_guard.hpp"
 

@@ -18,5 +18,5 @@ namespace net = ::boost::asio;
 }
 
 #define REDLEASE_ASIO boost_asio
-#include "redlease/async/asio_client.hpp"
+#include "redlease/detail/async/asio_client.hpp"
 #undef REDLEASE_ASIO

@@ -26,7 +26,7 @@ while [ $# -gt 0 ]; do
 done
 
 rules=()
-# SOURCE: below src. CHANGE: a command of sed that takes the rule away. The TEST of the PROGRAM must notice.
+# SOURCE: below include/redlease/detail, or for Lua below src. CHANGE: a command of sed that takes the rule away. The TEST of the PROGRAM must notice.
 # For the program `simulate`, TEST is a topology, and seeds from --seed on have five minutes.
 mutant() { # RULE SOURCE CHANGE PROGRAM TEST [LINES]
   if [[ "$1 $2 $4" == *"$only"* ]]; then rules+=("$(printf '%s\t' "$@")"); fi
@@ -47,6 +47,7 @@ cmake --preset default -B "$build" --log-level=WARNING -DREDLEASE_TEST_ALL=ON -G
 # shellcheck disable=SC2086 # several words
 cmake --build "$build" --parallel "$jobs" --target redlease_whole $programs >"$build/log" || { tail -n 30 "$build/log"; exit 1; }
 library=tests/libredlease_whole.so
+detail=include/redlease/detail
 program() { find "$build/tests" -name "$1" -type f -perm -u+x; }
 
 work=$build/changed
@@ -64,13 +65,13 @@ run() { # DIR PROGRAM FILTER
 
 # A script is text inside the programs, next to its digest. Both are replaced there, so nothing is compiled.
 change_script() { # RULE SOURCE CHANGE PROGRAM
-  mkdir -p "$dir/cmake" "$dir/src/store/redis"
+  mkdir -p "$dir/cmake" "$dir/src"
   cp cmake/{embed,minify}_lua.cmake "$dir/cmake"
-  cp -r src/store/redis/lua "$dir/src/store/redis"
+  cp -r src/lua "$dir/src"
   change_line "$1" "src/$2" "$3" "$dir/src/$2" || return
   cmake -P "$dir/cmake/embed_lua.cmake"
   cp "$build/$library" "$4" "$dir"
-  python3 scripts/lib/replace_lua.py src/store/redis/lua_text.hpp "$dir/src/store/redis/lua_text.hpp" \
+  python3 scripts/lib/replace_lua.py {,"$dir/"}"$detail/backend/redis/lua_text.hpp" \
     "$dir/$(basename "$library")" "$dir/$(basename "$4")"
 }
 
@@ -78,18 +79,18 @@ change_script() { # RULE SOURCE CHANGE PROGRAM
 # object has a file that includes them.
 change_source() { # RULE SOURCE CHANGE
   local object name="" command link
-  cp -rs "$PWD/src" "$dir/src"
-  rm "$dir/src/$2"
-  change_line "$1" "src/$2" "$3" "$dir/src/$2" || return
+  cp -rs "$PWD/include" "$dir/include"
+  rm "$dir/$detail/$2"
+  change_line "$1" "$detail/$2" "$3" "$dir/$detail/$2" || return
   link=$(ninja -C "$build" -t commands "$library" | tail -n 1)
   link=${link/ -o $library/ -o $dir/$(basename "$library")}
-  for object in $(ninja -C "$build" -t deps | awk -v source="/src/$2" '
+  for object in $(ninja -C "$build" -t deps | awk -v source="/$detail/$2" '
     /^[^ ]/ { object = $1; sub(":$", "", object) }
     object ~ /redlease_whole/ && substr($1, length($1) - length(source) + 1) == source { print object }'); do
     name=$(basename "$object" .o)
-    sed "s|$PWD/src/|$dir/src/|" "$build/${object%.o}" >"$dir/$name"
+    sed "s|$PWD/include/|$dir/include/|" "$build/${object%.o}" >"$dir/$name"
     command=$(ninja -C "$build" -t commands "$object" | tail -n 1 |
-      sed "s| -MD||; s| -M[TF] [^ ]*||g; s|-I$PWD/src|-I$dir/src|; s| -o .*| -o $dir/$name.o -c $dir/$name|")
+      sed "s| -MD||; s| -M[TF] [^ ]*||g; s|-I$PWD/include|-I$dir/include|; s| -o .*| -o $dir/$name.o -c $dir/$name|")
     (cd "$build" && sh -c "$command") || return
     link=${link/ $object/ $dir/$name.o}
   done
@@ -126,7 +127,7 @@ one() { # DIR RULE SOURCE CHANGE PROGRAM TEST [LINES]
     complain "$rule: $test hangs, so it has not noticed"
   fi
   echo "| $rule | \`$source\` | \`$test\` |" >"$dir/row"
-  rm -rf "$dir/src" "$dir"/*.cxx* "$dir"/*.so "$dir/$5"
+  rm -rf "$dir/src" "$dir/include" "$dir"/*.cxx* "$dir"/*.so "$dir/$5"
 }
 
 # Without a mutant all of them pass.

@@ -1,7 +1,7 @@
 # The table of `scripts/mutants --io`: rule, source, change, program and test. Sourced.
 # A rule is written as it is when the line is there. The change takes it away.
 
-script() { mutant "$1" "store/redis/lua/$2.lua" "${@:3}"; }
+script() { mutant "$1" "lua/$2.lua" "${@:3}"; }
 
 # --- Acquiring ---
 script 'an error of GET is reported and not taken for a free key' acquire "s/value = must('GET'/value = call('GET'/" \
@@ -302,268 +302,268 @@ script 'quorum: a break spends the token' quorum_break '/^spend_token/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 
 # --- The loop ---
-mutant 'a reply that has arrived wins over a timeout' wire/connection.cpp 's/max_reads_per_turn = 32/max_reads_per_turn = 1/' \
+mutant 'a reply that has arrived wins over a timeout' resp/connection.ipp 's/max_reads_per_turn = 32/max_reads_per_turn = 1/' \
   protocol_test ConnectionTest.PausedProcessReadsAWholeWindowOfRepliesBeforeTimingOut
-mutant 'an earlier timer interrupts the poll' io/loop_driver.cpp 's/ || timers_.next() < poll_until_//' \
+mutant 'an earlier timer interrupts the poll' io/loop_driver.ipp 's/ || timers_.next() < poll_until_//' \
   io_test LoopThreads.EarlierTimerInterruptsAnotherThreadsPoll
-mutant 'background tasks get a driver when the last caller leaves' io/loop_driver.cpp '/if (has_work()) find_driver();/d' \
+mutant 'background tasks get a driver when the last caller leaves' io/loop_driver.ipp '/if (has_work()) find_driver();/d' \
   io_test LoopThreads.BackgroundTaskGoesOnAfterTheLastCallerLeft
-mutant 'a blocked caller does not keep the loop from others' io/loop_driver.cpp '/) take_over();/d' \
+mutant 'a blocked caller does not keep the loop from others' io/loop_driver.ipp '/) take_over();/d' \
   io_test LoopThreads.BlockedDriverDelaysNoOtherCaller
-mutant 'a signal ends only one wait' io/signal.cpp 's/return std::exchange(set_, false);/return set_;/' \
+mutant 'a signal ends only one wait' io/signal.ipp 's/return std::exchange(set_, false);/return set_;/' \
   io_test SignalTest.PostBeforeWaitEndsExactlyOneWait
 
 # --- Connections ---
-mutant 'a late reply is not matched to a later request' wire/connection.cpp \
+mutant 'a late reply is not matched to a later request' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
   protocol_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
-mutant 'a late reply completes its abandoned request' wire/connection.cpp \
+mutant 'a late reply completes its abandoned request' resp/connection.ipp \
   's/if (--entry.replies > 0)/if (request == nullptr || --entry.replies > 0)/' \
   protocol_test ConnectionTest.ConnectionSettlesWhenPendingRepliesArrive
-mutant 'an unsolicited reply closes the connection' wire/connection.cpp 's/if (is_idle() && !subscriber_)/if (false)/' \
+mutant 'an unsolicited reply closes the connection' resp/connection.ipp 's/if (is_idle() && !subscriber_)/if (false)/' \
   protocol_test ConnectionTest.UnsolicitedReplyMatchesNoRequest
-mutant 'trickling bytes do not extend a timeout' io/loop.cpp \
+mutant 'trickling bytes do not extend a timeout' io/loop.ipp \
   's/while (timers_.next() <= /while (descriptors_[0].revents == 0 \&\& timers_.next() <= /' \
   protocol_test ConnectionTest.TricklingBytesDoNotExtendTimeout
-mutant 'a sample of the server clock counts from before its request' wire/server_clock.hpp 's/{sent, micros/{received, micros/' \
+mutant 'a sample of the server clock counts from before its request' resp/server_clock.hpp 's/{sent, micros/{received, micros/' \
   protocol_test ServerClock.ServerTimeEstimateIsNeverTooEarly
-mutant 'a sent request is in doubt when its connection breaks' wire/connection.cpp \
+mutant 'a sent request is in doubt when its connection breaks' resp/connection.ipp \
   's/entry.end <= bytes_sent_ ?/entry.end < bytes_sent_ ?/' \
   protocol_test ConnectionTest.AReplyCutAnywhereIsInDoubt
-mutant 'a request with an unsent byte was not executed' wire/connection.cpp 's/entry.end <= bytes_sent_ ?/true ?/' \
+mutant 'a request with an unsent byte was not executed' resp/connection.ipp 's/entry.end <= bytes_sent_ ?/true ?/' \
   protocol_test ConnectionTest.AnyUnsentByteProvesNonExecution
-mutant 'a caller that gives up does not close a shared connection' wire/connection.cpp \
+mutant 'a caller that gives up does not close a shared connection' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  return close(no_reply(server_, stopped));/' \
   faults_test SharedConnection.CallersGetOwnRepliesAfterOthersGaveUp
-mutant 'an abandoned request keeps its connection open' wire/connection.cpp \
+mutant 'an abandoned request keeps its connection open' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  if (in_flight_.size() == 1) return close(no_reply(server_, stopped));&/' \
   faults_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
-mutant 'unsent output is bounded' wire/connection.cpp 's/ || output_.size() - output_sent_ >= max_output//' \
+mutant 'unsent output is bounded' resp/connection.ipp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
-mutant 'a pushed message is not a reply' wire/connection.cpp '/if (subscriber_ && is_message(reply))/d' \
+mutant 'a pushed message is not a reply' resp/connection.ipp '/if (subscriber_ && is_message(reply))/d' \
   protocol_test LinkTest.PushedMessageIsNotTakenForAReply
 
 # --- Links ---
-mutant 'a stalled connection is replaced' wire/connection.cpp 's/return now >= overdue_at_/return false/' \
+mutant 'a stalled connection is replaced' resp/connection.ipp 's/return now >= overdue_at_/return false/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'a connection that gets replies is not stalled' wire/connection.cpp 's/progress_at_ = replied_at_ =/replied_at_ =/' \
+mutant 'a connection that gets replies is not stalled' resp/connection.ipp 's/progress_at_ = replied_at_ =/replied_at_ =/' \
   protocol_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
-mutant 'a replaced connection stays open until its replies have come' wire/link.cpp 's/return each->is_idle();/return true;/' \
+mutant 'a replaced connection stays open until its replies have come' resp/link.ipp 's/return each->is_idle();/return true;/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'the number of draining connections is bounded' wire/link_connect.cpp 's/draining_.size() > room/false/' \
+mutant 'the number of draining connections is bounded' resp/link_connect.ipp 's/draining_.size() > room/false/' \
   protocol_test LinkTest.DrainingConnectionsAreBounded
-mutant 'a draining connection that a caller waits for is not dropped' wire/link_connect.cpp 's/unused != draining_.end() ? unused : //' \
+mutant 'a draining connection that a caller waits for is not dropped' resp/link_connect.ipp 's/unused != draining_.end() ? unused : //' \
   protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
-mutant 'requests fail when their connection is dropped' wire/connection.cpp '/::~Connection/,/^}/s/if (is_idle())/if (true)/' \
+mutant 'requests fail when their connection is dropped' resp/connection.ipp '/::~Connection/,/^}/s/if (is_idle())/if (true)/' \
   protocol_test LinkTest.DroppedConnectionLeavesItsRequestsInDoubt
-mutant 'the backlog gets a new connection when one breaks' wire/link.cpp '/start_attempt(Deadline::min())/d' \
+mutant 'the backlog gets a new connection when one breaks' resp/link.ipp '/start_attempt(Deadline::min())/d' \
   protocol_test LinkTest.BacklogMovesToANewConnectionWhenOneBreaks
-mutant 'a reply makes room for the backlog' wire/connection.cpp '/handler_->on_progress();/d' \
+mutant 'a reply makes room for the backlog' resp/connection.ipp '/handler_->on_progress();/d' \
   protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
-mutant 'releases leave the backlog before acquires' wire/link.cpp \
+mutant 'releases leave the backlog before acquires' resp/link.ipp \
   's/backlogs_\[static_cast<std::size_t>(priority)\]/backlogs_[0]/' \
   protocol_test LinkTest.BacklogIsServedInOrderWithReleasesFirst
-mutant 'the backlog is bounded' wire/link.cpp 's/backlog.size == max_backlog/false/' \
+mutant 'the backlog is bounded' resp/link.ipp 's/backlog.size == max_backlog/false/' \
   protocol_test LinkTest.FullBacklogRefusesAcquiresButNotReleases
-mutant 'a request that expired in the backlog is not sent' wire/link.cpp 's/loop().cached_now() < request->time_.deadline/true/' \
+mutant 'a request that expired in the backlog is not sent' resp/link.ipp 's/loop().cached_now() < request->time_.deadline/true/' \
   protocol_test LinkTest.ReleaseThatExpiredInTheBacklogIsNotSentWhenRoomComes
-mutant 'the backoff between connection attempts grows' wire/reconnect_backoff.hpp 's/delay_ \* 3 \/ 2/delay_/' \
+mutant 'the backoff between connection attempts grows' resp/reconnect_backoff.hpp 's/delay_ \* 3 \/ 2/delay_/' \
   protocol_test LinkTest.RequestsShareTheBackoffFromARefusingServer
-mutant 'an attempt to connect outlasts its request' wire/link_connect.cpp '/begun + min_connect_timeout/d' \
+mutant 'an attempt to connect outlasts its request' resp/link_connect.ipp '/begun + min_connect_timeout/d' \
   protocol_test LinkTest.AttemptOutlastsTheRequestThatBeganIt
-mutant 'an attempt to connect gets more time after a timeout' wire/link_connect.cpp 's/2 \* connect_time_/connect_time_/' \
+mutant 'an attempt to connect gets more time after a timeout' resp/link_connect.ipp 's/2 \* connect_time_/connect_time_/' \
   topology_test Reconnect.AttemptGetsMoreTimeUntilItSucceeds
 
 # --- Retries ---
-mutant 'an acquire that arrived too late is resent' store/redis/redis_backend.cpp '/if (reply.too_late &&/d' \
+mutant 'an acquire that arrived too late is resent' backend/redis/redis_backend.ipp '/if (reply.too_late &&/d' \
   faults_test NodeAcquireRules.LateAcquireIsResentOnce
-mutant 'the cutoff of a request allows for the error of the server clock' wire/server_clock.hpp 's/sample_->round_trip + //' \
+mutant 'the cutoff of a request allows for the error of the server clock' resp/server_clock.hpp 's/sample_->round_trip + //' \
   faults_test NodeAcquireRules.AcquireCutoffIncludesServerClockUncertainty
-mutant 'a request tries at most three connections' store/redis/execute.cpp 's/++connections_tried_ < /connections_tried_++ < /' \
+mutant 'a request tries at most three connections' backend/redis/execute.ipp 's/++connections_tried_ < /connections_tried_++ < /' \
   faults_test Retry.RenewalTriesThreeConnectionsAtMost
-mutant 'a request in doubt is resent only if it is idempotent' store/redis/execute.cpp \
+mutant 'a request in doubt is resent only if it is idempotent' backend/redis/execute.ipp \
   '/if (in_doubt && !command_.idempotent)/d' \
   faults_test Retry.AcquireAndBreakInDoubtAreNotResent
-mutant 'a refused retry leaves the first attempt in doubt' store/redis/execute.cpp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
+mutant 'a refused retry leaves the first attempt in doubt' backend/redis/execute.ipp '/in_doubt_ = in_doubt_ || in_doubt;/d' \
   faults_test Retry.RefusedResendLeavesFirstAttemptInDoubt
-mutant 'a request is resent after NOSCRIPT' store/redis/execute.cpp 's/++noscript_replies_ <= 2/false/' \
+mutant 'a request is resent after NOSCRIPT' backend/redis/execute.ipp 's/++noscript_replies_ <= 2/false/' \
   faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
-mutant 'a request that gets NOSCRIPT twice sends the text itself' store/redis/execute.cpp '/out.by_text = noscript/d' \
+mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/execute.ipp '/out.by_text = noscript/d' \
   faults_test Retry.SecondNoscriptIsAnsweredWithTheText
 
 # --- Requests in doubt ---
-mutant 'a retry keeps the latest cutoff of its requests' store/redis/redis_backend.cpp \
+mutant 'a retry keeps the latest cutoff of its requests' backend/redis/redis_backend.ipp \
   's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
-mutant 'an acquire in doubt is withdrawn behind its request' store/redis/redis_backend.cpp '/command.behind = request.doubt/d' \
+mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.doubt/d' \
   faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
-mutant '"not held" is final only after the cutoff' store/withdrawal_queue.cpp 's/|| sent >= refused_after ||/|| true ||/' \
+mutant '"not held" is final only after the cutoff' backend/withdrawal_queue.ipp 's/|| sent >= refused_after ||/|| true ||/' \
   faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
-mutant 'a withdrawal of several requests is repeated until their cutoff' store/withdrawal_queue.cpp \
+mutant 'a withdrawal of several requests is repeated until their cutoff' backend/withdrawal_queue.ipp \
   's/(is_unbounded && released/(released/' \
   command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
 
 # --- Waiting ---
-mutant 'a request does not follow another onto a closed connection' wire/link.cpp '/earlier->catch_up();/d' \
+mutant 'a request does not follow another onto a closed connection' resp/link.ipp '/earlier->catch_up();/d' \
   faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
-mutant 'a waiter keeps the latest cutoff of its lost requests' store/redis/redis_backend.cpp \
+mutant 'a waiter keeps the latest cutoff of its lost requests' backend/redis/redis_backend.ipp \
   's/doubt.unordered_until = doubt.refused_after;/{}/' \
   faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
-mutant 'a waiter leaves the queue behind its pending request' store/redis/redis_backend.cpp \
+mutant 'a waiter leaves the queue behind its pending request' backend/redis/redis_backend.ipp \
   '/command.behind = request.doubt->connection;/d' \
   faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
-mutant 'a waiter leaves a connection after two timeouts' store/redis/redis_queue.cpp '/waiter.followed = doubt.connection;/d' \
+mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = doubt.connection;/d' \
   faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
-mutant 'a grant for another key is only a hint' store/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
+mutant 'a grant for another key is only a hint' backend/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
   faults_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
-mutant 'a message for the former user of a channel is skipped' store/redis/redis_queue.cpp \
+mutant 'a message for the former user of a channel is skipped' backend/redis/redis_queue.ipp \
   's/ || !GrantMessage::is_for(.*token)//' \
   faults_test NodeWaiterRules.WaiterIgnoresMessageForAnotherWaiter
-mutant 'the channel of a waiter that is still queued is not reused' store/redis/redis_queue.cpp 's/ && !waiter_.in_queue//' \
+mutant 'the channel of a waiter that is still queued is not reused' backend/redis/redis_queue.ipp 's/ && !waiter_.in_queue//' \
   faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
-mutant 'an unused subscription is closed' store/redis/subscriber.cpp '/expiry_.spawn(expire_idle())/d' \
+mutant 'an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d' \
   queue_test QueueLeave.UnusedSubscriptionIsClosed
-mutant 'a waiter that ends while queued is unsubscribed' store/redis/subscriber.cpp '/unsubscribe(subscription.name_, false)/d' \
+mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.name_, false)/d' \
   queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 
 # --- The Renewer ---
-mutant 'the renewals of an ended lease are cancelled' service/renewer.cpp '/entry.renewals.cancel();/d' \
+mutant 'the renewals of an ended lease are cancelled' background/renewer.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
-mutant 'a reply is judged by the time when it is read' service/renewer_requests.cpp \
+mutant 'a reply is judged by the time when it is read' background/renewer_requests.ipp \
   '/>= near_the_end/s/clock_.now()/renewal.counted_from/' \
   renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
-mutant 'a queued renewal is not sent once its lease is lost' service/renewer_step.cpp '/entry.renewals.cancel();/d' \
+mutant 'a queued renewal is not sent once its lease is lost' background/renewer_step.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
 
 # --- The lease ---
-mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.cpp \
+mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
   lease_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
-mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.cpp 's/if (answered >= deadline) {/if (false) {/' \
+mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp 's/if (answered >= deadline) {/if (false) {/' \
   lease_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
-mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.cpp \
+mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.ipp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
   lease_test LateLeaseReply.LateReleaseReplyReportsPassedDeadline
-mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.cpp \
+mutant 'a request that may be executed after the release is withdrawn' lease/lease_state.ipp \
   's/const bool may_overtake = .*/const bool may_overtake = false;/' \
   lease_test LateRequest.RequestExecutedAfterReleaseIsWithdrawn
 
 # --- Fork ---
-mutant 'a forked child knows that it was forked' os/fork.cpp 's/^  forks.fetch_add(1);//' \
+mutant 'a forked child knows that it was forked' os/fork.ipp 's/^  forks.fetch_add(1);//' \
   process_test Fork.GenerationGrowsInEveryChildAndNeverInTheParent
-mutant 'a child closes the sockets of its parent' os/fork.cpp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
+mutant 'a child closes the sockets of its parent' os/fork.ipp 's/closed_by_fork)) ::close(fd);/closed_by_fork)) continue;/' \
   process_test Fork.ChildFindsTheSocketClosedAndTheParentsConnectionLivesOn
-mutant 'the slot of a socket that a fork closed is not given to another socket' os/fork.cpp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
+mutant 'the slot of a socket that a fork closed is not given to another socket' os/fork.ipp 's/constexpr int closed_by_fork = -1;/constexpr int closed_by_fork = -2;/' \
   process_test Fork.ASlotWhoseOwnerLivesOnInTheChildIsNotGivenToAnother
-mutant 'a socket is shut down before it is closed' os/fork.cpp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
+mutant 'a socket is shut down before it is closed' os/fork.ipp 's/fd >= 0) ::shutdown(fd, SHUT_RDWR);/fd >= 0) (void)fd;/' \
   process_test OwnedFd.SocketIsShutDownDespiteDuplicateDescriptor
-mutant 'a child does not renew the lease of its parent' lease/lease_state.cpp \
+mutant 'a child does not renew the lease of its parent' lease/lease_state.ipp \
   '/State::renew() noexcept/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
-mutant 'a child does not release the lease of its parent' lease/lease_state.cpp \
+mutant 'a child does not release the lease of its parent' lease/lease_state.ipp \
   '/State::begin_release(bool/,/^}/s/context.in_forked_child() || //' \
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
-mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.cpp 's/, at_the_end};/, false \&\& at_the_end};/' \
+mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.ipp 's/, at_the_end};/, false \&\& at_the_end};/' \
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
-mutant 'a demoted server is left, also without sentinels' wire/connection.cpp '/::on_demoted/,/^}/s/retired_ = true;//' \
+mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
 
 # --- Overload and sick connections ---
-mutant 'the queueing delay is held to a part of the timeout' wire/admission.hpp '/in_flight >= min_window && delay/d' \
+mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
   protocol_test SlowServer.WindowFollowsTheTimeout
-mutant 'under overload the newest request goes first' wire/admission.hpp 's/waiting.back()/waiting.front()/g' \
+mutant 'under overload the newest request goes first' resp/admission.hpp 's/waiting.back()/waiting.front()/g' \
   protocol_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
-mutant 'a quorum admits a call as a whole' store/quorum/quorum_admission.cpp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \
+mutant 'a quorum admits a call as a whole' backend/quorum/quorum_admission.ipp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \
   topology_test Topology/Overload.FiveTimesTheCapacityGetsMostOfIt/quorum
-mutant 'one text serves all requests that got NOSCRIPT' wire/connection.cpp 's/ & ~texts_in_flight_//' \
+mutant 'one text serves all requests that got NOSCRIPT' resp/connection.ipp 's/ & ~texts_in_flight_//' \
   topology_test Topology/Overload.ForgottenScriptIsSentOnceForAllRequests/single
-mutant 'a withdrawal waits for a server that has stalled' service/withdrawals.cpp 's/= orphan.expires_by}/= Deadline::min()}/' \
+mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= orphan.expires_by}/= Deadline::min()}/' \
   topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
-mutant 'few withdrawals are in flight' store/withdrawal_queue.cpp 's/1 : max_in_flight/1 : max_size/' \
+mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
   command_test WithdrawalQueueTest.OrphanCostsOneRequestAndFewAreInFlight
-mutant 'withdrawals that fail are repeated one at a time' store/withdrawal_queue.cpp 's/is_throttled = .*/is_throttled = false;/' \
+mutant 'withdrawals that fail are repeated one at a time' backend/withdrawal_queue.ipp 's/is_throttled = .*/is_throttled = false;/' \
   command_test WithdrawalQueueTest.RetriesGoOneAtATimeUntilOneSucceeds
-mutant 'a withdrawal that may have overtaken is not final' store/withdrawal_queue.cpp 's/sent >= refused_after/true/' \
+mutant 'a withdrawal that may have overtaken is not final' backend/withdrawal_queue.ipp 's/sent >= refused_after/true/' \
   command_test WithdrawalQueueTest.WithdrawalThatMayHaveOvertakenIsRepeatedOnce
-mutant 'a renewal that finds no connection uses that of the calls' service/renewer_requests.cpp '/entry.use_call_loop = true/d' \
+mutant 'a renewal that finds no connection uses that of the calls' background/renewer_requests.ipp '/entry.use_call_loop = true/d' \
   topology_test Topology/FullServer.GuardIsRenewedOverTheConnectionOfTheCalls/single
-mutant 'a connection that refuses requests is replaced' wire/link_connect.cpp '/is_outdated_ = true/d' \
+mutant 'a connection that refuses requests is replaced' resp/link_connect.ipp '/is_outdated_ = true/d' \
   topology_test Balancer.GuardFindsTheNewPrimary
-mutant 'a silent subscriber connection is replaced' store/redis/subscriber.cpp '/!link_.is_usable()) disconnect/d' \
+mutant 'a silent subscriber connection is replaced' backend/redis/subscriber.ipp '/!link_.is_usable()) disconnect/d' \
   topology_test SilentSubscriber.IsReplacedOnceAWaiterFindsItsGrantByAsking
-mutant "a quorum's release is repeated after an unanswered renewal" store/quorum/quorum_renew.cpp 's/if (servers != 0)/if (false)/' \
+mutant "a quorum's release is repeated after an unanswered renewal" backend/quorum/quorum_renew.ipp 's/if (servers != 0)/if (false)/' \
   topology_test QuorumRepair.RepairThatIsDelayedPastTheReleaseIsUndone
 
 # --- Replica acknowledgements ---
-mutant 'a renewal counts once enough replicas have it' store/redis/redis_backend.cpp \
+mutant 'a renewal counts once enough replicas have it' backend/redis/redis_backend.ipp \
   's/if (config_.acks && renewal/if (false \&\& renewal/' \
   replica_acks_test Acks.ARenewalThatNoReplicaHasDoesNotMoveTheDeadline
-mutant 'a redirection after the grant is a transient error' store/redis/ack_group.cpp 's/if (word == "MOVED".*/if (false)/' \
+mutant 'a redirection after the grant is a transient error' backend/redis/ack_group.ipp 's/if (word == "MOVED".*/if (false)/' \
   faults_test ReplicaAckRules.AckedRenewalIsNotReadyIfNodeIsReplaced
-mutant 'a grant whose WAIT fails is too_few_acks' store/redis/redis_queue.cpp '/if (!error->is_final() /d' \
+mutant 'a grant whose WAIT fails is too_few_acks' backend/redis/redis_queue.ipp '/if (!error->is_final() /d' \
   faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
-mutant 'an acknowledgement counts only from a server that has the lease' store/redis/ack_group.cpp \
+mutant 'an acknowledgement counts only from a server that has the lease' backend/redis/ack_group.ipp \
   's/if (!has_its_ttl(.*/if (false) {/' \
   faults_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
-mutant 'a late refusal withdraws nothing after a later renewal' store/quorum/quorum_renew.cpp 's/ && !superseded//' \
+mutant 'a late refusal withdraws nothing after a later renewal' backend/quorum/quorum_renew.ipp 's/ && !superseded//' \
   quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsNothingAfterLaterRenewal
-mutant 'a late refusal withdraws the lease from the minority' store/quorum/quorum_renew.cpp \
+mutant 'a late refusal withdraws the lease from the minority' backend/quorum/quorum_renew.ipp \
   's/ && grants_.may_be_renewed_after(.*)//' \
   quorum_test QuorumBatchLateRefusal.LateRefusalWithdrawsLeaseFromMinority
-mutant 'a server that does not sync while it saves may lose leases' store/quorum/quorum_dialer.cpp \
+mutant 'a server that does not sync while it saves may lose leases' backend/quorum/quorum_dialer.ipp \
   's/ && reply.field("no-appendfsync-on-rewrite") != "yes"//' \
   quorum_test QuorumQuarantine.AServerThatDoesNotSyncWhileItSavesMayForget
-mutant 'a server may have forgotten leases if its previous run did not write all to disk' store/quorum/quorum_nodes.cpp 's/(who.forgets || own.forgets)/who.forgets/' \
+mutant 'a server may have forgotten leases if its previous run did not write all to disk' backend/quorum/quorum_nodes.ipp 's/(who.forgets || own.forgets)/who.forgets/' \
   quorum_test QuorumQuarantine.ARestartThatSwitchesSyncingOnMayHaveForgotten
-mutant 'a lease is restored where others have requested it' store/quorum/quorum_renew.cpp '/connection->post(encode_repair/d' \
+mutant 'a lease is restored where others have requested it' backend/quorum/quorum_renew.ipp '/connection->post(encode_repair/d' \
   quorum_test QuorumGuard.LeaseIsRestoredDespiteWaiter
-mutant 'a lease restored at a quarantined server counts at once' store/quorum/quorum_renew.cpp \
+mutant 'a lease restored at a quarantined server counts at once' backend/quorum/quorum_renew.ipp \
   's/return quarantined ? Ballot::Vote::yes : /return /' \
   quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterEmptyRestart
-mutant 'a stale lease at a quarantined server does not end a renewed one' store/quorum/quorum_renew.cpp \
+mutant 'a stale lease at a quarantined server does not end a renewed one' backend/quorum/quorum_renew.ipp \
   's/ || !quarantined) return/ || true) return/' \
   quorum_test QuorumBareMajorityLease.LeaseIsRenewedAfterRestartWithStaleData
-mutant 'a quarantined server does not refuse a release' store/quorum/quorum_release.cpp \
+mutant 'a quarantined server does not refuse a release' backend/quorum/quorum_release.ipp \
   's/const bool minority = .*/const bool minority = false;/' \
   quorum_test QuorumBareMajorityLease.LeaseIsReleasedAfterEmptyRestart
-mutant 'a quorum reads the fence of a lease that another Client acquired' store/quorum/quorum_renew.cpp \
+mutant 'a quorum reads the fence of a lease that another Client acquired' backend/quorum/quorum_renew.ipp \
   '/co_return co_await adopt(/d' \
   quorum_test_real QuorumGuardOfAnotherClient.GuardOfAnotherClientRestoresLease
-mutant 'the first renewal of a quorum reaches all servers' store/quorum/quorum_renew.cpp \
+mutant 'the first renewal of a quorum reaches all servers' backend/quorum/quorum_renew.ipp \
   's/requests.send_all(encode);/requests.send_all(encode, only(0) | only(1));/' \
   quorum_test QuorumBareMajorityGuard.FirstRenewalRestoresLeaseHeldAtBareMajority
-mutant 'a server restarted after the last reply of its previous run' store/quorum/fan_out.cpp '/nodes.on_alive(/d' \
+mutant 'a server restarted after the last reply of its previous run' backend/quorum/fan_out.ipp '/nodes.on_alive(/d' \
   quorum_test QuorumWrongUptime.RecentReplyOverridesWrongUptimeAfterRestart
-mutant 'URLs without a vote are checked again' store/quorum/fan_out.cpp '/nodes.recheck_twins(now);/d' \
+mutant 'URLs without a vote are checked again' backend/quorum/fan_out.ipp '/nodes.recheck_twins(now);/d' \
   quorum_test_real QuorumVotes.TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected
-mutant 'a connection to the former server of a URL has no vote' store/quorum/quorum_nodes.cpp '/before the votes change/d' \
+mutant 'a connection to the former server of a URL has no vote' backend/quorum/quorum_nodes.ipp '/before the votes change/d' \
   quorum_test_real QuorumVotes.AConnectionToTheFormerServerOfAUrlHasNoVote
-mutant 'an unreachable URL does not keep another from voting' store/quorum/quorum_nodes.cpp '/leads_to(nodes_\[node\], {});/d' \
+mutant 'an unreachable URL does not keep another from voting' backend/quorum/quorum_nodes.ipp '/leads_to(nodes_\[node\], {});/d' \
   quorum_test QuorumUrlVotes.UnreachableUrlDisqualifiesNoOther
-mutant 'a quarantined server grants nothing' store/quorum/quorum_acquire.cpp '/out.refusal = servers_.nodes.quarantined(/d' \
+mutant 'a quarantined server grants nothing' backend/quorum/quorum_acquire.ipp '/out.refusal = servers_.nodes.quarantined(/d' \
   quorum_test QuorumQuarantine.RestartedServerGrantsNothingAndReportsQuarantine
 
 # --- Sentinels ---
-mutant 'the sentinel with the highest epoch is trusted' wire/primary_tracker.cpp 's/ranges::max_element/ranges::min_element/' \
+mutant 'the sentinel with the highest epoch is trusted' route/sentinel/primary_tracker.ipp 's/ranges::max_element/ranges::min_element/' \
   sentinel_test SentinelFaults.HigherEpochWinsRegardlessOfReplyOrder
-mutant 'the first sentinel that replies is not trusted at once' wire/sentinels.cpp 's/now >= settle_at_/true/' \
+mutant 'the first sentinel that replies is not trusted at once' route/sentinel/sentinels.ipp 's/now >= settle_at_/true/' \
   sentinel_test SentinelFaults.NewProcessWaitsForOtherSentinelsAfterFirstReply
-mutant 'a replica is not taken for the primary' wire/sentinel_query.cpp 's/role.items\[0\].text != "master"/false/' \
+mutant 'a replica is not taken for the primary' route/sentinel/sentinel_query.ipp 's/role.items\[0\].text != "master"/false/' \
   sentinel_test SentinelFaults.AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt
-mutant 'calls to a primary that was replaced are abandoned' wire/sentinels.cpp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
+mutant 'calls to a primary that was replaced are abandoned' route/sentinel/sentinels.ipp '/^    if (primary_) primary_->given_up.request_stop();$/d' \
   topology_test Topology/Failover.HungPrimaryIsAbandonedAndNeverUsedAgain/sentinel
 
 # --- Clusters ---
-mutant 'a request that follows ASK is sent with ASKING' store/redis/execute.cpp \
+mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ipp \
   's/out.asking = execution.asking/execution.asking/' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
-mutant 'a waiter follows its slot' store/redis/execute.cpp 's/router_.on_redirection(node, .redirection)/\&node/' \
+mutant 'a waiter follows its slot' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
   cluster_move_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
-mutant 'a withdrawal follows its slot' store/redis/redis_backend.cpp \
+mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
@@ -579,34 +579,34 @@ script 'kinds: a renewal extends the share' lib/extend_share "/must('SET'/d" sim
 script 'kinds: a released share is removed' lib/shrink_key '/write_holders(lease/d' simulate single
 script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
 mutant 'kinds: names are sorted' lease/guard_sequence.cpp '/ranges::sort(wanted.keys)/d' simulate single
-mutant 'kinds: a leader is told of its loss' lease/leader.cpp 's/, on_loss(guard.stop_token(), end_term)//' simulate single
-mutant 'kinds: a leader stands again' lease/leader.cpp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single
-mutant 'kinds: a period has only its attempts' lease/once_rules.cpp 's/attempt < options.attempts/attempt <= options.attempts/' \
+mutant 'kinds: a leader is told of its loss' lease/leader.ipp 's/, on_loss(guard.stop_token(), end_term)//' simulate single
+mutant 'kinds: a leader stands again' lease/leader.ipp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single
+mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
   simulate single
-mutant 'kinds: a success ends the period' lease/once_rules.cpp '/return OnceOutcome::succeeded_earlier/d' simulate single
+mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate single
 
 # --- Deadlines, which the simulation compares with the servers' expiries ---
-mutant 'a renewal does not count from its reply' plan/renewal_plan.cpp 's/deadline_after(counted_from, term_)/deadline_after(now, term_)/' \
+mutant 'a renewal does not count from its reply' plan/renewal_plan.ipp 's/deadline_after(counted_from, term_)/deadline_after(now, term_)/' \
   simulate single
-mutant 'a published grant does not count from its arrival' plan/wait_plan.cpp 's/return from;/return now;/' simulate single
+mutant 'a published grant does not count from its arrival' plan/wait_plan.ipp 's/return from;/return now;/' simulate single
 
 # --- Former bugs, which random seeds of the simulation must find ---
-mutant 'a cluster node is not trusted for its address' store/cluster/cluster_router.cpp '/error = co_await verify(/d' \
+mutant 'a cluster node is not trusted for its address' backend/redis/cluster_router.ipp '/error = co_await verify(/d' \
   simulate cluster
-mutant 'one host name may stand for all sentinels' wire/sentinel_query.cpp \
+mutant 'one host name may stand for all sentinels' route/sentinel/sentinel_query.ipp \
   's/if (std::ranges::count(sentinels, .* == 0)/if (sentinels.empty())/' simulate sentinel
 script "a quorum's fence does not come from the client's guess of the time" quorum_acquire 's/ or proposed > now + tolerance//' \
   simulate quorum
-mutant 'hand-overs are fast again after an outage' plan/wait_plan.cpp 's/asked_ = outage_ = true/asked_ = true/' simulate single
-mutant 'a durable server is not quarantined for loading' store/quorum/quorum_dialer.cpp 's/if (who.loading)/if (false)/' \
+mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/asked_ = outage_ = true/asked_ = true/' simulate single
+mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
   simulate quorum
-mutant 'a reply proves which request it answers' wire/request_id.hpp \
+mutant 'a reply proves which request it answers' resp/request_id.hpp \
   's/ || found != id//; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
-mutant 'a withdrawal does not carry the text of its script' store/redis/commands.cpp '/withdraw/s/out.must_run = true/out.by_text = true/' \
+mutant 'a withdrawal does not carry the text of its script' backend/redis/commands.ipp '/withdraw/s/out.must_run = true/out.by_text = true/' \
   simulate single
-mutant 'what cannot be answered in time is not sent' wire/connection.cpp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
-mutant 'attempts to connect back off' wire/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
-mutant 'the health of each server is known separately' store/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
+mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
+mutant 'attempts to connect back off' resp/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
+mutant 'the health of each server is known separately' backend/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
   simulate cluster
 # The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
 requeue="s/local first = is_free .*/local first = call('ZPOPMIN', queue_key)/; /if not is_free and/d; /local is_free/d"
@@ -620,4 +620,4 @@ resend+=' auto cold = state_; cold.missing_scripts = ~0U; Encoder again{text, co
 resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 4096][(completed_ - 1) % 16];'
 resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
-mutant 'no resend after NOSCRIPT lands behind its own withdrawal' wire/connection.cpp "$resend" simulate single 3
+mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3

@@ -1,9 +1,9 @@
 # The table of `scripts/mutants`: rule, change and test. Sourced.
 # A rule is written as it is when the line is there. The change takes it away.
 
-plan() { mutant "$1" src/plan/renewal_plan.cpp "$2" "RenewalPlan.$3"; }
-rounds() { mutant "quorum: $1" src/plan/quorum_round.cpp "$2" "QuorumRound.$3"; }
-waits() { mutant "waiting: $1" src/plan/wait_plan.cpp "$2" "WaitPlan.$3"; }
+plan() { mutant "$1" include/redlease/detail/plan/renewal_plan.ipp "$2" "RenewalPlan.$3"; }
+rounds() { mutant "quorum: $1" include/redlease/detail/plan/quorum_round.ipp "$2" "QuorumRound.$3"; }
+waits() { mutant "waiting: $1" include/redlease/detail/plan/wait_plan.ipp "$2" "WaitPlan.$3"; }
 
 plan 'a renewal counts from the time before its request was sent' \
   's/deadline_after(counted_from, term_), cap_/deadline_after(now, term_), cap_/' \

@@ -14,7 +14,7 @@
 #include <random>
 #include <system_error>
 
-#include "../base/number.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "redlease/url.hpp"
 
 namespace redlease::inline v0::detail {

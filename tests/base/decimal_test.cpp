@@ -1,4 +1,4 @@
-#include "wire/decimal.hpp"
+#include "redlease/detail/resp/decimal.hpp"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Events that wait for a slow observer.
-#include "base/event_queue.hpp"
+#include "redlease/detail/base/event_queue.hpp"
 
 #include <gtest/gtest.h>
 

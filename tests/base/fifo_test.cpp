@@ -1,4 +1,4 @@
-#include "base/fifo.hpp"
+#include "redlease/detail/base/fifo.hpp"
 
 #include <gtest/gtest.h>
 

@@ -6,10 +6,10 @@
 #include <chrono>
 #include <string>
 
-#include "os/clock.hpp"
-#include "os/poll.hpp"
-#include "os/socket.hpp"
-#include "os/waker.hpp"
+#include "redlease/detail/os/clock.hpp"
+#include "redlease/detail/os/poll.hpp"
+#include "redlease/detail/os/socket.hpp"
+#include "redlease/detail/os/waker.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {

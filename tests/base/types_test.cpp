@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "store/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/key_names.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -12,8 +12,8 @@
 
 #include "arena.hpp"
 #include "kinds.hpp"
+#include "redlease/detail/backend/redis/key_names.hpp"
 #include "safety/history.hpp"
-#include "store/redis/key_names.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 

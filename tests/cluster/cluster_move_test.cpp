@@ -4,10 +4,10 @@
 #include <thread>
 #include <vector>
 
+#include "background/listener.hpp"
 #include "deployment/simulated_servers.hpp"
 #include "lease/promise_support.hpp"
-#include "service/listener.hpp"
-#include "store/cluster/slots.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "support/blocking_store.hpp"
 #include "support/scripted_server.hpp"
 

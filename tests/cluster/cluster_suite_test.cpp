@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "store/cluster/slots.hpp"
-#include "store/store_suite.hpp"
+#include "backend/store_suite.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "support/raw_client.hpp"
 #include "test_cluster.hpp"
 

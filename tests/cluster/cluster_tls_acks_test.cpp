@@ -3,9 +3,9 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
+#include "resp/certificates.hpp"
 #include "support/temp_dir.hpp"
 #include "test_cluster.hpp"
-#include "wire/certificates.hpp"
 
 namespace redlease {
 namespace {

@@ -1,5 +1,5 @@
 // What nodes say about slots, as bytes.
-#include "store/cluster/slots.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 
 #include <gtest/gtest.h>
 

@@ -4,11 +4,11 @@
 #include <stdexcept>
 #include <vector>
 
-#include "store/cluster/slots.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
+#include "resp/certificates.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 #include "support/sockets.hpp"
-#include "wire/certificates.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "async/event_loop.hpp"
+#include "backend/tls_redis_server.hpp"
 #include "redlease/metrics.hpp"
-#include "store/tls_redis_server.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease::thread_names_test {

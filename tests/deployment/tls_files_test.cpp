@@ -3,12 +3,12 @@
 #include <ctime>
 #include <fstream>
 
+#include "backend/tls_redis_server.hpp"
 #include "deployment/lone_sentinel.hpp"
 #include "redlease/leader.hpp"
-#include "store/tls_redis_server.hpp"
+#include "resp/certificates.hpp"
 #include "support/sockets.hpp"
 #include "support/temp_dir.hpp"
-#include "wire/certificates.hpp"
 
 namespace redlease::testing_support::tls_files {
 

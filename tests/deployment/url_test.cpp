@@ -5,7 +5,7 @@
 #include <stdexcept>
 #include <string>
 
-#include "base/server_config.hpp"
+#include "redlease/detail/base/server_config.hpp"
 #include "redlease/endpoint.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "fuzz/fuzz.hpp"
-#include "store/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "fuzz/fuzz.hpp"
-#include "wire/resp.hpp"
+#include "redlease/detail/resp/resp.hpp"
 
 using namespace redlease::detail;
 using redlease::fuzz::check;

@@ -6,10 +6,10 @@
 
 #include "fuzz/fuzz.hpp"
 #include "fuzz/server.hpp"
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/redis/replica_acks.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "store/quorum/quorum_backend.hpp"
-#include "store/redis/replica_acks.hpp"
-#include "store/redis/replies.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

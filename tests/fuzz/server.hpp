@@ -11,8 +11,8 @@
 #include <utility>
 
 #include "fuzz/fuzz.hpp"
-#include "io/loop.hpp"
-#include "wire/resp.hpp"
+#include "redlease/detail/io/loop.hpp"
+#include "redlease/detail/resp/resp.hpp"
 
 namespace redlease::fuzz {
 

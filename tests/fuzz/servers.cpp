@@ -4,12 +4,12 @@
 
 #include "fuzz/fuzz.hpp"
 #include "fuzz/server.hpp"
-#include "store/cluster/slots.hpp"
-#include "store/quorum/quorum_nodes.hpp"
-#include "wire/connect.hpp"
-#include "wire/dialer.hpp"
-#include "wire/sentinel_query.hpp"
-#include "wire/server_errors.hpp"
+#include "redlease/detail/backend/quorum/quorum_nodes.hpp"
+#include "redlease/detail/resp/connect.hpp"
+#include "redlease/detail/resp/dialer.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
+#include "redlease/detail/route/sentinel/sentinel_query.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

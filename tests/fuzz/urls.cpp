@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "base/server_config.hpp"
 #include "fuzz/fuzz.hpp"
+#include "redlease/detail/base/server_config.hpp"
 
 using namespace redlease;
 using namespace redlease::detail;

@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "io/loop.hpp"
+#include "redlease/detail/io/loop.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

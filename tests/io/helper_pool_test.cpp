@@ -1,4 +1,4 @@
-#include "io/helper_pool.hpp"
+#include "redlease/detail/io/helper_pool.hpp"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "io/resolve.hpp"
+#include "redlease/detail/io/resolve.hpp"
 
 #include <netdb.h>
 
@@ -7,7 +7,7 @@
 #include <stop_token>
 #include <thread>
 
-#include "service/listener.hpp"
+#include "background/listener.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

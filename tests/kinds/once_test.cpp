@@ -9,8 +9,8 @@
 #include <thread>
 #include <vector>
 
-#include "lease/once_rules.hpp"
 #include "lease/promise_support.hpp"
+#include "redlease/detail/lease/once_rules.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "redlease/testing/redis_server.hpp"

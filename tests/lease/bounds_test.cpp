@@ -4,8 +4,8 @@
 #include <cmath>
 #include <limits>
 
+#include "background/listener.hpp"
 #include "promise_support.hpp"
-#include "service/listener.hpp"
 
 namespace redlease {
 namespace {

@@ -1,8 +1,8 @@
 // Client::acquire with a wait.
 #include <thread>
 
+#include "background/listener.hpp"
 #include "promise_support.hpp"
-#include "service/listener.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {

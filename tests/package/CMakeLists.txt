@@ -8,7 +8,7 @@ function(redlease_script_test name script)
   add_test(NAME package.${name} COMMAND ${CMAKE_COMMAND} ${ARGN}
     -DSOURCE=${PROJECT_SOURCE_DIR} -DWORK=${CMAKE_CURRENT_BINARY_DIR}/${name} -DVERSION=${PROJECT_VERSION}
     -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER} -DLAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
-    -DNM=${CMAKE_NM} -DREADELF=${CMAKE_READELF} -DSTRIP=${CMAKE_STRIP}
+    -DNM=${CMAKE_NM} -DREADELF=${CMAKE_READELF}
     -P ${CMAKE_CURRENT_SOURCE_DIR}/${script}.cmake)
   # Most of them compile the library, with two processes: few tests of limits of time beside them.
   set_tests_properties(package.${name} PROPERTIES TIMEOUT 1500 PROCESSORS 3)

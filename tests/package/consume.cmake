@@ -6,11 +6,6 @@ string(COMPARE EQUAL ${KIND} shared shared)
 list(APPEND settings -G ${GENERATOR} -DCMAKE_CXX_COMPILER=${COMPILER} -DCMAKE_CXX_COMPILER_LAUNCHER=${LAUNCHER}
   -DBUILD_SHARED_LIBS=${shared})
 
-# The project compiles the library too. In groups of sources, this takes a third of the time.
-if(WAY STREQUAL add_subdirectory OR WAY STREQUAL FetchContent)
-  list(APPEND settings -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=48)
-endif()
-
 function(run)
   execute_process(COMMAND ${ARGN} RESULT_VARIABLE result OUTPUT_VARIABLE output ERROR_VARIABLE output)
   if(NOT result EQUAL 0)
@@ -31,13 +26,13 @@ if(WAY STREQUAL find_package)
     list(APPEND settings -DCMAKE_DISABLE_FIND_PACKAGE_hiredis=ON ${without_openssl})
   endif()
 
-  file(GLOB_RECURSE written RELATIVE ${SOURCE}/include ${SOURCE}/include/*.hpp)
-  file(GLOB_RECURSE installed RELATIVE ${WORK}/prefix/include ${WORK}/prefix/include/*.hpp)
-  list(FILTER installed EXCLUDE REGEX "^redlease/src/")  # the sources, for src.hpp
+  file(GLOB_RECURSE written RELATIVE ${SOURCE}/include ${SOURCE}/include/*)
+  file(GLOB_RECURSE installed RELATIVE ${WORK}/prefix/include ${WORK}/prefix/include/*)
   if(NOT written STREQUAL installed)
     message(FATAL_ERROR "Other headers are installed than there are.\n"
       "there are: ${written}\ninstalled: ${installed}")
   endif()
+  run(diff -r ${SOURCE}/include ${WORK}/prefix/include)  # the installer rewrites nothing
 endif()
 
 run(${CMAKE_COMMAND} -S ${CMAKE_CURRENT_LIST_DIR}/consumer -B ${WORK}/consumer ${settings}

@@ -1,10 +1,10 @@
 cmake_minimum_required(VERSION 3.25)
-# A program of two files, one of which includes <redlease/src.hpp>, built without CMake from the source tree: nothing of
-# ours is built or linked before, and strict warnings find nothing.
+# A program of two files, one of which includes <redlease/src.hpp>, built without CMake from a copy of include/ alone:
+# nothing of ours is built or linked before, and strict warnings find nothing.
 file(REMOVE_RECURSE ${WORK})
-file(MAKE_DIRECTORY ${WORK})
+file(COPY ${SOURCE}/include DESTINATION ${WORK})
 set(consumer ${CMAKE_CURRENT_LIST_DIR}/consumer)
-set(compile ${LAUNCHER} ${COMPILER} -std=c++20 -I${SOURCE}/include -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -c)
+set(compile ${LAUNCHER} ${COMPILER} -std=c++20 -I${WORK}/include -Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror -c)
 
 function(run)
   execute_process(COMMAND ${ARGN} OUTPUT_VARIABLE output COMMAND_ERROR_IS_FATAL ANY)

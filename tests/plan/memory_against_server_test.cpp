@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "against_server.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/testing/manual_clock.hpp"
-#include "store/redis/commands.hpp"
-#include "store/redis/queue_entry.hpp"
-#include "store/redis/replies.hpp"
 #include "support/blocking_waiter.hpp"
 
 namespace redlease {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "plan/quorum_round.hpp"
+#include "redlease/detail/plan/quorum_round.hpp"
 #include "support/dice.hpp"
 
 namespace redlease {

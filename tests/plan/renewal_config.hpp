@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "plan/renewal_plan.hpp"
+#include "redlease/detail/plan/renewal_plan.hpp"
 
 namespace redlease::testing_support {
 using namespace detail;

@@ -3,7 +3,7 @@
 #include <ostream>
 #include <string>
 
-#include "plan/wait_plan.hpp"
+#include "redlease/detail/plan/wait_plan.hpp"
 
 namespace redlease::testing_support {
 using namespace detail;

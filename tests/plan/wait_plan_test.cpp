@@ -1,6 +1,6 @@
 // When a waiter asks, and when it gives up. Its subscription: wait_plan_subscription_test.cpp; grants:
 // wait_plan_grant_test.cpp.
-#include "plan/wait_plan.hpp"
+#include "redlease/detail/plan/wait_plan.hpp"
 
 #include <gtest/gtest.h>
 

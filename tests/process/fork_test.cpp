@@ -1,4 +1,4 @@
-#include "os/fork.hpp"
+#include "redlease/detail/os/fork.hpp"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -9,9 +9,9 @@
 #include <mutex>
 #include <thread>
 
-#include "lease/core.hpp"
 #include "lease/promise_support.hpp"
 #include "process/in_child.hpp"
+#include "redlease/detail/lease/core.hpp"
 
 namespace redlease {
 namespace {

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "in_child.hpp"
-#include "os/config.hpp"
+#include "redlease/detail/os/config.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/raw_client.hpp"

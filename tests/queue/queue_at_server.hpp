@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "store/redis/key_names.hpp"
-#include "store/redis/scripts.hpp"
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
 #include "support/blocking_waiter.hpp"
 #include "support/monitor.hpp"
 

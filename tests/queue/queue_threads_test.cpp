@@ -1,7 +1,7 @@
 // Waiters in real threads and processes, at a real server.
+#include "backend/tls_redis_server.hpp"
 #include "queue_support.hpp"
 #include "safety/history.hpp"
-#include "store/tls_redis_server.hpp"
 #include "support/children.hpp"
 #include "support/process_memory.hpp"
 #include "support/sanitized.hpp"

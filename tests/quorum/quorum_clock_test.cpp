@@ -8,7 +8,7 @@
 
 #include "quorum_servers.hpp"
 #include "redlease/client.hpp"
-#include "store/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
 #include "support/wall_clock.hpp"
 
 namespace redlease {

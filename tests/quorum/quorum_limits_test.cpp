@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "quorum_servers.hpp"
-#include "store/quorum/quorum_grants.hpp"
+#include "redlease/detail/backend/quorum/quorum_grants.hpp"
 #include "support/blocking_waiter.hpp"
 
 namespace redlease {

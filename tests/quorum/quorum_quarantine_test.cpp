@@ -6,9 +6,9 @@
 #include <thread>
 
 #include "quorum_calls.hpp"
+#include "redlease/detail/backend/engine.hpp"
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
 #include "redlease/lease_guard.hpp"
-#include "store/engine.hpp"
-#include "store/quorum/quorum_backend.hpp"
 
 namespace redlease::inline v0 {
 namespace {

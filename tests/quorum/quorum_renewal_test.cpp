@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "quorum_calls.hpp"
+#include "redlease/detail/backend/backend.hpp"
 #include "redlease/testing/fault_proxy.hpp"
-#include "store/backend.hpp"
 #include "support/blocking_store.hpp"
 
 namespace redlease::inline v0 {

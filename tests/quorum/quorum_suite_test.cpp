@@ -3,9 +3,9 @@
 #include <string>
 #include <thread>
 
+#include "backend/store_suite.hpp"
 #include "quorum_servers.hpp"
-#include "store/quorum/quorum_backend.hpp"
-#include "store/store_suite.hpp"
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
 
 namespace redlease {
 namespace {

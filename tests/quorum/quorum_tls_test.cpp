@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "backend/tls_redis_server.hpp"
 #include "lease/promise_support.hpp"
 #include "quorum_servers.hpp"
-#include "store/tls_redis_server.hpp"
 
 namespace redlease::inline v0 {
 namespace {

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "quorum_calls.hpp"
-#include "store/backend.hpp"
-#include "store/quorum/quorum_nodes.hpp"
+#include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/backend/quorum/quorum_nodes.hpp"
 #include "support/blocking_store.hpp"
 #include "support/temp_dir.hpp"
 

@@ -2,9 +2,9 @@
 #include <atomic>
 #include <thread>
 
+#include "background/listener.hpp"
 #include "lease/promise_support.hpp"
 #include "sentinel_group.hpp"
-#include "service/listener.hpp"
 #include "support/children.hpp"
 #include "support/sanitized.hpp"
 #include "support/scripted_server.hpp"

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
+#include "backend/store_suite.hpp"
 #include "sentinel_group.hpp"
-#include "store/store_suite.hpp"
 
 namespace redlease {
 namespace {

@@ -1,7 +1,7 @@
 #pragma once
 #include <array>
 
-#include "store/redis/scripts.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
 
 namespace redlease::inline v0 {
 

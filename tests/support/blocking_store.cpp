@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "lease/core.hpp"
+#include "redlease/detail/lease/core.hpp"
 
 namespace redlease::testing_support {
 using namespace detail;

@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
-#include "base/limits.hpp"
 #include "redlease/client.hpp"
-#include "store/requests.hpp"
+#include "redlease/detail/backend/requests.hpp"
+#include "redlease/detail/base/limits.hpp"
 
 namespace redlease::inline v0::detail {
 class Backend;

@@ -2,9 +2,9 @@
 #include <mutex>
 #include <optional>
 
-#include "base/share.hpp"
 #include "blocking_store.hpp"
-#include "store/backend.hpp"
+#include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/base/share.hpp"
 
 namespace redlease::testing_support {
 

@@ -28,7 +28,8 @@ std::string to_bytes(const RawReply& reply) {
 void add_request_id(RawReply& reply, const std::string& id) {
   if (reply.kind == RawReply::Kind::array) reply.elements.push_back({RawReply::Kind::text, 0, id, {}});
   if (reply.kind == RawReply::Kind::text) reply.text.insert(0, id + " ");
-  if (reply.kind == RawReply::Kind::integer) reply = {RawReply::Kind::text, 0, id + ":" + std::to_string(reply.integer), {}};
+  if (reply.kind == RawReply::Kind::integer)
+    reply = {RawReply::Kind::text, 0, id + ":" + std::to_string(reply.integer), {}};
 }
 
 // `ids`: of the commands that have no reply yet; empty for one that is no script. Bytes that are not whole replies stay

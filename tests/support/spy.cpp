@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "lease/core.hpp"
+#include "redlease/detail/lease/core.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {

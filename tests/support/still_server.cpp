@@ -9,10 +9,10 @@
 #include <stdexcept>
 #include <utility>
 
-#include "store/redis/script_reply.hpp"
+#include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/resp/request_id.hpp"
 #include "support/all_scripts.hpp"
 #include "support/preload.hpp"
-#include "wire/request_id.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;

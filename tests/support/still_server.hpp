@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include "redlease/detail/resp/encoder.hpp"
+#include "redlease/detail/resp/response.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/sockets.hpp"
-#include "wire/encoder.hpp"
-#include "wire/response.hpp"
 
 namespace redlease::inline v0 {
 

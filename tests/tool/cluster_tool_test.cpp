@@ -5,8 +5,8 @@
 #include <set>
 
 #include "cluster/test_cluster.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/redlease.hpp"
-#include "store/cluster/slots.hpp"
 #include "support/sleepless.hpp"
 #include "tool/doctor.hpp"
 #include "tool/tool.hpp"

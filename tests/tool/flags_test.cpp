@@ -8,8 +8,8 @@
 #include <iterator>
 #include <regex>
 
+#include "backend/tls_redis_server.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "store/tls_redis_server.hpp"
 #include "tool/tool.hpp"
 
 namespace redlease {
@@ -51,7 +51,7 @@ TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
 }
 
 TEST(Flags, FlagsReplaceEveryValidatedLeaseOption) {
-  const std::string all = text_of(sources / "base/options.cpp");
+  const std::string all = text_of(sources / "base/options.ipp");
   const auto begin = all.find("validate(const LeaseOptions&"), end = all.find("validate(const ClientOptions&");
   ASSERT_LT(begin, end);
   const std::string text = all.substr(begin, end - begin);

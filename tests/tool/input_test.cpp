@@ -13,10 +13,10 @@
 #include <fstream>
 #include <functional>
 
+#include "backend/tls_redis_server.hpp"
 #include "cli/input/exit_code.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "store/tls_redis_server.hpp"
 #include "support/raw_client.hpp"
 #include "support/sockets.hpp"
 #include "tool/tool.hpp"

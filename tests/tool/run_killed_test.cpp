@@ -3,8 +3,8 @@
 #include <memory>
 #include <random>
 
+#include "background/renewer_support.hpp"
 #include "run_support.hpp"
-#include "service/renewer_support.hpp"
 
 namespace redlease {
 namespace {

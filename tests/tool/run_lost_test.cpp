@@ -5,9 +5,9 @@
 #include <stdexcept>
 #include <utility>
 
+#include "background/renewer_support.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "run_support.hpp"
-#include "service/renewer_support.hpp"
 
 namespace redlease {
 namespace {

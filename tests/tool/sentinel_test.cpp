@@ -3,9 +3,9 @@
 #include <regex>
 #include <utility>
 
+#include "resp/certificates.hpp"
 #include "sentinel/sentinel_group.hpp"
 #include "tool/doctor.hpp"
-#include "wire/certificates.hpp"
 
 namespace redlease {
 namespace {

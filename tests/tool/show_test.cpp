@@ -7,10 +7,10 @@
 #include <iterator>
 #include <nlohmann/json.hpp>
 
+#include "backend/tls_redis_server.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/redis_server.hpp"
-#include "store/tls_redis_server.hpp"
 #include "support/raw_client.hpp"
 #include "tool/tool.hpp"
 

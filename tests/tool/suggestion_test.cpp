@@ -6,10 +6,10 @@
 
 #include "cli/terminal/shell_word.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "resp/certificates.hpp"
 #include "support/sockets.hpp"
 #include "tool/doctor.hpp"
 #include "tool/job_shell.hpp"
-#include "wire/certificates.hpp"
 
 namespace redlease {
 namespace {

@@ -7,9 +7,9 @@
 #include <future>
 #include <sstream>
 
-#include "base/address_text.hpp"
 #include "cli/doctor/exam.hpp"
-#include "store/blocking.hpp"
+#include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/base/address_text.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

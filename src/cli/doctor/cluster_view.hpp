@@ -5,11 +5,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/limits.hpp"
-#include "base/server_config.hpp"
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/limits.hpp"
+#include "redlease/detail/base/server_config.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/error.hpp"
-#include "store/cluster/slots.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

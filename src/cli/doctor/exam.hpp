@@ -17,7 +17,7 @@
 #include "cli/input/context.hpp"
 #include "cli/leases/servers.hpp"
 #include "redlease/clock.hpp"
-#include "store/blocking.hpp"
+#include "redlease/detail/backend/blocking.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/number.hpp"
 #include "cli/doctor/exam.hpp"
+#include "redlease/detail/base/number.hpp"
 
 namespace redlease::cli::doctor {
 

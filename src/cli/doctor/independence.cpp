@@ -6,10 +6,10 @@
 #include <algorithm>
 #include <array>
 
-#include "base/server_config.hpp"
 #include "cli/doctor/exam.hpp"
 #include "cli/input/flags.hpp"
-#include "store/blocking.hpp"
+#include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/base/server_config.hpp"
 
 namespace redlease::cli::doctor {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "base/server_config.hpp"
 #include "cli/doctor/finding.hpp"
+#include "redlease/detail/base/server_config.hpp"
 
 namespace redlease::cli::doctor {
 

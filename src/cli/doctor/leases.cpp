@@ -5,11 +5,11 @@
 #include <array>
 #include <thread>
 
-#include "base/mutex.hpp"
 #include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
+#include "redlease/detail/base/mutex.hpp"
 #include "redlease/observer.hpp"
 
 namespace redlease::cli::doctor {

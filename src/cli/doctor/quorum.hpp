@@ -4,7 +4,7 @@
 
 #include "cli/doctor/finding.hpp"
 #include "cli/doctor/group.hpp"
-#include "plan/quorum_round.hpp"
+#include "redlease/detail/plan/quorum_round.hpp"
 
 namespace redlease::cli::doctor {
 

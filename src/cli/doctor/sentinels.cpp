@@ -9,12 +9,12 @@
 #include <future>
 #include <set>
 
-#include "base/number.hpp"
 #include "cli/doctor/exam.hpp"
 #include "cli/doctor/independence.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
-#include "store/blocking.hpp"
+#include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/base/number.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

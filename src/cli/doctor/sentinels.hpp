@@ -2,8 +2,8 @@
 #include <map>
 #include <string>
 
-#include "base/server_config.hpp"
-#include "wire/resp.hpp"
+#include "redlease/detail/base/server_config.hpp"
+#include "redlease/detail/resp/resp.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

@@ -9,17 +9,17 @@
 #include <unordered_set>
 #include <utility>
 
-#include "base/mutex.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/leases/servers.hpp"
 #include "cli/terminal/output.hpp"
-#include "store/blocking.hpp"
-#include "store/cluster/slots.hpp"
-#include "store/redis/commands.hpp"
-#include "store/redis/key_names.hpp"
-#include "store/redis/replies.hpp"
-#include "wire/server_errors.hpp"
+#include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
+#include "redlease/detail/base/mutex.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::cli {
 using namespace detail;

@@ -1,8 +1,8 @@
 #include "cli/leases/servers.hpp"
 
 #include "cli/input/exit_code.hpp"
-#include "store/blocking.hpp"
-#include "wire/credential_cache.hpp"
+#include "redlease/detail/backend/blocking.hpp"
+#include "redlease/detail/resp/credential_cache.hpp"
 
 namespace redlease::cli {
 namespace {

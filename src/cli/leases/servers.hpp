@@ -3,8 +3,8 @@
 #include <memory>
 #include <vector>
 
-#include "base/server_config.hpp"
 #include "cli/input/context.hpp"
+#include "redlease/detail/base/server_config.hpp"
 
 namespace redlease::cli {
 

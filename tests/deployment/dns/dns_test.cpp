@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "deployment/lone_sentinel.hpp"
+#include "resp/certificates.hpp"
 #include "support/outcome.hpp"
 #include "support/sockets.hpp"
 #include "support/temp_dir.hpp"
-#include "wire/certificates.hpp"
 
 namespace {
 

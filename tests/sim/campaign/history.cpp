@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "store/redis/scripts.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
 
 namespace redlease::sim {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "base/helper_names.hpp"
-#include "base/number.hpp"
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/number.hpp"
 
 namespace redlease::sim {
 namespace {

@@ -9,8 +9,8 @@
 #include <cstring>
 #include <system_error>
 
-#include "base/number.hpp"
 #include "history.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "world.hpp"
 
 namespace redlease::sim {

@@ -3,8 +3,8 @@
 #include <map>
 #include <string_view>
 
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "sim/server/deployment.hpp"
-#include "store/cluster/slots.hpp"
 
 namespace redlease::sim {
 

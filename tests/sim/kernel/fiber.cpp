@@ -8,7 +8,7 @@
 #include <new>
 #include <utility>
 
-#include "io/task.hpp"
+#include "redlease/detail/io/task.hpp"
 
 // Weak, because a program may link AddressSanitizer although this file was compiled without it.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "io/helper_pool.hpp"
+#include "redlease/detail/io/helper_pool.hpp"
 
 namespace redlease::inline v0::detail {
 

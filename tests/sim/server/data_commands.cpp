@@ -1,7 +1,7 @@
 // The key space: strings, hashes and sorted sets.
 #include <algorithm>
 
-#include "base/number.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "state.hpp"
 
 namespace redlease::sim {

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "store/cluster/slots.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::sim {
 

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cstdlib>
 
-#include "base/number.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "state.hpp"
 
 namespace redlease::sim {

@@ -3,16 +3,16 @@
 
 #include <array>
 
-#include "base/number.hpp"
 #include "plan/against_server.hpp"
+#include "redlease/detail/backend/quorum/quorum_commands.hpp"
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/base/number.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
 #include "standalone.hpp"
-#include "store/quorum/quorum_commands.hpp"
-#include "store/redis/commands.hpp"
-#include "store/redis/key_names.hpp"
-#include "store/redis/queue_entry.hpp"
-#include "store/redis/script_reply.hpp"
 #include "support/all_scripts.hpp"
-#include "wire/server_errors.hpp"
 
 namespace redlease::sim {
 namespace {

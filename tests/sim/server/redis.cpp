@@ -2,7 +2,7 @@
 
 #include <stdexcept>
 
-#include "base/number.hpp"
+#include "redlease/detail/base/number.hpp"
 #include "state.hpp"
 
 namespace redlease::sim {

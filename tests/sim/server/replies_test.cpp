@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 
-#include "base/number.hpp"
+#include "redlease/detail/base/number.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "standalone.hpp"
-#include "store/cluster/slots.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"
 

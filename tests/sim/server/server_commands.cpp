@@ -1,8 +1,8 @@
 // Settings, replication, and what cluster nodes and sentinels say.
 #include <algorithm>
 
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "state.hpp"
-#include "store/cluster/slots.hpp"
 
 namespace redlease::sim {
 

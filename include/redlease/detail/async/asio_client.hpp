@@ -1,0 +1,136 @@
+// Include <redlease/asio.hpp> or <redlease/boost_asio.hpp>. Each includes this file for its kind of Asio.
+#include <concepts>
+#include <memory>
+#include <type_traits>
+#include <utility>
+
+#include "redlease/async.hpp"
+#include "redlease/detail/async/asio_handler.hpp"
+#include "redlease/detail/async/asio_run.hpp"
+
+namespace redlease::inline v0::inline REDLEASE_ASIO {
+namespace asio_detail {
+
+// It has an executor, which tokens like cancel_after need.
+class Initiation {
+ public:
+  using executor_type = net::any_io_executor;
+
+  Initiation(const Client& client, executor_type executor) : scope(client), executor_(std::move(executor)) {
+    if (!executor_) throw std::invalid_argument("redlease: an AsioClient needs an executor, and this one is empty");
+  }
+  executor_type get_executor() const noexcept { return executor_; }
+
+  template <class Handler, class Kind>
+  void operator()(Handler handler, detail::TypedRequest<Kind> request) const {
+    launch<BasicAcquireResult<Kind>>(std::move(handler), executor_, [&](const auto& pending) {
+      scope.acquire(std::move(request), pending->stop, {}, {pending, pending});
+    });
+  }
+  template <class Handler>
+  void operator()(Handler handler, Guard guard) const {
+    launch<ReleaseOutcome>(std::move(handler), executor_, [&](const auto& pending) {
+      scope.release(std::move(guard), {pending, pending});
+    });
+  }
+  template <class Handler, class Kind, class Work>
+  void operator()(Handler handler, detail::TypedRequest<Kind> request, Work work) const {
+    executor_type executor = executor_;
+    if constexpr (HasContext<net::associated_executor_t<Handler, executor_type>>) {
+      executor = net::get_associated_executor(handler, executor_);
+    }
+    std::make_shared<RunFor<Kind, Work>>(scope, executor, std::move(work))
+        ->start(std::move(handler), executor_, std::move(request));
+  }
+
+  detail::AsyncScope scope;
+
+ private:
+  executor_type executor_;
+};
+
+// g++ before 13 destroys the captures of a temporary lambda in a co_await expression twice.
+template <class Work, class Returned>
+concept MayBeMiscompiled =
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+    !std::is_trivially_destructible_v<Work> && !std::is_void_v<Returned> && !requires(Returned future) {
+  future.wait();
+};
+#else
+    false;
+#endif
+
+}  // namespace asio_detail
+
+/// Acquires a Client's leases for a program that uses Asio. No call waits for the server. Include
+/// `<redlease/asio.hpp>` for standalone Asio, or `<redlease/boost_asio.hpp>`.
+///
+/// The operations take any completion token. Each completes once, on its handler's executor, never inside the call, and
+/// counts as work until then. Invalid arguments throw std::invalid_argument from the call, whatever the token.
+///
+/// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
+///
+/// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
+/// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
+/// Destroying the execution context cancels all of them. A grant that a stopped context has not taken
+/// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
+class AsioClient {
+ public:
+  using executor_type = asio_detail::net::any_io_executor;  ///< as Asio asks of an I/O object
+
+  /// `executor` runs the handlers that have none of their own. Throws std::invalid_argument if it is empty.
+  AsioClient(const Client& client, executor_type executor) : initiation_(client, std::move(executor)) {}
+  /// The same with the executor of an io_context or thread_pool.
+  template <std::derived_from<asio_detail::net::execution_context> Context>
+  AsioClient(const Client& client, Context& context) : AsioClient(client, context.get_executor()) {}
+
+  executor_type get_executor() const noexcept { return initiation_.get_executor(); }  ///< the constructor's
+
+  /// Acquires the lease, runs `work`, waits for its end, and releases. If the lease is lost, the work gets a terminal
+  /// cancellation: its current and later `co_await`s throw.
+  ///
+  /// `work` takes the guard by const reference, or nothing, and returns an `awaitable<T>`. It is copied or moved, and
+  /// runs on a strand of the handler's executor. As with co_spawn, the signature is `void(std::exception_ptr, T)`, or
+  /// without T for void. The exception is:
+  /// - AcquireError if the lease was not acquired, so the work did not run;
+  /// - LeaseLost if it was lost or stop_before was reached, even if the work returned. What the work threw is nested;
+  /// - otherwise what the work threw.
+  ///
+  /// A terminal or partial cancellation cancels the wait or the work, but not the release.
+  template <class Key = LeaseKey, class Work, class Token>
+  auto async_run(const Key& key, const AsyncOptions& options, Work&& work, Token&& token) const {
+    const auto run = [&] {
+      return initiate<Token, typename asio_detail::RunFor<detail::GuardFor<Key>, std::decay_t<Work>>::Signature>(
+          token, initiation_.scope.prepare(key, options), std::decay_t<Work>(std::forward<Work>(work)));
+    };
+    static_assert(
+        !asio_detail::MayBeMiscompiled<Work, decltype(run())>,
+        "async_run: g++ 12 destroys a lambda's captures twice inside co_await. Capture by reference, or put the "
+        "lambda in a variable first and pass `work` or std::ref(work)");
+    return run();
+  }
+
+  /// Acquires as Client::acquire does. The signature is `void(AsyncResult)`. After a terminal or partial cancellation
+  /// the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided before.
+  template <class Key = LeaseKey, class Token>
+  auto async_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
+    return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
+  }
+
+  /// Releases as Guard::release does. The signature is `void(ReleaseOutcome)`. It cannot be cancelled.
+  template <class Token>
+  auto async_release(Guard guard, Token&& token) const {
+    return initiate<Token, void(ReleaseOutcome)>(token, std::move(guard));
+  }
+
+ private:
+  template <class Token, class Signature, class... Arguments>
+  auto initiate(Token& token, Arguments... arguments) const {
+    return asio_detail::net::async_initiate<Token, Signature>(asio_detail::Initiation(initiation_), token,
+                                                              std::move(arguments)...);
+  }
+
+  asio_detail::Initiation initiation_;
+};
+
+}  // namespace redlease::inline v0::inline REDLEASE_ASIO

@@ -1,0 +1,156 @@
+// Keeps an Asio handler while the library's threads work for it. Included once for each kind of Asio.
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <unordered_set>
+#include <utility>
+
+#include "redlease/detail/async/receiver.hpp"
+
+namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail {
+
+class Pending : public detail::Scheduler, public std::enable_shared_from_this<Pending> {
+ public:
+  // Cancels the operation and destroys its handler. Nothing is posted afterwards.
+  virtual void abandon() noexcept = 0;
+
+  std::stop_source stop;
+};
+
+// Asio requires that all handlers are destroyed when their execution context shuts down.
+class Service final : public net::execution_context::service {
+ public:
+  using key_type = Service;
+  static inline net::execution_context::id id;
+
+  explicit Service(net::execution_context& owner) : service(owner) {}
+
+  void add(std::shared_ptr<Pending> operation) {
+    const std::scoped_lock lock(mutex_);
+    pending_.insert(std::move(operation));
+  }
+  void remove(const std::shared_ptr<Pending>& operation) noexcept {
+    const std::scoped_lock lock(mutex_);
+    pending_.erase(operation);
+  }
+
+ private:
+  void shutdown() override {
+    while (const std::shared_ptr<Pending> operation = first()) operation->abandon();
+  }
+  std::shared_ptr<Pending> first() {
+    const std::scoped_lock lock(mutex_);
+    return pending_.empty() ? nullptr : *pending_.begin();
+  }
+
+  std::mutex mutex_;
+  std::unordered_set<std::shared_ptr<Pending>> pending_;
+};
+
+template <class Executor>
+concept HasContext = net::can_query<const Executor&, net::execution::context_as_t<net::execution_context&>>::value;
+
+// Null if the executor has no context, like that of use_future.
+template <class Executor>
+Service* service_of(const Executor& executor) {
+  if constexpr (HasContext<Executor>) {
+    return &net::use_service<Service>(net::query(executor, net::execution::context_as<net::execution_context&>));
+  } else if constexpr (requires { executor.context(); }) {
+    return &net::use_service<Service>(static_cast<net::execution_context&>(executor.context()));
+  } else {
+    return nullptr;
+  }
+}
+
+// Thread-safe. Counts as work on the I/O executor and on the handler's.
+template <class Handler, class... Results>
+class PendingHandler final : public Pending, public detail::Receiver<Results...> {
+ public:
+  PendingHandler(Handler handler, const net::any_io_executor& io)
+      : io_work_(std::in_place, io),
+        work_(std::in_place, net::get_associated_executor(handler, io)),
+        handler_(std::move(handler)),
+        services_{service_of(io), service_of(work_->get_executor())} {}
+
+  void attach() {
+    if (services_[1] == services_[0]) services_[1] = nullptr;
+    for (Service* const service : services_) {
+      if (service != nullptr) service->add(shared_from_this());
+    }
+    auto slot = net::get_associated_cancellation_slot(*handler_);
+    if (!slot.is_connected()) return;
+    // Not `total`, which promises that there was no effect: other clients may have seen the request.
+    slot.assign([source = stop](net::cancellation_type type) mutable {
+      if (!!(type & (net::cancellation_type::terminal | net::cancellation_type::partial))) source.request_stop();
+    });
+  }
+
+  void post(std::function<void()> function) override {
+    try {
+      const std::scoped_lock lock(mutex_);
+      if (work_) net::post(work_->get_executor(), std::move(function));
+    } catch (...) {
+      abandon();
+    }
+  }
+
+  void complete(Results&&... results) override {
+    std::unique_lock lock(mutex_);
+    if (!work_) return;
+    Handler handler = *std::move(handler_);
+    handler_.reset();
+    work_.reset();
+    lock.unlock();
+    // The work on the I/O executor ends after the handler, which may start the next operation, or with its context.
+    struct Finally {
+      ~Finally() { pending.detach(); }
+      PendingHandler& pending;
+    } const finally{*this};
+    std::move(handler)(Results(std::move(results))...);
+  }
+
+  void abandon() noexcept override {
+    stop.request_stop();
+    detach();
+  }
+
+ private:
+  template <class Executor>
+  using Work = net::executor_work_guard<Executor>;
+
+  void detach() noexcept {
+    std::unique_lock lock(mutex_);
+    if (!io_work_) return;
+    [[maybe_unused]] const std::optional<Handler> handler = std::move(handler_);
+    handler_.reset();
+    work_.reset();
+    io_work_.reset();
+    for (Service* const service : services_) {
+      if (service != nullptr) service->remove(shared_from_this());
+    }
+    lock.unlock();  // the handler may own the client, whose destructor waits for post()
+  }
+
+  std::mutex mutex_;
+  std::optional<Work<net::any_io_executor>> io_work_;
+  std::optional<Work<net::associated_executor_t<Handler, net::any_io_executor>>> work_;
+  std::optional<Handler> handler_;
+  Service* services_[2];
+};
+
+// Calls `start` with a PendingHandler.
+template <class... Results, class Handler, class Start>
+void launch(Handler handler, const net::any_io_executor& io, const Start& start) {
+  const auto pending = std::make_shared<PendingHandler<Handler, Results...>>(std::move(handler), io);
+  try {
+    pending->attach();
+    start(pending);
+  } catch (...) {
+    pending->abandon();
+    throw;
+  }
+}
+
+}  // namespace redlease::inline v0::inline REDLEASE_ASIO::asio_detail

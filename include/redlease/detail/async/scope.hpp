@@ -1,0 +1,80 @@
+#pragma once
+// What AsyncClient and AsioClient share. Not for direct use.
+#include <concepts>
+#include <memory>
+#include <stop_token>
+#include <utility>
+
+#include "redlease/async_guard.hpp"
+#include "redlease/client.hpp"
+#include "redlease/detail/async/receiver.hpp"
+
+namespace redlease::inline v0::detail {
+
+// The guard and the result of an asynchronous acquire, for a name or a Target.
+Async<LeaseGuard> async_guard_for(const LeaseKey&);
+template <class Kind>
+Async<Kind> async_guard_for(const Target<Kind>&);
+template <class Key>
+using GuardFor = decltype(detail::async_guard_for(std::declval<const Key&>()));
+template <class Key>
+using ResultFor = BasicAcquireResult<GuardFor<Key>>;
+
+// The library's operations know one type of guard.
+using GuardResult = BasicAcquireResult<Guard>;
+
+// Gives a result the type of its kind.
+template <class Kind>
+class TypedReceiver final : public Receiver<GuardResult> {
+ public:
+  using Typed = BasicAcquireResult<Kind>;
+  explicit TypedReceiver(std::shared_ptr<Receiver<Typed>> next) : next_(std::move(next)) {}
+
+  void complete(GuardResult&& result) override {
+    Typed typed(OfKind{}, std::move(result));
+    next_->complete(std::move(typed));
+    // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
+    if (typed) result = Guard(std::move(*typed));
+  }
+
+ private:
+  const std::shared_ptr<Receiver<Typed>> next_;
+};
+
+// The arguments of an acquire, validated and copied.
+struct AsyncRequest {
+  Target<Guard> target;
+  LeaseOptions options;
+};
+template <class Kind>
+struct TypedRequest : AsyncRequest {};
+
+// Starts the operations of an AsyncClient or AsioClient. The last copy aborts those that are pending.
+class REDLEASE_EXPORT AsyncScope {
+ public:
+  explicit AsyncScope(const Client&);
+  AsyncScope(const AsyncScope&) = default;  // also for moves, so that none is ever empty
+  AsyncScope& operator=(const AsyncScope&) = default;
+
+  template <class Key>
+  TypedRequest<GuardFor<Key>> prepare(const Key& key, const AsyncOptions& options) const {
+    return {validated(key, options)};
+  }
+  // Both the source, which is the operation's own, and the token cancel the acquire.
+  template <class Kind>
+  void acquire(TypedRequest<Kind> request, std::stop_source source, const std::stop_token& token,
+               Continuation<BasicAcquireResult<Kind>> next) const {
+    start_acquire(std::move(request), std::move(source), token,
+                  {std::move(next.scheduler), std::make_shared<TypedReceiver<Kind>>(std::move(next.receiver))});
+  }
+  void release(Guard, Continuation<ReleaseOutcome>) const;
+
+ private:
+  AsyncRequest validated(Target<Guard>, const AsyncOptions&) const;
+  void start_acquire(AsyncRequest, std::stop_source, const std::stop_token&, Continuation<GuardResult>) const;
+
+  struct State;
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,41 @@
+#pragma once
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/backend/memory/memory_table.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Leases in this process, with the same rules as on a server. No operation waits, so none ends in doubt or
+// times out once it has begun. A release hands the lease to the first waiter, and wakes that one alone.
+class MemoryBackend final : public Backend {
+ public:
+  // inspect() shows the fence of a free name for at most `retention`.
+  MemoryBackend(Loop& loop, std::shared_ptr<MemoryTable> table, Millis retention, std::string_view server)
+      : Backend(loop, server), shared_table_(std::move(table)), table_(*shared_table_), retention_(retention) {}
+
+  bool attach(Waiter&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
+  Task<Renewal> renew(const RenewRequest&, const Limits&) override;
+  Task<Released> release(const ReleaseRequest&, const Limits&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
+  Task<Result<Unit>> ping(const Limits&) override { co_return Unit{}; }
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+
+ private:
+  WaitReply enqueue(MemoryWaiter&, QueueMode);
+  Error wrong_type(std::string_view key, bool wanted_lease) const;
+
+  const std::shared_ptr<MemoryTable> shared_table_;
+  MemoryTable& table_;
+  const Millis retention_;
+};
+
+}  // namespace redlease::inline v0::detail

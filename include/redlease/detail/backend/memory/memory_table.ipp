@@ -1,0 +1,251 @@
+#include "redlease/detail/backend/memory/memory_table.hpp"
+
+#include <algorithm>
+#include <bitset>
+#include <chrono>
+#include <map>
+#include <span>
+#include <stdexcept>
+
+#include "redlease/detail/base/process_wide.hpp"
+#include "redlease/detail/base/share.hpp"
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+// How many waiters are notified that the lease ends earlier. More than one, since the first may leave before that.
+constexpr std::size_t hinted_waiters = 3;
+
+constexpr auto highest_fence = static_cast<std::uint64_t>(highest_fencing_token);
+
+// Follows the wall clock, as on a server, so that fences from before a restart are not used again.
+std::uint64_t clock_fence() noexcept {
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  const auto whole = std::chrono::floor<std::chrono::seconds>(now);
+  const auto micros = std::chrono::floor<std::chrono::microseconds>(now - whole);
+  return (static_cast<std::uint64_t>(whole.count()) << 20) + static_cast<std::uint64_t>(micros.count());
+}
+
+// The waiter's position in the queue, or the one that it would get.
+template <class Queue>
+auto place_of(const MemoryWaiter& waiter, Queue& queue) noexcept {
+  return std::ranges::lower_bound(queue, waiter.arrival, {}, &MemoryWaiter::arrival);
+}
+
+std::uint8_t lowest_free_slot(const Entry& entry) noexcept {
+  std::bitset<Share::max_holders> taken;
+  for (const MemoryHolder& each : entry.holders) {
+    if (each.slot) taken[*each.slot] = true;
+  }
+  std::uint8_t slot = 0;
+  while (taken[slot]) ++slot;
+  return slot;
+}
+
+}  // namespace
+
+std::string shown(std::string_view holder, std::string_view label) {
+  std::string text(holder);
+  if (!label.empty()) text.append(" ").append(label);
+  return text;
+}
+
+bool Entry::held(Deadline now) const noexcept {
+  return std::ranges::any_of(holders, [&](const MemoryHolder& each) { return now < each.expires; });
+}
+
+MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
+  const auto found = std::ranges::find(holders, token, &MemoryHolder::token);
+  return found != holders.end() && now < found->expires && !found->released ? &*found : nullptr;
+}
+
+bool Entry::fits(const Share& share, Deadline at) const noexcept {
+  std::uint32_t count = 1, permits = share.permits, limit = share.limit;
+  for (const MemoryHolder& each : holders) {
+    if (at >= each.expires) continue;
+    ++count;
+    permits += each.share.permits;
+    limit = std::min(limit, each.share.limit);
+  }
+  return permits <= limit && count <= Share::max_holders;
+}
+
+Busy Entry::busy_for(std::string_view token, Deadline now) const {
+  const MemoryHolder& binding =
+      *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
+  Busy busy{binding.remaining(now), shown(binding.holder, binding.label), binding.released};
+  if (binding.share.kind == Share::Kind::exclusive) return busy;
+
+  // As on a server, the first waiter counts only while a permit is free.
+  const bool blocked = !queue.empty() && fits({.limit = Share::max_limit}, now);
+  const Share own = share_of(token), first = blocked ? share_of(queue.front()->request.token) : own;
+  busy.remaining = Millis::max();
+  busy.shares = static_cast<std::uint32_t>(holders.size());
+  busy.permits_held = 0;
+  busy.limit = binding.share.limit;
+  for (const MemoryHolder& each : holders) {
+    busy.permits_held += each.share.permits;
+    if (each.remaining(now) < busy.remaining && fits(own, each.expires) && fits(first, each.expires))
+      busy.remaining = each.remaining(now);
+  }
+  return busy;
+}
+
+bool Entry::expired(Deadline now, Millis retention) const noexcept {
+  Deadline end = freed;
+  for (const MemoryHolder& each : holders) end = std::max(end, each.expires);
+  return !resource && queue.empty() && now >= deadline_after(end, retention) && fence <= clock_fence();
+}
+
+Entry* MemoryTable::find(std::string_view key) {
+  const auto it = entries_.find(key);
+  return it == entries_.end() ? nullptr : &it->second;
+}
+
+Entry& MemoryTable::at(std::string_view key, Deadline now) {
+  if (Entry* known = find(key)) return *known;
+  if (entries_.size() >= sweep_at_) sweep(now);
+  return entries_.try_emplace(std::string(key)).first->second;
+}
+
+// Greater than every earlier fence of this name. `forgotten_` is the highest fence of all names that were removed.
+std::optional<std::uint64_t> MemoryTable::next_fence(const Entry& entry, std::optional<FencingToken> floor) const {
+  const auto lowest = static_cast<std::uint64_t>(floor.value_or(FencingToken{}));
+  const std::uint64_t past = std::max({entry.fence, forgotten_, lowest});
+  if (past >= highest_fence) return std::nullopt;
+  return std::max(past + 1, clock_fence());
+}
+
+bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline now) {
+  const auto fence = next_fence(entry, request.floor);
+  if (!fence) return false;
+  const Share share = share_of(request.token);
+  entry.holders.push_back({.token = std::string(request.token),
+                           .holder = std::string(request.holder),
+                           .label = std::string(request.label),
+                           .share = share,
+                           .slot = has_slot(share) ? std::optional(lowest_free_slot(entry)) : std::nullopt,
+                           .fence = FencingToken{*fence},
+                           .since = now,
+                           .expires = deadline_after(now, request.ttl)});
+  entry.fence = *fence;
+  return true;
+}
+
+void MemoryTable::serve(Entry& entry, Deadline now) {
+  for (const MemoryHolder& each : entry.holders) {
+    if (now >= each.expires) entry.freed = std::max(entry.freed, each.expires);
+  }
+  std::erase_if(entry.holders, [&](const MemoryHolder& each) { return now >= each.expires; });
+  while (!entry.queue.empty() && entry.fits(share_of(entry.queue.front()->request.token), now)) {
+    MemoryWaiter& first = *entry.queue.front();
+    const bool granted = grant(entry, first.request, now);
+    entry.queue.erase(entry.queue.begin());
+    first.standing = granted ? MemoryWaiter::Standing::granted : MemoryWaiter::Standing::refused;
+    first.wakeup.post();
+  }
+}
+
+bool MemoryTable::free(Entry& entry, std::optional<FencingToken> only, Deadline now) {
+  const auto ends = [&](const MemoryHolder& each) { return now < each.expires && (!only || each.fence == *only); };
+  if (std::erase_if(entry.holders, ends) == 0) return false;
+  entry.freed = now;
+  serve(entry, now);
+  return true;
+}
+
+std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token, Deadline now) noexcept {
+  if (entry != nullptr && entry->resource) return LossCause::taken;
+  if (entry == nullptr || !entry->held(now)) return LossCause::gone;
+  if (entry->held_by(token, now)) return std::nullopt;
+  const MemoryHolder& first = entry->holders.front();
+  return first.released && first.token == token ? LossCause::gone : LossCause::taken;
+}
+
+Released MemoryTable::release(std::string_view key, std::string_view token, Deadline now, Millis min_hold) {
+  Entry* const entry = find(key);
+  const auto cause = loss(entry, token, now);
+  if (cause) {
+    if (entry != nullptr) serve(*entry, now);
+    return {ReleaseOutcome::not_held, cause, {}};
+  }
+  MemoryHolder& holder = *entry->holder_of(token, now);
+  const Deadline soonest = deadline_after(std::min(holder.since, now), min_hold);
+  if (now >= soonest || holder.share.kind != Share::Kind::exclusive) {
+    free(*entry, holder.fence, now);
+  } else {
+    holder.expires = soonest;
+    holder.released = true;
+    for (MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), hinted_waiters))) {
+      waiter->hinted = true;
+      waiter->wakeup.post();
+    }
+  }
+  return {ReleaseOutcome::released, {}, {}};
+}
+
+void MemoryTable::join(Entry& entry, MemoryWaiter& waiter, Deadline now) {
+  if (waiter.arrival == 0) {
+    waiter.arrival = ++arrivals_;
+    waiter.since = now;
+  }
+  entry.queue.insert(place_of(waiter, entry.queue), &waiter);
+  waiter.standing = MemoryWaiter::Standing::queued;
+}
+
+void MemoryTable::leave(Entry& entry, MemoryWaiter& waiter, Deadline now) {
+  entry.queue.erase(place_of(waiter, entry.queue));
+  waiter.standing = MemoryWaiter::Standing::apart;
+  serve(entry, now);
+}
+
+std::size_t MemoryTable::ahead_of(const MemoryWaiter& waiter, const Entry& entry) noexcept {
+  return static_cast<std::size_t>(place_of(waiter, entry.queue) - entry.queue.begin());
+}
+
+// Removes free names, so that memory does not grow with every name ever used. A name stays if a floor raised its fence
+// above the clock: in `forgotten_`, that fence would raise the fences of all new names.
+void MemoryTable::sweep(Deadline now) {
+  const std::uint64_t current = clock_fence();
+  for (auto it = entries_.begin(); it != entries_.end();) {
+    const Entry& entry = it->second;
+    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > current ||
+        now < entry.record_expires) {
+      ++it;
+    } else {
+      forgotten_ = std::max(forgotten_, entry.fence);
+      it = entries_.erase(it);
+    }
+  }
+  sweep_at_ = std::max(few_names, 2 * entries_.size());
+}
+
+namespace {
+
+struct Registry {
+  Mutex mutex;
+  std::map<std::string, std::weak_ptr<MemoryTable>, std::less<>> tables REDLEASE_GUARDED_BY(mutex);
+};
+
+}  // namespace
+
+std::shared_ptr<MemoryTable> table_called(const std::string& name, const Clock& clock) {
+  if (name.empty()) return std::make_shared<MemoryTable>(clock);
+  auto& known = process_wide<Registry>();
+  const MutexLock lock(known.mutex);
+  if (const auto it = known.tables.find(name); it != known.tables.end()) {
+    std::shared_ptr<MemoryTable> table = it->second.lock();
+    if (table && &table->clock != &clock) {
+      throw std::invalid_argument("redlease: another Client uses memory:" + name +
+                                  " with another clock. Give all of them the same ClientOptions::clock");
+    }
+    if (table) return table;
+  }
+  std::erase_if(known.tables, [](const auto& named) { return named.second.expired(); });
+  auto table = std::make_shared<MemoryTable>(clock);
+  known.tables.emplace(name, table);
+  return table;
+}
+
+}  // namespace redlease::inline v0::detail

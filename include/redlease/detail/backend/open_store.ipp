@@ -1,0 +1,95 @@
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/backend/engine.hpp"
+#include "redlease/detail/backend/memory/memory_backend.hpp"
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/redis/cluster_router.hpp"
+#include "redlease/detail/backend/redis/redis_backend.hpp"
+#include "redlease/detail/resp/credential_cache.hpp"
+#include "redlease/detail/route/sentinel/sentinels.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::string_view memory_scheme = "memory:";
+
+Store memory_store(std::string_view url, const NodeConfig& config) {
+  const std::string name(url.substr(memory_scheme.size()));
+  if (name.starts_with('/') || name.find('?') != name.npos)
+    throw std::invalid_argument("redlease: memory: takes a bare name (memory:jobs) or none, and no options");
+  // Holding the table from the start keeps the leases of a name when its other Clients end.
+  const auto table = std::make_shared<PerProcess<std::shared_ptr<MemoryTable>>>(
+      [name, clock = config.clock] { return new std::shared_ptr(table_called(name, *clock)); });
+  (void)table->get();
+  const auto add_backends = [server = std::string(url), table, config](Engine& engine) {
+    engine.calls = std::make_unique<MemoryBackend>(engine.call_loop, table->get(), config.retention, server);
+    engine.renewals = std::make_unique<MemoryBackend>(engine.renewal_loop, table->get(), config.retention, server);
+  };
+  return {std::string(url), add_backends};
+}
+
+Store quorum_store(const std::vector<ServerConfig>& servers, Millis quarantine, const NodeConfig& config) {
+  static_assert(max_quorum_size <= max_nodes);
+  std::string name;
+  for (const ServerConfig& server : servers) name += (name.empty() ? "quorum:" : ",") + server.display;
+  const auto add_backends = [servers, quarantine, config, name](Engine& engine) {
+    const auto quorum = std::make_shared<Quorum>(servers, quarantine);
+    engine.calls = std::make_unique<QuorumBackend>(engine.call_loop, quorum, config, name);
+    engine.renewals = std::make_unique<QuorumBackend>(engine.renewal_loop, quorum, config.for_renewals(), name);
+  };
+  return {name, add_backends};
+}
+
+// One server, the primary that sentinels name, or a cluster. Both loops share what is known about the servers.
+Store redis_store(const ServerConfig& server, const NodeConfig& config) {
+  const auto add_backends = [server, config](Engine& engine) {
+    const auto topology = server.cluster.empty() ? nullptr : std::make_shared<ClusterTopology>(server);
+    const auto sentinels =
+        server.sentinels.empty() ? nullptr : std::make_shared<Sentinels>(engine.renewal_loop, server);
+    const auto router = [&](Loop& loop, const NodeConfig& with) -> std::unique_ptr<Router> {
+      if (topology) return std::make_unique<ClusterRouter>(loop, topology, with);
+      if (sentinels) return std::make_unique<SingleRouter>(std::make_unique<PrimaryDialer>(loop, sentinels), with);
+      return std::make_unique<SingleRouter>(std::make_unique<Dialer>(loop, server), with);
+    };
+    engine.calls = std::make_unique<RedisBackend>(router(engine.call_loop, config), server.display);
+    engine.renewals =
+        std::make_unique<RedisBackend>(router(engine.renewal_loop, config.for_renewals()), server.display);
+  };
+  return {server.display, add_backends};
+}
+
+}  // namespace
+
+Store open_store(std::string_view url, const ClientOptions& options) {
+  if (url.starts_with(memory_scheme) || is_quorum(url)) {
+    if (options.acks != 0)
+      throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
+    if (options.on_disk) throw std::invalid_argument("redlease: on_disk must be false for memory: and quorum:");
+  }
+  const NodeConfig config{.clock = options.clock != nullptr ? options.clock : &Clock::real(),
+                          .retention = options.fence_retention,
+                          .acks = {options.acks, options.on_disk}};
+  if (url.starts_with(memory_scheme)) return memory_store(url, config);
+
+  const ReplyReader probe;  // throws here if another hiredis is linked, and not when a task connects
+  const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
+  std::vector<ServerConfig> servers = is_quorum(url) ? parse_quorum(url) : std::vector{parse_server(url)};
+  for (ServerConfig& server : servers) {
+    server.client_name = options.name;
+    server.tls = options.tls;
+    server.credential_cache = credentials;
+    for (ServerConfig& sentinel : server.sentinels) {
+      sentinel.tls = options.tls;
+      // Sentinels have users of their own, and most have none: they would refuse the primary's login.
+      if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;
+    }
+  }
+  return is_quorum(url) ? quorum_store(servers, options.quarantine, config) : redis_store(servers.front(), config);
+}
+
+}  // namespace redlease::inline v0::detail

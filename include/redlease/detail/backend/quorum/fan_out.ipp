@@ -1,0 +1,131 @@
+#include "redlease/detail/backend/quorum/fan_out.hpp"
+
+#include <bit>
+
+#include <algorithm>
+#include <utility>
+
+#include "redlease/detail/backend/quorum/quorum_dialer.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr Millis max_connect_wait{100};
+
+}  // namespace
+
+QuorumServers::QuorumServers(Loop& on, QuorumNodes& of, NodeConfig config) : loop(on), nodes(of) {
+  config.link.on_progress = [this] { wake_next(); };
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    routers_.push_back(std::make_unique<SingleRouter>(std::make_unique<QuorumDialer>(loop, nodes, i), config));
+}
+
+Task<void> QuorumServers::connect(const Limits& limits) {
+  const Deadline now = loop.cached_now();
+  if (now >= limits.deadline || limits.stop.stop_requested()) co_return;
+  nodes.recheck_twins(now);
+  ServerSet connecting = 0;
+  for (std::size_t i = 0; i < size(); ++i) {
+    Link& link = routers_[i]->node.commands;
+    if (link.connection() != nullptr) continue;
+    link.reconnect(limits.deadline);
+    connecting |= only(i);
+  }
+  const auto nothing = [](Encoder&) {};  // ends as soon as a connection takes it
+  for (std::size_t i = 0; i < size(); ++i) {
+    Link& link = routers_[i]->node.commands;
+    if ((connecting & only(i)) == 0 || link.last_error().code) continue;
+    const Limits brief{std::min(link.attempt_starts_at() + max_connect_wait, now + (limits.deadline - now) / 4),
+                       limits.stop};
+    if (loop.expired(brief)) continue;
+    // With the brief deadline, the link would take its attempt for hung and start another.
+    Response ignored;
+    Request probe(loop, nothing, limits.deadline, ignored);
+    link.submit(probe, Link::Priority::release);
+    co_await probe.wait(brief);
+  }
+}
+
+bool QuorumServers::is_skipped(std::size_t server) noexcept {
+  const auto is_connected = [](const auto& router) { return router->node.commands.connection() != nullptr; };
+  return routers_[server]->node.commands.last_error().code && !is_connected(routers_[server]) &&
+         static_cast<std::size_t>(std::ranges::count_if(routers_, is_connected)) >= majority_of(size());
+}
+
+std::int64_t QuorumServers::server_time() noexcept {
+  std::array<std::int64_t, max_nodes> times;
+  std::size_t known = 0;
+  const Deadline now = loop.now();
+  for (const auto& router : routers_) {
+    Connection* const connection = router->node.commands.connection();
+    if (connection == nullptr) continue;
+    if (const auto time = connection->state().clock.upper_bound(now)) times[known++] = *time;
+  }
+  if (known == 0) return 0;
+  std::nth_element(times.begin(), times.begin() + known / 2, times.begin() + known);
+  return times[known / 2];
+}
+
+FanOut::FanOut(QuorumServers& servers, const Command& command, Limits limits)
+    : servers_(servers),
+      command_(command),
+      limits_(std::move(limits)),
+      results_(servers.size()),
+      changed_(servers.loop) {}
+
+void FanOut::send(std::size_t server, Encode encode, Link::Priority priority) {
+  tasks_.spawn(run(server, encode, priority));
+}
+
+void FanOut::send_all(Encode encode, ServerSet servers) {
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    if ((servers & only(i)) != 0) send(i, encode);
+  }
+}
+
+Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priority) {
+  // Who the server is shows only when it is connected.
+  const auto encode_if_it_votes = [&](Encoder& out) {
+    out.refusal = servers_.nodes.no_vote(server);
+    if (!out.refusal) encode(out, server);
+    if (out.replies == 0) return;
+    connections_[server] = out.connection.id;
+    unanswered_ |= only(server);
+    refused_after_ = std::max(refused_after_, out.refused_after);
+  };
+  Command command = command_;
+  command.encode = encode_if_it_votes;
+  command.priority = priority;
+  results_[server].index = server;
+  Execution& result = results_[server];
+  running_ |= only(server);
+  if (servers_.is_skipped(server)) {
+    result = {};
+    result.error = servers_[server].node.commands.last_error();
+  } else {
+    result = co_await execute(servers_[server], command, limits_);
+  }
+  running_ &= ~only(server);
+
+  if (result.delivery != Delivery::in_doubt) unanswered_ &= ~only(server);
+  if (result.was_received()) servers_.nodes.on_alive(server, result.sent_at);
+  const bool silent = result.delivery == Delivery::in_doubt &&
+                      (result.error.code == Errc::timed_out || result.error.code == Errc::cancelled);
+  if (!silent) finished_ |= only(server);
+  changed_.set();
+}
+
+Task<FanOut::Result*> FanOut::next(Deadline until) {
+  for (bool changed = true; changed && finished_ == 0 && running_ != 0;) changed = co_await changed_.wait(until);
+  if (finished_ == 0) co_return nullptr;
+  const auto server = static_cast<std::size_t>(std::countr_zero(finished_));
+  finished_ &= ~only(server);
+  co_return &results_[server];
+}
+
+void FanOut::cancel() noexcept {
+  tasks_.cancel();
+  running_ = 0;
+}
+
+}  // namespace redlease::inline v0::detail

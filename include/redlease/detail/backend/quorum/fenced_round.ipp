@@ -1,0 +1,67 @@
+#include "redlease/detail/backend/quorum/fenced_round.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <utility>
+
+#include "redlease/detail/backend/quorum/quorum_commands.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+bool is_raise_reply(const Reply& reply) noexcept {
+  return (has_shape(reply, "it") && reply.items[0].integer == 1) ||
+         (has_shape(reply, "i") && (reply.items[0].integer == 0 || reply.items[0].integer == -1));
+}
+
+}  // namespace
+
+Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended) {
+  std::array<FencingToken, max_nodes> raised_to{};
+  const auto encode_raise = [&](Encoder& out, std::size_t server) {
+    encode_quorum_raise(out, key_, token_, raised_to[server]);
+  };
+  requests.send_all(encode);
+  while (!votes.decided(Deadline::min()) || requests.has_result()) {
+    const Deadline until = contended ? votes.until() : Deadline::max();
+    FanOut::Result* const result = co_await requests.next(until);
+    if (result == nullptr) break;
+    raised_to[result->index] == FencingToken{} ? on_result(*result) : on_raised(*result);
+
+    // Also after the decision, although nobody waits for these replies.
+    for (std::size_t i = 0; i < servers_.size() && !requests.has_result(); ++i) {
+      const auto fence = requests.is_pending(i) ? std::nullopt : votes.raise(i);
+      if (!fence) continue;
+      raised_to[i] = *fence;
+      requests.send(i, encode_raise, Link::Priority::release);
+    }
+  }
+
+  requests.cancel();
+  for (std::size_t i = 0; i < servers_.size(); ++i) {
+    if (votes.ballot().vote(i) != Ballot::Vote::open || requests.connection(i) != 0) continue;
+    const Error& known = servers_[i].node.commands.last_error();
+    on_failure(i, known.code ? known : Error{Errc::timed_out, {}}, false);
+  }
+}
+
+void FencedRound::on_raised(FanOut::Result& result) {
+  if (!understood(result, is_raise_reply)) return on_failure(result.index, failure_of(result), true);
+  const auto& items = result.reply.items;
+  if (items[0].integer == 1) return votes.on_raised(result.index, static_cast<FencingToken>(to_number(items[1].text)));
+  on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)}, false);
+}
+
+void FencedRound::on_failure(std::size_t server, Error error, bool maybe_executed) {
+  errors.set(server, std::move(error));
+  votes.on_failure(server, maybe_executed, servers_.loop.cached_now());
+}
+
+ServerSet FencedRound::maybe_granted() const noexcept {
+  ServerSet servers = 0;
+  for (std::size_t i = 0; i < servers_.size(); ++i) servers |= votes.may_have_granted(i) ? only(i) : 0;
+  return servers;
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,156 @@
+#include "redlease/detail/backend/quorum/local_queues.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <utility>
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// For each store that is notified of a release. Two requests at the same time may both fail.
+constexpr std::chrono::microseconds spread_per_rival{300};
+constexpr std::int64_t max_rivals = 1'000;
+// For a rival's thread to be scheduled, besides the network.
+constexpr Millis min_yield{2};
+// No refusal of SUBSCRIBE is final: broken connections can look like one.
+constexpr Millis refusal_backoff{5'000};
+
+}  // namespace
+
+struct LocalQueues::Queue {
+  std::string_view key;
+  Millis subscribe_timeout{};
+  IntrusiveList<Ticket> tickets;
+  Deadline released_at{Deadline::min()};  // by this store
+  std::size_t subscriptions{0};
+  std::array<Subscription*, max_nodes> channels{};  // by server, once there are listeners
+  TaskGroup listeners;
+};
+
+class LocalQueues::Ticket final : public Mailbox, public ListHook<> {
+ public:
+  Ticket(LocalQueues& owner, Waiter& waiter) : owner_(owner), waiter_(waiter) {
+    auto found = owner.queues_.find(waiter.request.key);
+    if (found == owner.queues_.end())
+      found = owner.queues_.emplace(waiter.request.key, std::make_unique<Queue>()).first;
+    queue_ = found->second.get();
+    queue_->key = found->first;
+    queue_->subscribe_timeout = std::max({queue_->subscribe_timeout, waiter.request.op_timeout, Millis(1'000)});
+    queue_->tickets.push_back(*this);
+  }
+
+  ~Ticket() override {
+    const bool was_first = is_first();
+    unlink();
+    if (queue_->tickets.empty()) {
+      owner_.queues_.erase(owner_.queues_.find(queue_->key));
+    } else if (was_first) {
+      queue_->tickets.front()->waiter_.wakeup.set();
+    }
+  }
+
+  bool is_first() const noexcept { return queue_->tickets.front() == this; }
+
+  void notify(LeaseClock::duration delay) noexcept {
+    hint_ = {.kind = Notification::Kind::hint, .delay = delay};
+    waiter_.wakeup.set();
+  }
+
+  // It is called after a request has failed, so a free lease costs no subscription. All servers are needed: one that
+  // lacked the lease announces nothing.
+  std::optional<Notification> take() override {
+    if (queue_->listeners.empty()) {
+      for (std::size_t i = 0; i < owner_.servers_.size(); ++i) queue_->listeners.spawn(owner_.listen(*queue_, i));
+    }
+    return std::exchange(hint_, std::nullopt);
+  }
+
+  void on_unannounced_grant() override {
+    for (Subscription* const channel : queue_->channels) {
+      if (channel != nullptr) channel->check_health(queue_->subscribe_timeout);
+    }
+  }
+
+ private:
+  LocalQueues& owner_;
+  Waiter& waiter_;
+  Queue* queue_;
+  std::optional<Notification> hint_;
+};
+
+LocalQueues::LocalQueues(QuorumServers& servers) : servers_(servers) {}
+
+LocalQueues::~LocalQueues() = default;
+
+void LocalQueues::attach(Waiter& waiter) {
+  waiter.mailbox = std::make_unique<Ticket>(*this, waiter);
+  if (const auto known = round_trip(); known > LeaseClock::duration::zero()) waiter.round_trip.record(known);
+}
+
+Deadline LocalQueues::turn_of(const Waiter& waiter) {
+  if (!static_cast<const Ticket&>(*waiter.mailbox).is_first()) return Deadline::max();
+  while (!yields_.empty() && yields_.front().until <= servers_.loop.cached_now()) yields_.pop_front();
+  const auto yield = std::ranges::find(yields_, std::hash<std::string_view>{}(waiter.request.key), &Yield::key_hash);
+  return yield != yields_.end() ? yield->until : Deadline::min();
+}
+
+void LocalQueues::on_releasing(std::string_view key) noexcept {
+  const auto found = queues_.find(key);
+  if (found == queues_.end()) return;
+  found->second->released_at = servers_.loop.cached_now();
+  // A poll right behind the release would beat every rival. The announcement tells whether there are any.
+  found->second->tickets.front()->notify(2 * yield_time());
+}
+
+void LocalQueues::on_released_to_waiters(std::string_view key) {
+  const Deadline now = servers_.loop.cached_now();
+  while (!yields_.empty() && yields_.front().until <= now) yields_.pop_front();
+  if (!queues_.contains(key)) yields_.push_back({std::hash<std::string_view>{}(key), now + yield_time()});
+}
+
+// Until a majority has replied.
+LeaseClock::duration LocalQueues::round_trip() noexcept {
+  std::array<LeaseClock::duration, max_nodes> times;
+  const std::size_t count = servers_.size();
+  for (std::size_t i = 0; i < count; ++i) times[i] = servers_[i].node.commands.round_trip().known();
+  std::nth_element(times.begin(), times.begin() + count / 2, times.begin() + count);
+  return times[count / 2];
+}
+
+LeaseClock::duration LocalQueues::yield_time() noexcept { return min_yield + 2 * round_trip(); }
+
+Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
+  Loop& loop = servers_.loop;
+  Signal changed(loop);
+  Subscription subscription(fmt::format("free:{}", queue.key), changed);
+  queue.channels[server] = &subscription;
+  for (Backoff backoff(Millis(50), Millis(1'000));;) {
+    const Limits limits{loop.now() + queue.subscribe_timeout, {}};
+    const Subscribed subscribed = co_await subscription.open(servers_[server].node.subscriber, limits);
+    if (subscribed == Subscribed::refused) co_await loop.sleep_until(loop.now() + refusal_backoff);
+    if (subscribed == Subscribed::yes) {
+      backoff.reset();
+      if (queue.subscriptions++ == 0) queue.tickets.front()->notify({});  // a release until now was not announced
+      while (subscription.is_active()) {
+        co_await changed.wait();
+        if (const auto message = subscription.take_message()) on_announcement(queue, *message);
+      }
+      --queue.subscriptions;
+    }
+    co_await loop.sleep_until(loop.now() + loop.jittered(backoff.next()));
+  }
+}
+
+void LocalQueues::on_announcement(Queue& queue, std::string_view subscribers) {
+  const auto spread = spread_per_rival * std::clamp<std::int64_t>(to_number(subscribers) - 1, 0, max_rivals);
+  const bool own = servers_.loop.cached_now() < deadline_after(queue.released_at, 2 * yield_time());
+  queue.tickets.front()->notify(own && spread.count() > 0 ? spread + yield_time() : servers_.loop.random_below(spread));
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,197 @@
+#include "redlease/detail/backend/quorum/quorum_backend.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+
+#include "redlease/detail/backend/quorum/main_holder.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+template <class T>
+Ballot::Vote vote_of_result(const Result<T>& result, Error& why) {
+  if (result.has_value()) return Ballot::Vote::yes;
+  why = result.error();
+  return why.code == Errc::unknown_outcome ? Ballot::Vote::unknown : Ballot::Vote::unavailable;
+}
+
+// What the servers say of a lease. A majority has answered.
+LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
+  const std::size_t majority = majority_of(each.size());
+  std::vector<const LeaseInfo*> known, held;
+  for (const Result<LeaseInfo>& one : each) {
+    if (!one.has_value()) continue;
+    known.push_back(&one.value());
+    if (one.value().held) held.push_back(&one.value());
+  }
+
+  // A majority stores the fence of the last grant, and less than a majority may store a higher one.
+  std::ranges::sort(known, std::greater<>(), [](const LeaseInfo* info) { return info->fence; });
+  FencingToken fence = known[majority - 1]->fence;
+  LeaseInfo info;
+  const std::size_t free = known.size() - held.size();
+  if (free < majority) {
+    const auto same = [](const LeaseInfo& one, const LeaseInfo& other) {
+      const LeaseInfo::Holder &first = one.holders.front(), &second = other.holders.front();
+      return first.holder == second.holder && first.label == second.label;
+    };
+    info = main_holder(held, majority - free, same);
+    // Renewals may have put the lease back at a few servers with a higher fence, since others had asked for it there.
+    std::map<FencingToken, std::size_t> fences;
+    for (const LeaseInfo* one : held) {
+      if (same(*one, info)) ++fences[one->fence];
+    }
+    const auto fewer = [](const auto& one, const auto& other) { return one.second < other.second; };
+    fence = std::ranges::max_element(fences, fewer)->first;  // of several, the lowest
+    // A server that got the lease late, or had it put back, counts from then.
+    LeaseInfo::Holder& holder = info.holders.front();
+    for (const LeaseInfo* one : held) {
+      if (same(*one, info) && one->fence == fence)
+        holder.held_for = std::max(holder.held_for, one->holders.front().held_for);
+    }
+    holder.remaining = info.remaining;
+    if (holder.held_for) holder.fence = fence;
+  }
+  info.fence = fence;
+  return info;
+}
+
+}  // namespace
+
+QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const NodeConfig& config,
+                             std::string_view name)
+    : Backend(loop, name),
+      quorum_(std::move(quorum)),
+      nodes_(quorum_->nodes),
+      grants_(quorum_->grants),
+      retention_(config.retention),
+      servers_(loop, nodes_, config),
+      queues_(servers_) {
+  for (std::size_t i = 0; i < nodes_.size(); ++i) deferred_.emplace_back(*this, i);
+}
+
+std::optional<Error> QuorumBackend::refusal(const Limits& limits, Millis ttl) const {
+  const bool stopped = limits.stop.stop_requested();
+  if (stopped || loop().cached_now() >= limits.deadline) return not_sent(server(), stopped);
+  const Millis quarantine = nodes_.quarantine();
+  if (quarantine == Millis(0) || ttl <= quarantine) return std::nullopt;
+  return Error{
+      Errc::unsupported,
+      fmt::format(
+          "the lease would last {} ms, longer than ClientOptions::quarantine ({} ms), so a server that restarts could "
+          "grant it again. Choose a shorter ttl and min_hold, or a longer quarantine on all clients; nothing was sent",
+          ttl.count(), quarantine.count())};
+}
+
+std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
+  switch (kind) {
+    case Share::Kind::semaphore:
+      return "a semaphore by majority admits too many: with 3 servers and a limit of 2, three holders can each have 2 "
+             "servers. Use a server, Sentinel or Cluster, or one exclusive lease per slot";
+    case Share::Kind::reader:
+      return "a quorum has no queue, so readers could keep a writer out for ever. Use a server, Sentinel or Cluster";
+    case Share::Kind::exclusive: break;
+  }
+  return {};
+}
+
+Task<void> QuorumBackend::vote(VoteCount& votes, Link::Priority priority, FanOut::Encode encode, VoteCount::Judge judge,
+                               VoteCount::Until until, const Limits& limits) {
+  co_await servers_.connect(limits);
+  FanOut requests(servers_, {.priority = priority}, limits);
+  requests.send_all(encode);
+  co_await votes.count(requests, judge, until);
+}
+
+Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key, const Limits& limits,
+                                                            VoteCount::Until until) {
+  std::vector<Result<LeaseInfo>> each;
+  for (std::size_t i = 0; i < nodes_.size(); ++i)
+    each.emplace_back(Error{Errc::timed_out, fmt::format("{} did not answer in time", nodes_.server(i))});
+  const auto encode = [&](Encoder& out, std::size_t) { encode_inspect(out, key); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    return vote_of_result(each[result.index] = decode_inspect(result), why);
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, Link::Priority::acquire, encode, judge, until, limits);
+  Inspection inspection{std::move(each), std::nullopt};
+  if (votes.ballot().count(Ballot::Vote::yes) < votes.ballot().majority()) inspection.error = votes.error("answered");
+  co_return std::move(inspection);
+}
+
+Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("inspect", key, *std::move(error));
+  const Inspection inspection = co_await inspect_each(key, limits, VoteCount::Until::all_but_stragglers);
+  if (inspection.error) co_return named("inspect", key, *inspection.error);
+  co_return merged(inspection.each);
+}
+
+Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+                                              const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
+  if (only) {
+    const Error error{
+        Errc::unsupported,
+        "a quorum's servers may know one grant by different fences; nothing was sent. Leave the fence out"};
+    co_return named("break", key, error);
+  }
+  bool removed = false;
+  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    const Result<bool> broken = decode_break(result);
+    removed = removed || (broken.has_value() && broken.value());
+    return vote_of_result(broken, why);
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::all_but_stragglers, limits);
+  if (votes.ballot().has_majority()) co_return Result<bool>(removed);
+  co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
+}
+
+Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                               const Limits& limits) {
+  if (auto error = refusal(limits)) co_return named("write", key, *std::move(error));
+  FencingToken highest = fence;
+  const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence); };
+  const auto judge = [&](FanOut::Result& result, Error& why) {
+    const Result<Fenced> written = decode_fenced_set(result);
+    if (!written.has_value()) return vote_of_result(written, why);
+    highest = std::max(highest, written.value().highest_seen);
+    return written.value().accepted ? Ballot::Vote::yes : Ballot::Vote::no;
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
+  if (votes.ballot().has_majority()) co_return Fenced{true, fence};
+  if (votes.ballot().refused()) co_return Fenced{false, highest};
+  co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
+}
+
+Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, const Limits&) {
+  const Error error{Errc::unsupported,
+                    "a quorum's servers may have different values that were written with one fence; nothing was sent"};
+  co_return named("fenced_get", key, error);
+}
+
+Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const Limits&) {
+  co_return Error{Errc::unsupported, std::string(refusal_of_records())};
+}
+
+Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
+  if (auto error = refusal(limits)) co_return *std::move(error);
+  // Without a key, which a user may be refused.
+  const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, 0, {}); };
+  const auto judge = [](FanOut::Result& result, Error& why) {
+    why = std::move(result.error);
+    return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;
+  };
+  VoteCount votes(servers_);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
+  if (votes.ballot().has_majority()) co_return Unit{};
+  co_return votes.error("answered");
+}
+
+}  // namespace redlease::inline v0::detail

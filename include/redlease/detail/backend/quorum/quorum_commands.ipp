@@ -1,0 +1,52 @@
+#include "redlease/detail/backend/quorum/quorum_commands.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
+
+namespace redlease::inline v0::detail {
+
+void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
+                           std::int64_t proposed_time) {
+  const HelperNames names(request.key);
+  out.script(
+      Scripts::quorum_acquire, 2,
+      {request.key, names.meta(), request.token, Decimal(request.ttl), out.not_after(deadline),
+       Decimal(request.floor.value_or(FencingToken{})), who_asks(request), Decimal(proposed_time), Decimal(retention)});
+}
+
+void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {
+  const HelperNames names(key);
+  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence)});
+}
+
+void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
+                         Repair repair, Deadline now) {
+  const HelperNames names(request.key);
+  // A key that is repaired must last for the rest of its min_hold too.
+  const Millis ttl =
+      request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
+  const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
+  out.script(Scripts::quorum_renew, 2,
+             {request.key, names.meta(), request.token, Decimal(ttl), Decimal(repair.fence),
+              out.not_after(repair.until), grant.who, Decimal(age), request.adopt ? "1" : "0", Decimal(retention)});
+}
+
+void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& release) {
+  const HelperNames names(release.key);
+  const bool may_overtake = out.connection.opened_at > release.ordered_since;
+  const Decimal min_hold(release.min_hold.value_or(Millis(0)));
+  out.script(Scripts::quorum_release, 2,
+             {release.key, names.meta(), release.token, may_overtake ? "1" : "0", release.notifies ? "1" : "0",
+              Decimal(retention), release.min_hold ? std::string_view(min_hold) : ""});
+}
+
+void encode_quorum_break(Encoder& out, Millis retention, std::string_view key) {
+  const HelperNames names(key);
+  out.script(Scripts::quorum_break, 2, {key, names.meta(), Decimal(retention)});
+}
+
+}  // namespace redlease::inline v0::detail

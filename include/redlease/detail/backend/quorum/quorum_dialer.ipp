@@ -1,0 +1,78 @@
+#include "redlease/detail/backend/quorum/quorum_dialer.hpp"
+
+#include <fmt/format.h>
+
+#include <stop_token>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Whether each change is on the disk before its reply is sent, so that a restart loses nothing.
+bool always_syncs(const Reply& reply) noexcept {
+  return reply.field("appendfsync") == "always" && reply.field("no-appendfsync-on-rewrite") != "yes";
+}
+
+}  // namespace
+
+Task<Opened> QuorumDialer::open(const Limits& limits) {
+  Opened opened = co_await dial(endpoint(), limits);
+  if (opened.has_value()) {
+    Connection& connection = *opened.value();
+    const Result<NodeIdentity> identity = co_await identify(connection, limits);
+    if (identity.has_value()) {
+      const Result<std::stop_token> admitted = nodes_.admit(node_, identity.value(), loop().now());
+      if (!admitted.has_value()) co_return admitted.error();
+      connection.close_on(admitted.value());
+      // Nobody waits for the slowest server, so it could not ask for a script's text.
+      connection.state().missing_scripts = ~0U;
+      co_return std::move(opened);
+    }
+    opened = identity.error();
+  }
+  nodes_.on_unreachable(node_);
+  co_return std::move(opened);
+}
+
+// The run_id is empty if the server does not report it and the quarantine is 0.
+Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const Limits& limits) {
+  const auto encode_info = [](Encoder& out) { out.command({"INFO"}); };
+  const auto info = co_await connection.call(encode_info, limits);
+  if (!info.has_value()) co_return info.error();
+  const Reply& reply = info.value().front();
+  NodeIdentity who;
+  if (reply.kind == Reply::Kind::text) who = NodeIdentity::read(reply.text);
+  // A server reports no append-only file while it loads one, so it is judged afterwards.
+  if (who.loading)
+    co_return Error{Errc::not_ready, fmt::format("{} is loading its data; nothing was executed. Try again", server())};
+  if (who.run_id.empty() && nodes_.quarantine() != Millis(0)) {
+    const std::string_view text = reply.is_error() ? quotable(reply.text) : "no run_id";
+    co_return Error{
+        reply.is_error() ? classify(text).code : Errc::unsupported,
+        fmt::format("{} does not answer INFO ({}), so a quorum cannot see whether it has restarted and "
+                    "forgotten its leases. Allow +info, or set ClientOptions::quarantine to 0 on all clients",
+                    server(), text)};
+  }
+  if (who.append_only && !who.run_id.empty()) {
+    // A surplus error would pass for a refusal of CONFIG, and cost the server its vote after the next restart. The
+    // request ID of the script behind it detects that.
+    const auto encode_config = [](Encoder& out) {
+      out.command({"CONFIG", "GET", "*appendfsync*"});
+      out.must_run = true;
+      out.script(Scripts::time, 0, {});
+    };
+    const auto config = co_await connection.call(encode_config, limits);
+    if (!config.has_value()) co_return config.error();
+    const Reply& settings = config.value().front();
+    if (settings.kind != Reply::Kind::array && !settings.is_error())
+      co_return Error{Errc::bad_reply, fmt::format("{} did not answer CONFIG GET with settings", server())};
+    who.forgets = !always_syncs(settings);
+  }
+  co_return std::move(who);
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,96 @@
+#include "redlease/detail/backend/quorum/vote_count.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <system_error>
+
+#include "redlease/detail/base/error_table.hpp"
+
+namespace redlease::inline v0::detail {
+
+Error NodeErrors::all(const Ballot& ballot, std::string_view what_yes_means) const {
+  // If others have decided it, it does not matter who is slow.
+  const auto is_slow = [&](std::size_t i) {
+    return ballot.vote(i) == Ballot::Vote::open || errors_[i].code == Errc::timed_out;
+  };
+  std::size_t failed = 0;
+  for (std::size_t i = 0; i < ballot.nodes(); ++i) {
+    const Ballot::Vote vote = ballot.vote(i);
+    failed += (vote == Ballot::Vote::unavailable || vote == Ballot::Vote::unknown) && !is_slow(i) ? 1 : 0;
+  }
+  const bool slow_ones_matter = ballot.nodes() - failed >= ballot.majority();
+  std::optional<std::error_code> common;
+  std::error_code final_code;
+  std::size_t final_errors = 0;
+  std::string reasons;
+  for (std::size_t i = 0; i < ballot.nodes(); ++i) {
+    const Ballot::Vote vote = ballot.vote(i);
+    if (vote == Ballot::Vote::yes || vote == Ballot::Vote::no) continue;
+    const bool silent = vote == Ballot::Vote::open;
+    if ((is_slow(i) && !slow_ones_matter) || (!silent && errors_[i].detail.empty())) continue;
+    const std::string reason = silent ? fmt::format("{} did not answer in time", nodes_.server(i)) : errors_[i].detail;
+    if (reasons.find(reason) == std::string::npos) reasons += fmt::format("{} {}", reasons.empty() ? '.' : ';', reason);
+    const std::error_code code = silent ? make_error_code(Errc::timed_out) : errors_[i].code;
+    common = common.value_or(code) == code ? code : std::error_code();
+    if (is_final(code) && final_errors++ == 0) final_code = code;
+  }
+  const std::size_t open = slow_ones_matter ? 0 : ballot.count(Ballot::Vote::open);  // nobody waited for them
+  std::error_code code = Errc::no_quorum;
+  if (ballot.nodes() - final_errors < ballot.majority()) {
+    code = final_code;
+  } else if (common == Errc::not_ready || common == Errc::cancelled || common == Errc::overloaded) {
+    code = *common;
+  }
+  return {code, fmt::format("{}{} of {} servers {}, and {} are needed{}", open > 0 ? "at most " : "",
+                            ballot.count(Ballot::Vote::yes) + open, ballot.nodes(), what_yes_means, ballot.majority(),
+                            reasons)};
+}
+
+Task<void> VoteCount::count(FanOut& requests, Judge judge, Until until) {
+  const Deadline begun = loop_.cached_now();
+  const bool stops_at_majority = until == Until::majority || until == Until::majority_or_timeout;
+  Deadline give_up = Deadline::max();
+  while (!stops_at_majority || !ballot_.decided() || requests.has_result()) {
+    FanOut::Result* const result = co_await requests.next(give_up);
+    if (result == nullptr) break;
+    Error why;
+    ballot_.record(result->index, judge(*result, why));
+    if (why.code) errors_.set(result->index, std::move(why));
+
+    if (until == Until::majority_or_timeout)
+      give_up = std::min(give_up, deadline_after(loop_.now(), time_left(requests.deadline(), begun)));
+    const std::size_t replies = ballot_.count(Ballot::Vote::yes) + ballot_.count(Ballot::Vote::no);
+    if (until == Until::all_but_stragglers && replies >= ballot_.majority())
+      give_up = std::min(give_up, straggler_deadline(begun, loop_.now()));
+  }
+}
+
+Ballot::Vote vote_of(ReleaseOutcome outcome) noexcept {
+  switch (outcome) {
+    case ReleaseOutcome::released: return Ballot::Vote::yes;
+    case ReleaseOutcome::not_held: return Ballot::Vote::no;
+    case ReleaseOutcome::unknown: return Ballot::Vote::unknown;
+    case ReleaseOutcome::unavailable: break;
+  }
+  return Ballot::Vote::unavailable;
+}
+
+Ballot::Vote vote_of(RenewOutcome outcome) noexcept {
+  switch (outcome) {
+    case RenewOutcome::renewed: return Ballot::Vote::yes;
+    case RenewOutcome::lost: return Ballot::Vote::no;
+    case RenewOutcome::unknown: return Ballot::Vote::unknown;
+    case RenewOutcome::unavailable: break;
+  }
+  return Ballot::Vote::unavailable;
+}
+
+Error undecided(const Ballot& ballot, Error error) {
+  if (ballot.may_be_done()) error.code = Errc::unknown_outcome;
+  return error;
+}
+
+}  // namespace redlease::inline v0::detail

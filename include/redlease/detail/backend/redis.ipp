@@ -1,0 +1,12 @@
+// The sources in backend/redis/.
+#include "redlease/detail/backend/redis/ack_group.ipp"
+#include "redlease/detail/backend/redis/cluster_router.ipp"
+#include "redlease/detail/backend/redis/commands.ipp"
+#include "redlease/detail/backend/redis/execute.ipp"
+#include "redlease/detail/backend/redis/redis_backend.ipp"
+#include "redlease/detail/backend/redis/redis_queue.ipp"
+#include "redlease/detail/backend/redis/redis_record.ipp"
+#include "redlease/detail/backend/redis/replica_acks.ipp"
+#include "redlease/detail/backend/redis/replies.ipp"
+#include "redlease/detail/backend/redis/script_reply.ipp"
+#include "redlease/detail/backend/redis/subscriber.ipp"

@@ -1,0 +1,159 @@
+#include "redlease/detail/backend/redis/ack_group.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::size_t max_ack_connections = 8;
+constexpr Millis max_ack_wait{60'000};
+
+Error unconfirmed(const Acks& acks, std::string_view server) {
+  return {Errc::too_few_acks, fmt::format("{} has not confirmed in time that it is {} asks for", server,
+                                          acks.on_disk ? "on disk, as ClientOptions::on_disk"
+                                                       : "on as many replicas as ClientOptions::acks")};
+}
+
+}  // namespace
+
+struct AckGroup::Member : ListHook<> {
+  Member(Loop& loop, AckedLease& of, Deadline limit) : lease(of), deadline(limit), done(loop) {}
+  void finish(std::optional<Error> result) noexcept {
+    unlink();
+    error = std::move(result);
+    done.set();
+  }
+
+  AckedLease& lease;
+  const Deadline deadline;
+  Deadline wait_until{};      // for replicas
+  Deadline touched_at{};      // when its touch left, by the clock of the lease
+  std::uint32_t reply{0};     // the number of its touch's reply; 0: it is pending
+  bool outlasts_wait{false};  // its WAIT ends by wait_until
+  Signal done;
+  std::optional<Error> error;
+};
+
+Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Limits& limits) {
+  Loop& loop = dialer_.loop();
+  const Deadline begun = loop.now();
+  const auto time = std::min<LeaseClock::duration>(time_left(limits.deadline, begun), max_ack_wait);
+  Member self(loop, lease, begun + time);
+  self.wait_until = begun + time_for_replicas(time);
+  pending_.push_back(self);
+  if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
+
+  // A lease that has just missed a slow WAIT would wait twice as long, so it gets another connection.
+  bool done = co_await self.done.wait(begun + time / 16, limits.stop);
+  if (!done && self.reply == 0 && !limits.stop.stop_requested()) start_channel();
+  if (!done) done = co_await self.done.wait(begun + time / 4 * 3, limits.stop);
+  if (!done && self.outlasts_wait) done = co_await self.done.wait(self.deadline, limits.stop);
+  if (done) co_return std::move(self.error);
+  const bool stopped = limits.stop.stop_requested();
+  co_return stopped || self.outlasts_wait ? no_reply(dialer_.server(), stopped) : unconfirmed(acks_, dialer_.server());
+}
+
+void AckGroup::start_channel() {
+  if (collecting_) return;
+  auto idle = std::ranges::find_if(channels_, [](const Channel& each) { return each.task.empty(); });
+  if (idle == channels_.end()) {
+    if (channels_.size() >= max_ack_connections) return;
+    idle = channels_.emplace(idle, dialer_);
+  }
+  idle->task.spawn(serve(idle->link));
+}
+
+Task<void> AckGroup::serve(Link& link) {
+  Signal next_turn(link.loop());
+  collecting_ = true;
+  co_await next_turn.wait(Deadline::min());
+  collecting_ = false;
+  while (!pending_.empty()) co_await commit(link);
+}
+
+// One WAIT, as long as the member with the most time allows. The others leave when their time is up. Shorter WAITs
+// would not add up, since each waits for new writes: slow replicas would confirm none of them.
+Task<void> AckGroup::commit(Link& link) {
+  Loop& loop = link.loop();
+  Members untouched, touched;
+  Deadline wait_until = Deadline::min(), deadline = Deadline::min();
+  while (Member* const member = pending_.front()) {
+    wait_until = std::max(wait_until, member->wait_until);
+    deadline = std::max(deadline, member->deadline);
+    member->reply = 1;
+    untouched.push_back(*member);
+  }
+  untouched.for_each([&](Member& member) { member.outlasts_wait = member.wait_until == wait_until; });
+
+  std::uint32_t wait_reply = 0;
+  // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
+  const auto encode = [&](Encoder& out) {
+    out.connection.missing_scripts |= Scripts::touch.bit();
+    untouched.for_each([&](Member& member) {
+      out.asking = member.lease.asking;
+      out.script(Scripts::touch, 1, {member.lease.key, member.lease.token});
+      member.reply = out.replies;
+      member.touched_at = clock_.now();
+    });
+    encode_wait(out, acks_, time_left(wait_until, loop.now()));
+    wait_reply = out.replies;
+    // WAIT's reply is a bare number. The request ID of a script behind it proves that it was not a surplus one.
+    out.asking = false;
+    out.by_text = true;
+    out.script(Scripts::time, 0, {});
+  };
+  std::uint32_t replies = 0;
+  Reply acknowledged;
+  bool demoted = false, any_missing = false;
+  const auto on_reply = [&](const Reply& reply) {
+    if (++replies == wait_reply) acknowledged = reply;
+    demoted = demoted || is_from_replica(error_text_of(reply));
+    Member* const member = untouched.front();
+    if (member == nullptr || member->reply != replies) return;
+    touched.push_back(*member);
+    on_touched(*member, reply);
+    any_missing = any_missing || (member->error && member->error->code == Errc::too_few_acks);
+  };
+  const Limits limits{deadline, {}};
+  const Response response = co_await link.call(encode, Link::Priority::release, limits, on_reply);
+
+  Connection* const connection = link.find(response.connection);
+  if (demoted && connection != nullptr) connection->on_demoted();
+  if (any_missing) link.disconnect();  // the address may lead to another server by now, which gets the commands
+  std::optional<Error> error = response.has_reply() ? too_few_acks(acknowledged, acks_, link.server()) : response.error;
+  // An error has no request ID, so this one may be WAIT's own, behind a surplus reply.
+  if (!error && response.reply.is_error()) error = too_few_acks(response.reply, acks_, link.server());
+  while (Member* const member = untouched.front()) member->finish(response.error);
+  while (Member* const member = touched.front()) member->finish(error);
+}
+
+void AckGroup::on_touched(Member& member, const Reply& reply) const {
+  const std::string& server = dialer_.server();
+  if (const std::string_view text = error_text_of(reply); !text.empty()) {
+    Error error{reply.is_error() ? classify(text).code : classify_refusal(text),
+                fmt::format("{} answered {}", server, text)};
+    // The slot has moved since the grant, maybe that of the lease whose touch had the script's text.
+    const std::string_view word = reply.first_word();
+    if (word == "MOVED" || word == "ASK" || word == "NOSCRIPT")
+      return member.finish(Error{Errc::not_ready, error.detail});
+    return member.finish(advised(std::move(error), text));
+  }
+  // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
+  if (!has_its_ttl(reply.integer, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
+    return member.finish(Error{Errc::too_few_acks,
+                               fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
+  }
+  member.lease.counted_from = proven_start(member.lease, reply.integer, member.touched_at);
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,34 @@
+#pragma once
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/backend/redis/node.hpp"
+#include "redlease/detail/route/cluster/slot_refresher.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Sends each command to the node that has its key's slot. The map is refreshed after a redirection and after failures.
+class ClusterRouter final : public Router {
+ public:
+  ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)
+      : Router(loop, config), topology_(std::move(topology)), refresher_(loop, *topology_) {}
+
+  Node* node_for(std::string_view key) override;
+  std::vector<Node*> nodes() override;
+  Task<std::optional<Error>> discover(const Limits&) override;
+  std::optional<Error> validate(std::string_view key) const override;
+  Node* on_redirection(Node& from, const Redirection&) override;
+  bool on_failure(Node&) override;
+
+ private:
+  Node& node_of(ClusterTopology::Member&);
+
+  const std::shared_ptr<ClusterTopology> topology_;
+  SlotRefresher refresher_;
+  std::vector<std::unique_ptr<Node>> nodes_;  // by the member's number; null until it is used
+};
+
+}  // namespace redlease::inline v0::detail

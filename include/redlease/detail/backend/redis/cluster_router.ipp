@@ -1,0 +1,118 @@
+#include "redlease/detail/backend/redis/cluster_router.hpp"
+
+#include <fmt/format.h>
+
+#include <cstddef>
+#include <stop_token>
+
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Addresses are reused, so each new connection must prove that it has reached the cluster. Any of its nodes will do:
+// one that does not have a slot redirects its requests.
+class MemberDialer final : public Dialer {
+ public:
+  MemberDialer(Loop& loop, ClusterTopology::Member& to, ClusterTopology& topology, SlotRefresher& refresher)
+      : Dialer(loop, to.endpoint), member(to), topology_(topology), refresher_(refresher) {}
+
+  bool follows_failover() const noexcept override { return true; }
+
+  // With connect_failed, execute() has the map refreshed and tries again.
+  Task<Opened> open(const Limits& limits) override {
+    if (endpoint().port == 0) co_return no_address(endpoint().host);
+    refresher_.allow(limits);
+    const std::stop_source primary = topology_.primary_of(member);
+    const UntilReplaced attempt(limits, primary);
+    Opened opened = co_await dial(endpoint(), attempt.limits());
+    std::optional<Error> error;
+    if (opened.has_value()) {
+      error = co_await verify(*opened.value(), attempt.limits());
+    } else {
+      error = co_await explain(opened.error(), limits);
+    }
+    if (primary.stop_requested())
+      co_return Error{Errc::connect_failed, fmt::format("{} is no longer a primary; nothing was sent", server())};
+    if (error) co_return *std::move(error);
+    member.verified = true;
+    opened.value()->set_primary(primary);
+    co_return std::move(opened);
+  }
+
+  ClusterTopology::Member& member;
+
+ private:
+  Task<std::optional<Error>> verify(Connection& connection, const Limits& limits) {
+    const Result<SlotMap> map = co_await read_slot_map(connection, limits);
+    if (map.has_value()) co_return topology_.check_member(endpoint(), map.value());
+    if (!connection.is_open() || !connection.is_idle()) co_return map.error();
+    co_return Error{
+        Errc::connect_failed,
+        fmt::format("the server at a node's address did not prove that it is in the cluster: {}", map.error().detail)};
+  }
+
+  // Another server at this address may have another password, certificate or protocol. Such an error is final only if
+  // the rest of the cluster fails too, or if the node has slots and has never worked.
+  Task<Error> explain(const Error& error, const Limits& limits) {
+    if (is_unreachable(error.code) || error.code == Errc::cancelled) co_return error;
+    topology_.on_failure(member);
+    const std::optional<Error> no_map = co_await refresher_.refresh(limits);
+    const bool not_ready = error.code == Errc::not_ready;  // also a login that is refused while credentials rotate
+    if (no_map || (topology_.has_slots(member) && (!member.verified || not_ready))) co_return error;
+    co_return Error{Errc::connect_failed, error.detail};
+  }
+
+  ClusterTopology& topology_;
+  SlotRefresher& refresher_;
+};
+
+}  // namespace
+
+Node& ClusterRouter::node_of(ClusterTopology::Member& member) {
+  if (nodes_.size() <= member.number) nodes_.resize(member.number + std::size_t{1});
+  std::unique_ptr<Node>& node = nodes_[member.number];
+  if (!node)
+    node = std::make_unique<Node>(std::make_unique<MemberDialer>(loop(), member, *topology_, refresher_), config());
+  return *node;
+}
+
+Node* ClusterRouter::node_for(std::string_view key) {
+  ClusterTopology::Member* const owner = topology_->owner(slot_of(key));
+  return owner != nullptr ? &node_of(*owner) : nullptr;
+}
+
+std::vector<Node*> ClusterRouter::nodes() {
+  std::vector<Node*> all;
+  for (ClusterTopology::Member* const owner : topology_->owners()) all.push_back(&node_of(*owner));
+  return all;
+}
+
+Task<std::optional<Error>> ClusterRouter::discover(const Limits& limits) {
+  if (topology_->is_known()) co_return std::nullopt;
+  co_return co_await refresher_.refresh(limits);
+}
+
+std::optional<Error> ClusterRouter::validate(std::string_view key) const {
+  if (fits_one_slot(key)) return std::nullopt;
+  return Error{Errc::unsupported,
+               "a cluster cannot keep a lease of this name, since the braces in it put the lease and what belongs to "
+               "it into different slots; nothing was sent. Leave the braces out, or write one pair with text in it "
+               "first, as in {tenant}:job"};
+}
+
+Node* ClusterRouter::on_redirection(Node& from, const Redirection& redirection) {
+  if (redirection.kind == Redirection::Kind::down) refresher_.start();
+  if (redirection.kind == Redirection::Kind::down || redirection.kind == Redirection::Kind::try_again) return &from;
+  const auto [target, moved] = topology_->on_redirection(from.dialer->endpoint(), redirection);
+  if (moved) refresher_.start();  // other slots may have moved as well
+  return &node_of(target);
+}
+
+bool ClusterRouter::on_failure(Node& node) {
+  topology_->on_failure(static_cast<const MemberDialer&>(*node.dialer).member);
+  refresher_.start();
+  return true;
+}
+
+}  // namespace redlease::inline v0::detail

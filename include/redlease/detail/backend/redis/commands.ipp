@@ -1,0 +1,74 @@
+#include "redlease/detail/backend/redis/commands.hpp"
+
+#include <array>
+#include <cstddef>
+#include <span>
+#include <string>
+
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
+
+namespace redlease::inline v0::detail {
+
+void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
+                    const WaiterWords* waiter) {
+  const HelperNames names(request.key);
+  const WaiterWords as = waiter != nullptr ? *waiter : WaiterWords{};
+  const Decimal ttl(request.ttl), not_after = out.not_after(deadline), floor(request.floor.value_or(FencingToken{}));
+  const Decimal keep(retention), arrival(as.arrival), lifetime(as.lifetime);
+  const std::string who = who_asks(request);
+  const std::array<std::string_view, 15> words{request.key, names.meta(),   names.queue(), names.seen(), request.token,
+                                               ttl,         not_after,      floor,         who,          keep,
+                                               as.how,      as.queue_entry, arrival,       lifetime,     as.channel};
+  out.script(Scripts::acquire, 4, std::span(words).first(waiter != nullptr ? 15 : 10));
+}
+
+void encode_renew(Encoder& out, Millis retention, const RenewRequest& request, bool refresh_meta) {
+  out.must_run = true;  // after a restart, the lease may expire during the round trip that NOSCRIPT would cost
+  if (!refresh_meta || out.single_key)
+    return out.script(Scripts::renew, 1, {request.key, request.token, Decimal(request.ttl)});
+  const HelperNames names(request.key);
+  out.script(Scripts::renew, 2, {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
+}
+
+void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
+  const HelperNames names(request.key);
+  out.script(Scripts::adopt, 2, {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
+}
+
+void encode_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
+  if (request.kind == ReleaseKind::withdraw) out.must_run = true;  // the process may end before the reply
+  // This ignores the queue. The first waiter finds the lease free with its next request.
+  if (out.single_key) return out.script(Scripts::free, 1, {request.key, request.token});
+  // A server replies to the client whose script it ran before it writes to subscribers, unless that client has a reply
+  // pending already. So with a PING the next holder is notified first.
+  if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
+
+  const HelperNames names(request.key);
+  const Decimal keep(retention), min_hold(request.min_hold.value_or(Millis(0)));
+  const std::array<std::string_view, 8> words{request.key,   names.meta(), names.queue(),       names.seen(),
+                                              request.token, keep,         request.queue_entry, min_hold};
+  const std::size_t count = request.min_hold ? 8 : request.queue_entry.empty() ? 6 : 7;
+  out.script(Scripts::release, 4, std::span(words).first(count));
+}
+
+void encode_break(Encoder& out, Millis retention, std::string_view key, std::optional<FencingToken> only) {
+  const HelperNames names(key);
+  const Decimal keep(retention), fence(only.value_or(FencingToken{}));
+  const std::array<std::string_view, 6> words{key, names.meta(), names.queue(), names.seen(), keep, fence};
+  out.script(Scripts::break_lease, 4, std::span(words).first(only ? 6 : 5));
+}
+
+void encode_inspect(Encoder& out, std::string_view key) {
+  const HelperNames names(key);
+  out.script(Scripts::inspect, 3, {key, names.meta(), names.queue()});
+}
+
+void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {
+  out.script(Scripts::fenced_set, 1, {key, Decimal(fence), value});
+}
+
+void encode_fenced_get(Encoder& out, std::string_view key) { out.script(Scripts::fenced_get, 1, {key}); }
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,241 @@
+#include "redlease/detail/backend/redis/execute.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <system_error>
+#include <utility>
+
+#include "redlease/detail/backend/backend.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// The estimate of a server's time is refreshed when its error may be this large, after 100 s without a sample.
+constexpr Millis max_clock_error{1'000};
+constexpr int max_connections_tried = 3;
+// How many redirections are followed without a backoff. Nodes that disagree may redirect a client back and forth.
+constexpr int max_quick_redirections = 3;
+// A connection on which the server refuses calls is replaced at this age. One that refuses renewals is replaced at
+// once.
+constexpr Millis min_age_to_replace{1'000};
+constexpr Millis replacement_check_interval{50};
+
+Error redirected(const Response& response, Redirection::Kind kind, std::string_view key) {
+  Error error{Errc::not_ready,
+              fmt::format("{} answered {}; nothing was executed", response.server, response.reply.text)};
+  const std::uint16_t slot = slot_of(key);
+  switch (kind) {
+    case Redirection::Kind::moved:
+      error.detail += fmt::format(". The cluster's nodes do not agree yet who has slot {}: try again", slot);
+      break;
+    case Redirection::Kind::ask:
+    case Redirection::Kind::try_again:
+      error.detail += fmt::format(
+          ". Slot {} is moving to another node, and until all of it is there its leases can only be renewed and "
+          "released: try again, and see whether the move was broken off (redis-cli --cluster check)",
+          slot);
+      break;
+    case Redirection::Kind::down:
+      error.detail += fmt::format(
+          ". The cluster does not serve slot {}: CLUSTER INFO and CLUSTER NODES say which node is missing", slot);
+  }
+  return error;
+}
+
+// The attempts to get one command executed: what to send, and whether to send it again.
+class Attempts {
+ public:
+  enum class Next : std::uint8_t { done, retry, back_off };
+
+  Attempts(Router& router, const Command& command) noexcept : router_(router), command_(command) {}
+
+  Node* node() const {
+    return command_.node != nullptr ? command_.node : ask_ != nullptr ? ask_ : router_.node_for(command_.key);
+  }
+
+  Link& link_to(Node& node) const noexcept { return command_.is_bulk ? node.bulk : node.commands; }
+
+  void encode(Encoder& out, Execution& execution) {
+    out.asking = execution.asking = ask_ != nullptr;
+    // The connection sends a missing script once for all requests. But behind a proxy, each server needs it.
+    out.by_text = noscript_replies_ > 1;
+    out.single_key = single_key_;
+    execution.counted_from = router_.lease_time();
+    // A script reads the time, since some proxies refuse TIME. Not behind a request in doubt: that may never return.
+    reading_time_ = command_.expires && !time_read_ && out.connection.id != command_.behind &&
+                    out.connection.clock.error(router_.loop().cached_now()) > max_clock_error;
+    reading_time_ ? out.script(Scripts::time, 1, {command_.key}) : command_.encode(out);
+  }
+
+  Next on_response(Execution& execution) {
+    if (!execution.has_reply()) return on_failure(execution);
+    const std::string_view error = error_text_of(execution.reply);
+    const Next next = error.empty() ? Next::done : on_error_reply(execution, error);
+    if (!std::exchange(reading_time_, false)) return next;
+    execution.delivery = Delivery::not_executed;
+    if (next != Next::done) return next;
+    // If the server has refused the script, the command itself will say what is missing.
+    if (Connection* const connection = link_to(*execution.node).find(execution.connection)) {
+      connection->state().clock.on_time_reply(execution.sent_at, execution.received_at, execution.reply);
+    }
+    time_read_ = true;
+    noscript_replies_ = 0;
+    execution.error = {};
+    return Next::retry;
+  }
+
+  // What all attempts together prove.
+  void conclude(Execution& execution) const {
+    execution.resent = in_doubt_;
+    if (!in_doubt_ || execution.delivery != Delivery::not_executed) return;
+    execution.delivery = Delivery::in_doubt;
+    execution.error.detail.insert(
+        0, "a first sending left and its connection broke, so it may have been executed; a second was not: ");
+  }
+
+ private:
+  Next on_error_reply(Execution& execution, std::string_view text) {
+    if (execution.reply.is_error() && classify(text).proof == Proof::needs_eval && ++noscript_replies_ <= 2) {
+      execution.delivery = Delivery::not_executed;
+      return Next::retry;
+    }
+    interpret_error(execution);
+    Node& node = *execution.node;
+    if (const auto redirection = redirection_in(text)) {
+      if (Node* const target = router_.on_redirection(node, *redirection)) {
+        execution.error = redirected(execution, redirection->kind, command_.key);
+        return on_redirection(redirection->kind, *target);
+      }
+    }
+    Connection* const connection = link_to(node).find(execution.connection);
+    if (!is_from_replica(text)) {
+      if (connection != nullptr && should_replace(*connection, execution.error))
+        link_to(node).replace(execution.connection);
+      return Next::done;
+    }
+    if (connection != nullptr) connection->on_demoted();
+    if (!node.dialer->follows_failover()) return Next::done;
+    execution.error = {Errc::connection_closed,
+                       fmt::format("{} is a replica now; nothing was executed", execution.server)};
+    return on_failure(execution);
+  }
+
+  // A former primary behind a load balancer keeps its connections, and may never learn that it was replaced.
+  bool should_replace(Connection& connection, const Error& refusal) const noexcept {
+    if (command_.priority == Link::Priority::renewal) return refusal.code != Errc::not_a_lease;
+    return refusal.code == Errc::not_ready &&
+           router_.loop().cached_now() - connection.state().opened_at >= min_age_to_replace;
+  }
+
+  Next on_redirection(Redirection::Kind kind, Node& target) noexcept {
+    const bool moving = kind == Redirection::Kind::ask || kind == Redirection::Kind::try_again;
+    const bool was_single_key =
+        std::exchange(single_key_, moving && router_.loop().cached_now() >= command_.single_key_from);
+    ask_ = nullptr;
+    // An ASK may be about a helper key alone. Following it would find no lease, so the same node is tried first.
+    if (single_key_ && !was_single_key) return Next::retry;
+    if (single_key_ && kind == Redirection::Kind::ask) ask_ = &target;
+    const bool has_target = ask_ != nullptr || kind == Redirection::Kind::moved;
+    return has_target && ++redirections_ <= max_quick_redirections ? Next::retry : Next::back_off;
+  }
+
+  Next on_failure(Execution& execution) {
+    if (std::exchange(reading_time_, false)) execution.delivery = Delivery::not_executed;
+    const std::error_code code = execution.error.code;
+    const bool in_doubt = execution.delivery == Delivery::in_doubt;
+    const bool may_fail_over = is_unreachable(code) && router_.on_failure(*execution.node);
+    if (in_doubt && !command_.idempotent) return Next::done;
+
+    const bool broke = code == Errc::connection_closed && execution.connection != 0;
+    in_doubt_ = in_doubt_ || in_doubt;
+    if (broke && ++connections_tried_ < max_connections_tried) return Next::retry;
+    ask_ = nullptr;
+    return may_fail_over && !in_doubt && command_.node == nullptr ? Next::back_off : Next::done;
+  }
+
+  Router& router_;
+  const Command& command_;
+  Node* ask_{nullptr};  // has the key already, but not yet its slot
+  int redirections_{0}, connections_tried_{0}, noscript_replies_{0};
+  bool single_key_{false}, reading_time_{false}, time_read_{false}, in_doubt_{false};
+};
+
+// Waits for the reply to a withdrawal for as long as sending it again could not help, which is until the link has
+// another connection that works. False: there is no reply.
+Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
+                                const Limits& limits, Deadline until) {
+  Loop& loop = router.loop();
+  const auto timeout = time_left(limits.deadline, loop.cached_now());
+  for (;;) {
+    const Deadline end = request.in_flight() ? until : limits.deadline;
+    if (loop.now() >= end) co_return false;
+    const bool done = co_await request.wait(std::min<Deadline>(end, loop.cached_now() + replacement_check_interval));
+    if (done) co_return true;
+    if (!request.in_flight()) continue;
+    if (loop.cached_now() >= limits.deadline) request.on_overdue();
+    if (link.is_replaced(execution.connection)) co_return false;
+    if (link.is_usable()) continue;
+    link.reconnect(loop.cached_now() + timeout);
+    router.on_failure(*execution.node);
+  }
+}
+
+}  // namespace
+
+Task<Execution> execute(Router& router, const Command& command, const Limits& limits) {
+  Loop& loop = router.loop();
+  Execution execution;
+  std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
+  Attempts attempts(router, command);
+  const RequestTime time{loop.cached_now(), limits.deadline};
+  const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
+
+  for (Backoff backoff(Millis(5), Millis(100)); !refusal;) {
+    Node* const node = attempts.node();
+    if (node == nullptr) {
+      refusal = co_await router.discover(limits);
+      continue;
+    }
+    Link& link = attempts.link_to(*node);
+    if (loop.cached_now() >= limits.deadline || limits.stop.stop_requested()) {
+      if (!execution.error.code) execution.error = not_sent(link.server(), limits.stop.stop_requested());
+      break;
+    }
+
+    if (execution.node != nullptr) execution = {};
+    execution.node = node;
+    execution.server = link.server();
+    Request request(loop, encode, time, execution);
+    link.submit(request, command.priority, command.behind);
+    const bool may_be_late = command.late_until > limits.deadline;
+    bool done = false;
+    if (may_be_late && command.priority != Link::Priority::renewal) {
+      done = co_await await_until_replaced(request, execution, link, router, limits, command.late_until);
+    } else {
+      done = co_await request.wait(limits);
+      if (!done && may_be_late && request.in_flight()) {
+        request.on_overdue();
+        router.on_failure(*node);
+        done = co_await request.wait(command.late_until);
+      }
+    }
+    if (!done) link.give_up(request, limits.stop.stop_requested());
+
+    const Attempts::Next next = attempts.on_response(execution);
+    if (next == Attempts::Next::done) break;
+    if (next == Attempts::Next::back_off) {
+      const Deadline retry_at = loop.now() + loop.jittered(backoff.next());
+      if (retry_at >= limits.deadline) break;
+      co_await loop.sleep_until(retry_at, limits);
+    }
+  }
+  if (refusal) execution.error = *std::move(refusal);
+  attempts.conclude(execution);
+  co_return std::move(execution);
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,111 @@
+#pragma once
+// The texts that this side and the scripts exchange: a holder, an entry of the queue, a message to a waiter's channel.
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/requests.hpp"
+#include "redlease/detail/base/number.hpp"
+#include "redlease/detail/resp/decimal.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Removes the space at the end of "host:pid label" if the label is empty.
+inline std::string_view shown_holder(std::string_view who) noexcept {
+  if (who.find(' ') + 1 == who.size() && !who.empty()) who.remove_suffix(1);
+  return who;
+}
+
+// The times are microseconds on the server's clock, which may have been set back meanwhile.
+inline Millis elapsed(std::int64_t since, std::int64_t now) noexcept {
+  return std::max(Millis(0), std::chrono::duration_cast<Millis>(std::chrono::microseconds(now - since)));
+}
+
+// "host:pid label", as scripts store it.
+inline std::string who_asks(const AcquireRequest& request) {
+  return std::string(request.holder).append(" ").append(request.label);
+}
+
+// A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was released.
+struct HolderText {
+  explicit HolderText(std::string_view encoded) noexcept
+      : who(shown_holder(encoded.substr(std::min<std::size_t>(1, encoded.size())))),
+        released(encoded.starts_with('-')) {}
+  std::string_view who;
+  bool released;  // released, but busy until its min_hold is over
+};
+
+// "token ttl lifetime floor channel_id host:pid label". `channel_id`: "-" for none.
+struct QueueEntry {
+  static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
+                    std::string_view channel_id) {
+    const Decimal ttl(request.ttl.count());
+    const Decimal lives(lifetime.count());
+    const Decimal floor(request.floor ? static_cast<std::int64_t>(*request.floor) : 0);
+    entry.clear();
+    for (const std::string_view part :
+         {token, std::string_view(ttl), std::string_view(lives), std::string_view(floor), channel_id, request.holder}) {
+      entry.append(part).append(" ");
+    }
+    entry.append(request.label);
+  }
+  // The waiter's "host:pid label".
+  static std::string_view holder(std::string_view entry) noexcept {
+    for (int words = 0; words < 5; ++words) take_word(entry);
+    return shown_holder(entry);
+  }
+};
+
+// "fence", or "fence/slot" for a semaphore's single permit. The fence is 0 if the text is anything else.
+struct FenceText {
+  // Reads the first word of the text, and removes it with the space behind it.
+  explicit FenceText(std::string_view& text) noexcept {
+    const std::int64_t number = take_digits(text).value_or(0);
+    const std::optional<std::int64_t> index =
+        take_char(text, '/') ? take_digits(text).value_or(-1) : std::optional<std::int64_t>();
+    const bool is_whole_word = text.empty() || take_char(text, ' ');
+    if (!is_whole_word) take_word(text);
+    if (!is_whole_word || number > largest_number || (index && !std::in_range<std::uint8_t>(*index))) return;
+    fence = static_cast<FencingToken>(number);
+    if (index) slot = static_cast<std::uint8_t>(*index);
+  }
+
+  FencingToken fence{};
+  std::optional<std::uint8_t> slot{};
+};
+
+// "fence[/slot] time": the lease was granted to whoever asked, at this server time (microseconds).
+struct GrantText : FenceText {
+  explicit GrantText(std::string_view text) noexcept : FenceText(text), server_time(take_digits(text).value_or(0)) {
+    if (!text.empty()) server_time = 0;
+  }
+  // Both numbers are there, and nothing else.
+  bool valid() const noexcept { return fence != FencingToken{} && server_time > 0 && server_time <= largest_number; }
+
+  std::int64_t server_time;
+};
+
+// "token fence[/slot] time key": the lease `key` was granted to this token at this server time (microseconds). A
+// message of only the token asks the waiter to send a request.
+struct GrantMessage {
+  FencingToken fence{};  // 0: the waiter should ask
+  std::int64_t server_time{0};
+  std::uint8_t slot{0};
+
+  static bool is_for(std::string_view message, std::string_view token) noexcept {
+    return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');
+  }
+  // A grant of another key counts as a message of only the token.
+  static GrantMessage read(std::string_view message, std::string_view key) noexcept {
+    take_word(message);
+    const FenceText granted(message);
+    const GrantMessage grant{granted.fence, to_number(take_word(message)), granted.slot.value_or(0)};
+    return message == key ? grant : GrantMessage{};
+  }
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,57 @@
+#pragma once
+#include <cstdint>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/redis/commands.hpp"
+#include "redlease/detail/backend/redis/execute.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Leases that one server decides about: a single one, the primary that sentinels name, or the owner of a cluster's
+// slot. The router says which.
+class RedisBackend final : public Backend {
+ public:
+  RedisBackend(std::unique_ptr<Router> router, std::string_view server)
+      : Backend(router->loop(), server), router_(std::move(router)), config_(router_->config()) {}
+
+  Task<Renewal> renew(const RenewRequest&, const Limits&) override;
+  Task<Released> release(const ReleaseRequest&, const Limits&) override;
+  ServerId server_of(std::string_view key) override { return router_->node_for(key); }
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
+  Task<Result<Unit>> ping(const Limits&) override;
+
+  // In redis_record.cpp.
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+
+  // In redis_queue.cpp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
+  bool attach(Waiter&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
+  Task<Subscribed> subscribe(Waiter&, const Limits&) override;
+
+ private:
+  struct Attempt {
+    AcquireReply reply;
+    Node* node;
+    bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
+  };
+
+  Task<Attempt> send_acquire(const AcquireRequest&, const WaiterWords*, Doubt&, std::uint64_t behind, Link::Priority,
+                             const Limits&);
+  bool has_replied_since(std::string_view key, Deadline) override;
+  void on_queued(Waiter&, const Attempt&, bool probed);
+  // Notifies the observer, once, that waiters cannot be notified, and why.
+  void report_polling(const Node&, const Error&) noexcept;
+
+  const std::unique_ptr<Router> router_;
+  const NodeConfig& config_;
+  Deadline next_probe_{Deadline::min()};
+  bool polling_reported_{false};
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,202 @@
+#include "redlease/detail/backend/redis/redis_backend.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "redlease/detail/backend/redis/meta_refresh.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::size_t min_bulk_size = std::size_t{64} * 1024;
+constexpr int max_late_acquires = 3;
+// How long a release tries to hand the lease over while its slot is moving. Most slots need less.
+constexpr Millis max_hand_over_delay{500};
+
+// A reply on their connection proves that the requests before it are over.
+void settle_doubt(Doubt& doubt, const Response& response) noexcept {
+  if (!response.was_received() || response.delivery == Delivery::in_doubt || response.connection != doubt.connection)
+    return;
+  doubt.connection = 0;
+  doubt.refused_after = doubt.unordered_until;
+}
+
+void add_doubt(Doubt& doubt, const Response& response) noexcept {
+  if (std::exchange(doubt.connection, response.connection) != response.connection)
+    doubt.unordered_until = doubt.refused_after;
+  doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
+}
+
+// For a reply that has been decoded, so that the next of its kind allocates nothing.
+void recycle_reply(Execution& execution) noexcept {
+  if (execution.reply.items.empty()) return;
+  Connection* const connection = execution.node->commands.find(execution.connection);
+  if (connection != nullptr) connection->reader().recycle(execution.reply);
+}
+
+template <class T>
+Result<T> named_result(std::string_view verb, std::string_view key, Result<T> result) {
+  if (result.has_value()) return result;
+  return named(verb, key, result.error());
+}
+
+}  // namespace
+
+// One request for the lease, by a waiter or not. A grant counts once enough replicas have it.
+Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& request, const WaiterWords* waiter,
+                                                       Doubt& doubt, std::uint64_t behind, Link::Priority priority,
+                                                       const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
+  const Command command{.key = request.key, .encode = encode, .priority = priority, .expires = true, .behind = behind};
+  for (int count = 1;; ++count) {
+    Execution execution = co_await execute(*router_, command, limits);
+    Attempt attempt{decode_acquire(execution), execution.node};
+    recycle_reply(execution);
+    AcquireReply& reply = attempt.reply;
+    execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
+    if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
+    if (reply.too_late && count < max_late_acquires && !loop().expired(limits)) continue;  // its clock was set forward
+
+    if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
+      AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
+      std::optional<Error> error = co_await attempt.node->acks.wait(lease, limits);
+      granted->counted_from = lease.counted_from;
+      attempt.unacknowledged = error.has_value();
+      if (error) reply.outcome = *std::move(error);
+    }
+    if (Error* const error = error_in(reply.outcome)) *error = named("acquire", request.key, std::move(*error));
+    co_return std::move(attempt);
+  }
+}
+
+Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& limits) {
+  const auto encode = [&](Encoder& out) {
+    if (request.adopt) return encode_adopt(out, config_.retention, request);
+    encode_renew(out, config_.retention, request,
+                 refreshes_meta(request.ttl, loop().cached_now() - meta_refresh_epoch));
+  };
+  const Command command{.key = request.key,
+                        .encode = encode,
+                        .priority = Link::Priority::renewal,
+                        .idempotent = true,
+                        .late_until = request.late_until,
+                        .single_key_from = Deadline::min()};
+  Execution execution = co_await execute(*router_, command, limits);
+  Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
+  recycle_reply(execution);
+
+  // If too few replicas confirm the renewal, its outcome is unknown, and the old deadline still holds.
+  if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
+    AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
+    std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
+    renewal.counted_from = lease.counted_from;
+    if (error) {
+      renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
+      execution.node->commands.replace(execution.connection);  // its replicas may have another primary now
+    }
+  }
+  if (renewal.error.code)
+    renewal.error = named(request.adopt ? "adopt" : "renew", request.key, std::move(renewal.error));
+  co_return std::move(renewal);
+}
+
+Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits& limits) {
+  const bool withdrawal = request.kind == ReleaseKind::withdraw;
+  const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, request); };
+  Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
+  // One withdrawal behind the requests is enough, and their connection may be dead.
+  if (request.doubt != nullptr && !request.doubt->withdrawn) command.behind = request.doubt->connection;
+  if (!request.min_hold && request.queue_entry.empty()) {
+    const Deadline now = loop().cached_now();
+    command.single_key_from =
+        now + std::min<LeaseClock::duration>(time_left(limits.deadline, now) / 2, max_hand_over_delay);
+  }
+  Execution execution = co_await execute(*router_, command, limits);
+  Released released = decode_release(execution, request.kind);
+
+  if (request.doubt != nullptr) {
+    settle_doubt(*request.doubt, execution);
+    request.doubt->withdrawn = true;
+  }
+  if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
+  if (released.error.code)
+    released.error = named(withdrawal ? "withdraw" : "release", request.key, std::move(released.error));
+  if (released.notify_failed) {
+    report_polling(
+        *execution.node,
+        named("release", request.key,
+              {Errc::denied, fmt::format("{} refuses PUBLISH or PUBSUB NUMSUB (by ACL, or they are renamed), so the "
+                                         "next in the queue is not told; its turn is kept until it asks",
+                                         execution.server)}));
+  }
+  co_return std::move(released);
+}
+
+bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
+  Node* const node = router_->node_for(key);
+  return node != nullptr && node->commands.has_replied_since(time);
+}
+
+Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_inspect(out, key); };
+  const Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("inspect", key, decode_inspect(execution));
+}
+
+Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+                                             const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, only); };
+  const Command command{.key = key, .encode = encode};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("break", key, decode_break(execution));
+}
+
+Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
+                                              const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence); };
+  const Command command{.key = key,
+                        .encode = encode,
+                        .priority = Link::Priority::acquire,
+                        .is_lease = false,
+                        .single_key_from = Deadline::min(),
+                        .is_bulk = value.size() >= min_bulk_size};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("fenced_set", key, decode_fenced_set(execution));
+}
+
+Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_view key, const Limits& limits) {
+  const auto encode = [&](Encoder& out) { encode_fenced_get(out, key); };
+  const Command command{.key = key,
+                        .encode = encode,
+                        .priority = Link::Priority::acquire,
+                        .idempotent = true,
+                        .is_lease = false,
+                        .single_key_from = Deadline::min(),
+                        .is_bulk = true};
+  Execution execution = co_await execute(*router_, command, limits);
+  co_return named_result("fenced_get", key, decode_fenced_get(execution));
+}
+
+Task<Result<Unit>> RedisBackend::ping(const Limits& limits) {
+  std::optional<Error> unknown = co_await router_->discover(limits);
+  if (unknown) co_return *std::move(unknown);
+  const auto encode = [](Encoder& out) { out.command({"PING"}); };
+  const std::vector<Node*> nodes = router_->nodes();
+  for (Node* const node : nodes) {
+    const Command command{.encode = encode, .is_lease = false, .node = node};
+    const Execution execution = co_await execute(*router_, command, limits);
+    const std::string& text = execution.reply.text;
+    if (execution.reply.is_error())
+      co_return advised({classify(text).code, fmt::format("{} answered PING with {}", execution.server, text)}, text);
+    if (!execution.has_reply()) co_return execution.error;
+  }
+  co_return Unit{};
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,175 @@
+// A waiter's steps at a server's queue.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/backend/redis/redis_backend.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Some services refuse PUBLISH in scripts, and a waiter must know that before its turn comes. A cluster sends each
+// message to all nodes, so a probe that succeeds counts for all waiters for this long.
+constexpr Millis probe_interval{1'000};
+
+// The process's id, as in its tokens, and a number that is unique in the process.
+std::string new_channel_name(std::string_view token) {
+  static constinit std::atomic<std::uint64_t> last{0};
+  return fmt::format("{}{}", token.substr(0, token.find('.') + 1), ++last);
+}
+
+class ChannelMailbox final : public Mailbox {
+ public:
+  // `needs_acks`: a published grant is only a hint, since the waiter's next request waits for the replicas.
+  ChannelMailbox(Waiter& waiter, std::string name, bool needs_acks)
+      : subscription(std::move(name), waiter.wakeup), waiter_(waiter), needs_acks_(needs_acks) {}
+
+  // If a late request may still put this waiter into the queue, the channel is never used again. The server then finds
+  // no subscriber and passes the waiter over.
+  ~ChannelMailbox() override {
+    subscription.close(subscribed && !waiter_.in_queue &&
+                       waiter_.wakeup.loop().cached_now() >= waiter_.doubt.refused_after);
+  }
+
+  std::optional<Notification> take() override {
+    const std::optional<std::string> message = subscription.take_message();
+    if (!subscribed) return std::nullopt;
+    // A message may be for the channel's former user.
+    if (!message || !GrantMessage::is_for(*message, waiter_.request.token)) {
+      if ((subscribed = subscription.is_active())) return std::nullopt;
+      return Notification{Notification::Kind::subscription_lost};
+    }
+    const GrantMessage grant = GrantMessage::read(*message, waiter_.request.key);
+    waiter_.has_turn = true;
+    if (grant.fence == FencingToken{}) return Notification{Notification::Kind::hint};
+    waiter_.in_queue = false;  // the script that granted it also removed the entry
+    return Notification{.kind = needs_acks_ ? Notification::Kind::hint : Notification::Kind::grant,
+                        .fence = grant.fence,
+                        .server_time = grant.server_time,
+                        .slot = grant.slot};
+  }
+
+  void on_unannounced_grant() override { subscription.check_health(waiter_.request.op_timeout); }
+
+  Subscription subscription;
+  bool subscribed{false};  // as far as the waiter knows
+
+ private:
+  Waiter& waiter_;
+  const bool needs_acks_;
+};
+
+ChannelMailbox* channel_of(const Waiter& waiter) noexcept { return static_cast<ChannelMailbox*>(waiter.mailbox.get()); }
+
+}  // namespace
+
+bool RedisBackend::attach(Waiter& waiter) {
+  Node* const node = router_->node_for(waiter.request.key);
+  if (node == nullptr) return false;
+  waiter.round_trip = node->commands.round_trip();
+  if (!node->subscriber.has_idle_channel()) return false;
+  waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, std::string(), static_cast<bool>(config_.acks));
+  channel_of(waiter)->subscription.reuse(node->subscriber);
+  return channel_of(waiter)->subscribed = true;
+}
+
+// At the node that has the lease, since a node counts only its own subscribers.
+Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
+  Node* const node = router_->node_for(waiter.request.key);
+  if (node == nullptr) co_return Subscribed::no;
+  if (!waiter.mailbox)
+    waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, new_channel_name(waiter.request.token),
+                                                      static_cast<bool>(config_.acks));
+  ChannelMailbox& mailbox = *channel_of(waiter);
+  const Subscribed result = co_await mailbox.subscription.open(node->subscriber, limits);
+  mailbox.subscribed = result == Subscribed::yes;
+  if (result == Subscribed::refused) report_polling(*node, mailbox.subscription.error());
+  if (result == Subscribed::no) router_->on_failure(*node);
+  co_return result;
+}
+
+Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
+  if (waiter.queue_refused) how = QueueMode::once;
+  Doubt& doubt = waiter.doubt;
+  const std::string_view channel = waiter.mailbox ? std::string_view(channel_of(waiter)->subscription.name()) : "-";
+  if (how == QueueMode::queue || how == QueueMode::reserve) {
+    waiter.in_queue = true;
+    QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel);
+  }
+  const bool probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
+  const WaiterWords words{how == QueueMode::last ? "l"
+                          : probe                ? "p"
+                                                 : "q",
+                          doubt.queue_entry, waiter.arrival, lifetime, how == QueueMode::queue ? channel : "-"};
+  const WaiterWords* const as_waiter = how == QueueMode::once ? nullptr : &words;
+
+  // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
+  const std::uint64_t behind = doubt.connection != waiter.followed ? doubt.connection : 0;
+  waiter.followed = doubt.connection;
+  // A lease that was handed over is idle until this request has fetched it.
+  const Link::Priority priority =
+      std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  Attempt attempt = co_await send_acquire(waiter.request, as_waiter, doubt, behind, priority, limits);
+  Acquisition& outcome = attempt.reply.outcome;
+  Error* const error = error_in(outcome);
+  if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
+
+  if (attempt.reply.queue_refused && !std::exchange(waiter.queue_refused, true)) {
+    report_polling(*attempt.node, *error);
+    waiter.in_queue = false;
+    doubt.queue_entry.clear();
+    co_return co_await acquire(waiter, how, lifetime, limits);
+  }
+  if (attempt.unacknowledged) {
+    // The lease stays on the server, and the next request waits for the replicas again. If it were released here and
+    // that reply were lost, the release could arrive after the next grant and end it. Leaving releases it.
+    doubt.unordered_until = std::max(doubt.unordered_until, loop().now());
+    doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
+    // A code such as connection_closed would tell the caller that the server has executed nothing.
+    if (!error->is_final() && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
+  } else if (error != nullptr) {
+    // Whatever happened to this request, an earlier one may have been executed.
+    waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);
+    if (waiter.in_doubt) co_return WaitReply{InDoubt{{Errc::unknown_outcome, std::move(error->detail)}}};
+    co_return WaitReply{std::move(outcome)};
+  }
+  waiter.in_doubt = false;
+  waiter.in_queue = attempt.reply.position.has_value();
+  if (waiter.in_queue) on_queued(waiter, attempt, probe);
+  co_return WaitReply{std::move(outcome), attempt.reply.position};
+}
+
+void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt, bool probed) {
+  const QueuePosition& position = *attempt.reply.position;
+  Node& node = *attempt.node;
+  waiter.arrival = attempt.reply.arrival;
+  if (ChannelMailbox* const mailbox = channel_of(waiter); mailbox != nullptr && mailbox->subscribed) {
+    if (!mailbox->subscription.is_at(node.subscriber)) {
+      mailbox->subscription.close(false);  // the slot has moved
+    } else if (!position.subscribed && mailbox->subscription.is_active()) {
+      node.subscriber.disconnect();
+    }
+  }
+  if (probed && position.subscribed && !position.must_poll) next_probe_ = loop().cached_now() + probe_interval;
+  if (position.must_poll || attempt.reply.subscribers_unknown) {
+    const std::string_view why = position.must_poll ? "refuses PUBLISH in scripts, so waiters poll for their turn"
+                                                    : "does not tell whether a waiter can be reached (PUBSUB NUMSUB)";
+    report_polling(
+        node, named("acquire", waiter.request.key, {Errc::denied, fmt::format("{} {}", node.commands.server(), why)}));
+  }
+}
+
+void RedisBackend::report_polling(const Node& node, const Error& error) noexcept {
+  if (!std::exchange(polling_reported_, true))
+    loop().report({.kind = Event::Kind::polling, .server = node.commands.server(), .error = &error});
+}
+
+}  // namespace redlease::inline v0::detail

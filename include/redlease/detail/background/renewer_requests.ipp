@@ -1,0 +1,222 @@
+// The Renewer's requests, and what follows from their results.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "redlease/detail/background/renewer.hpp"
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/io/future.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// How many renewals may be in flight, so that the urgent ones among very many can still go first. Those that have had
+// no reply for `window_time` no longer count: a hung node must not delay the others.
+constexpr std::size_t window_size = 128;
+constexpr Millis window_time{2};
+// A request's own timeout comes first, since it has the better error.
+constexpr Millis timeout_grace{1};
+constexpr Millis near_the_end{50};
+
+// A renewal on the call loop. It copies the key and the token, since the lease may end before it.
+class RenewOperation final : public Dispatcher::Operation {
+ public:
+  RenewOperation(Backend& backend, const RenewRequest& request, Limits limits, std::shared_ptr<Future<Renewal>> result)
+      : backend_(backend),
+        key_(request.key),
+        token_(request.token),
+        request_{key_, token_, request.ttl, request.adopt},
+        limits_(std::move(limits)),
+        result_(std::move(result)) {}
+
+  Task<void> run(Dispatcher&) override {
+    Renewal renewal = co_await backend_.renew(request_, limits_);
+    result_->fulfil([&] { return std::move(renewal); });
+  }
+  void finish() noexcept override {}
+
+ private:
+  Backend& backend_;
+  const std::string key_, token_;
+  const RenewRequest request_;
+  const Limits limits_;
+  const std::shared_ptr<Future<Renewal>> result_;
+};
+
+class WithdrawOperation final : public Dispatcher::Operation {
+ public:
+  WithdrawOperation(Withdrawals& withdrawals, Orphan orphan) : withdrawals_(withdrawals), orphan_(std::move(orphan)) {}
+
+  Task<void> run(Dispatcher&) override { co_return withdrawals_.add_locked(std::move(orphan_)); }
+  void finish() noexcept override {}
+
+ private:
+  Withdrawals& withdrawals_;
+  Orphan orphan_;
+};
+
+}  // namespace
+
+// A renewal that is not overdue. Its lease has no timer meanwhile, since nearly all get their reply in time.
+struct Renewer::InFlight : ListHook<> {
+  InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline limit) noexcept
+      : renewer(by), entry(of), number(sent), overdue_at(limit + timeout_grace), window(by.window_began_) {
+    renewer.in_flight_.push_back(*this);
+    ++renewer.window_used_;
+    renewer.in_flight_alarm_ = std::min({renewer.in_flight_alarm_, overdue_at, entry.plan.signal().at});
+  }
+  ~InFlight() { end(); }
+
+  void end() noexcept {
+    if (is_linked() && window == renewer.window_began_) --renewer.window_used_;
+    unlink();
+  }
+
+  Renewer& renewer;
+  RenewalEntry& entry;
+  const std::uint32_t number;
+  const Deadline overdue_at, window;
+};
+
+bool Renewer::has_room() noexcept {
+  if (window_used_ == 0 || loop_.cached_now() >= window_ends()) {
+    window_began_ = loop_.cached_now();
+    window_used_ = 0;
+  }
+  return window_used_ < window_size;
+}
+
+Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
+
+// Without room, the lease waits in due_.
+void Renewer::send(RenewalEntry& entry, Deadline now) {
+  Slot& slot = slots_[entry.slot];
+  slot.alarm = entry.plan.signal().at;
+  if (has_room()) {
+    slot.where = Where::in_flight;
+    entry.renewals.spawn(renew(entry, now));
+    if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
+    return;
+  }
+  slot.where = Where::due;
+  due_.push({slot.alarm, entry.slot, slot.generation});
+}
+
+// A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
+Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
+  const auto left = entry.plan.deadline() - now;
+  const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left), {}};
+  InFlight in_flight(*this, entry, entry.plan.sent(now), limits.deadline);
+  const auto on_result = [&](const Renewal& renewal) {
+    in_flight.end();
+    on_renewal(entry, in_flight.number, renewal);
+  };
+  // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
+  const RenewRequest request{
+      entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left, on_result};
+  const bool on_call_loop = std::exchange(entry.use_call_loop, false);
+  Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
+  const Renewal renewal = co_await renewing;
+  // A server that accepts no more connections still answers on the one that the calls have.
+  if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
+  on_result(renewal);
+}
+
+// The plan ignores a result that it has had before.
+void Renewer::on_renewal(RenewalEntry& entry, std::uint32_t number, const Renewal& renewal) noexcept {
+  const Deadline before = entry.plan.deadline();
+  // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
+  const Deadline now =
+      real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : config_.clock.now();
+  if (renewal.outcome == RenewOutcome::renewed) {
+    if (entry.plan.on_renewed(number, renewal.counted_from, now)) {
+      entry.deadline = entry.plan.deadline();
+      entry.failure.reset();
+      report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
+    }
+    if (renewal.partial) entry.plan.repair(now);
+  } else if (renewal.outcome == RenewOutcome::lost) {
+    const LossCause cause = renewal.cause.value_or(LossCause::gone);
+    if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause);
+  } else if (entry.plan.on_failed(number, now)) {
+    remember_failure(entry, renewal.error);
+    report(entry, {.kind = Event::Kind::renew_failed, .elapsed = entry.plan.op_timeout(), .error = &renewal.error});
+  }
+  schedule(entry);
+  if (!stepping_) wakeup_->set();
+}
+
+// The text is kept without the key that named() has put before it, so that a million leases can share it.
+void Renewer::remember_failure(RenewalEntry& entry, const Error& error) {
+  std::string_view text = error.detail;
+  const std::string key = in_quotes(entry.key()) + ": ";
+  if (const std::size_t at = text.find(key); at != text.npos) text.remove_prefix(at + key.size());
+  if (!latest_failure_ || *latest_failure_ != text) latest_failure_ = std::make_shared<const std::string>(text);
+  entry.failure = latest_failure_;
+}
+
+void Renewer::expire_in_flight(Deadline now) noexcept {
+  if (real_clock_ && now < in_flight_alarm_ && !in_flight_.empty()) return;
+  in_flight_alarm_ = Deadline::max();
+  in_flight_.for_each([&](InFlight& each) {
+    if (each.overdue_at <= loop_.cached_now()) {
+      each.end();
+      return on_overdue(each.entry, each.number);
+    }
+    const Deadline signal_at = each.entry.plan.signal().at;
+    if (signal_at <= now) schedule(each.entry);
+    in_flight_alarm_ = std::min({in_flight_alarm_, each.overdue_at, signal_at});
+  });
+}
+
+void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
+  Error error{Errc::unknown_outcome, fmt::format("{} did not answer within the limit, and may yet", backend_.server())};
+  on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = std::move(error)});
+}
+
+Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
+  struct StopAtExit {
+    ~StopAtExit() { source.request_stop(); }
+    std::stop_source source;
+  } stop;  // the end of the guard destroys this task, and must end the operation too
+  const auto result = std::make_shared<Future<Renewal>>();
+  std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<RenewOperation>(
+      call_loop_.backend, request, Limits{limits.deadline, stop.source.get_token()}, result);
+  try {
+    call_loop_.dispatcher.submit(operation);
+  } catch (const std::system_error& error) {
+    co_return Renewal{.error = {Errc::not_ready, fmt::format("no thread could be started for it ({})", error.what())}};
+  }
+  const Limits late{request.late_until, {}};
+  std::optional<Renewal> renewal = co_await result->get(loop_, late);
+  co_return std::move(renewal).value_or(Renewal{.outcome = RenewOutcome::unknown});
+}
+
+// The server drops the key one margin after the deadline, unless a renewal was on its way. Until then the work has time
+// to stop. If the holder releases the lease first, this task ends with its entry.
+Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
+  const Deadline lost_at = loop_.cached_now();
+  co_await loop_.sleep_until(deadline_after(lost_at, entry.plan.margin()));
+  Orphan orphan{.key = std::string(entry.key()),
+                .token = std::string(entry.token()),
+                .op_timeout = entry.plan.op_timeout(),
+                .expires_by = deadline_after(lost_at, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
+                .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(orphan));
+  try {
+    call_loop_.dispatcher.submit(operation);
+  } catch (const std::system_error&) {
+    // Without a thread, the key ends with its ttl or with the holder's release.
+  }
+}
+
+}  // namespace redlease::inline v0::detail

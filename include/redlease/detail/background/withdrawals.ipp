@@ -1,0 +1,82 @@
+#include "redlease/detail/background/withdrawals.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "redlease/detail/base/helper_names.hpp"
+
+namespace redlease::inline v0::detail {
+
+Withdrawals::~Withdrawals() {
+  const std::scoped_lock lock(backend_.loop());
+  queues_.clear();
+}
+
+void Withdrawals::add(Orphan orphan) {
+  const std::scoped_lock lock(backend_.loop());
+  add_locked(std::move(orphan));
+}
+
+void Withdrawals::add_locked(Orphan orphan) {
+  max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
+  // The caller's own withdrawal has got no reply, so this one has to follow the requests too.
+  orphan.doubt.withdrawn = false;
+  WithdrawalQueue::Handler& handler = *this;
+  queues_.try_emplace(backend_.server_of(orphan.key), backend_.loop(), handler).first->second.add(std::move(orphan));
+}
+
+Task<Released> Withdrawals::withdraw(Orphan& orphan, const Limits& limits) {
+  const ReleaseRequest request{.key = orphan.key,
+                               .token = orphan.token,
+                               .kind = ReleaseKind::withdraw,
+                               .min_hold = orphan.min_hold,
+                               .queue_entry = orphan.doubt.queue_entry,
+                               .doubt = &orphan.doubt,
+                               .late_until = orphan.expires_by};
+  co_return co_await backend_.release(request, limits);
+}
+
+void Withdrawals::on_end(const Orphan& orphan, const Error& why_not) noexcept {
+  if (on_progress_ != nullptr) on_progress_->set();
+  if (notifier_ == nullptr) return;
+  Event event{.kind = Event::Kind::withdrawn, .key = name_under(prefix_, orphan.key)};
+  Error error{why_not.code, {}};
+  if (why_not.code) {
+    error.detail = fmt::format(
+        "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl at the "
+        "latest",
+        in_quotes(orphan.key), backend_.server(), why_not.detail);
+    event.kind = Event::Kind::withdraw_failed;
+    event.error = &error;
+  }
+  Notifier::Calls calls;
+  calls.events.add(event);
+  (void)notifier_->post(calls);
+}
+
+void Withdrawals::close_by(Deadline limit) noexcept {
+  const std::scoped_lock lock(backend_.loop());
+  close_by_ = limit;
+}
+
+Deadline Withdrawals::close() noexcept {
+  return backend_.loop().run([this] { return drain(); });
+}
+
+Task<Deadline> Withdrawals::drain() {
+  Loop& loop = backend_.loop();
+  const Deadline until = std::min(loop.now() + max_op_timeout_, close_by_);
+  Signal progress(loop);
+  for (auto& each : queues_) each.second.hurry();
+  on_progress_ = &progress;
+  const auto is_empty = [](const auto& each) { return each.second.empty(); };
+  while (loop.now() < until && !std::ranges::all_of(queues_, is_empty)) co_await progress.wait(until);
+  on_progress_ = nullptr;
+  queues_.clear();
+  co_return until;
+}
+
+}  // namespace redlease::inline v0::detail

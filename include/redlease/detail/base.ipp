@@ -1,0 +1,11 @@
+// The sources in base/.
+#include "redlease/detail/base/clock.ipp"
+#include "redlease/detail/base/endpoint.ipp"
+#include "redlease/detail/base/error.ipp"
+#include "redlease/detail/base/event_queue.ipp"
+#include "redlease/detail/base/logger.ipp"
+#include "redlease/detail/base/metrics.ipp"
+#include "redlease/detail/base/metrics_text.ipp"
+#include "redlease/detail/base/options.ipp"
+#include "redlease/detail/base/quorum_url.ipp"
+#include "redlease/detail/base/types.ipp"

@@ -1,0 +1,48 @@
+#pragma once
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+#include "redlease/detail/base/server_config.hpp"
+
+namespace redlease::inline v0::detail {
+
+// "redis://10.0.0.5:6379", "rediss://[fe80::1%25eth0]:6379". Not for unix sockets.
+inline std::string address_text(const ServerConfig& endpoint) {
+  std::string host = endpoint.host;
+  if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");  // as URLs write it
+  if (host.find(':') != host.npos) host = fmt::format("[{}]", host);
+  return fmt::format("{}://{}:{}", endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis", host, endpoint.port);
+}
+
+// The `display` of a server: "redis://10.0.0.5:6379/0", "redis+sentinel://10.0.0.5:26379,10.0.0.6:26379/main/0".
+inline std::string display_of(const ServerConfig& endpoint) {
+  if (endpoint.kind == ServerConfig::Kind::unix_socket)
+    return fmt::format("unix://{}?db={}", endpoint.path, endpoint.db);
+  const bool is_cluster = !endpoint.cluster.empty();
+  const std::vector<ServerConfig>& servers = is_cluster ? endpoint.cluster : endpoint.sentinels;
+  if (servers.empty()) return fmt::format("{}/{}", address_text(endpoint), endpoint.db);
+  std::string hosts;
+  for (const ServerConfig& server : servers) {
+    const std::string address = address_text(server);
+    if (!hosts.empty()) hosts += ',';
+    hosts += address.substr(address.find("//") + 2);
+  }
+  const std::string_view scheme = endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis";
+  return is_cluster ? fmt::format("{}+cluster://{}", scheme, hosts)
+                    : fmt::format("{}+sentinel://{}/{}/{}", scheme, hosts, endpoint.primary, endpoint.db);
+}
+
+// Fills in each `display` that is missing.
+inline ServerConfig with_display(ServerConfig endpoint) {
+  for (std::vector<ServerConfig>* servers : {&endpoint.sentinels, &endpoint.cluster}) {
+    for (ServerConfig& server : *servers) {
+      if (server.display.empty()) server.display = address_text(server);
+    }
+  }
+  if (endpoint.display.empty()) endpoint.display = display_of(endpoint);
+  return endpoint;
+}
+
+}  // namespace redlease::inline v0::detail

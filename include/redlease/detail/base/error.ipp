@@ -1,0 +1,109 @@
+#include "redlease/error.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+
+#include "redlease/detail/base/error_table.hpp"
+#include "redlease/detail/base/immortal.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+
+namespace {
+
+enum class ErrorKind : std::uint8_t { transient, unreachable, final };
+
+struct ErrorRow {
+  Errc code;
+  std::string_view name;
+  ErrorKind kind;
+  std::string_view message;
+  std::errc condition{};  // the std::errc that means the same, if any
+};
+
+constexpr auto error_rows = [] {
+  using enum ErrorKind;
+  using std::errc;
+  return std::to_array<ErrorRow>({
+      {Errc::busy, "busy", transient, "another holds the lease", errc::device_or_resource_busy},
+      {Errc::unknown_outcome, "unknown_outcome", transient,
+       "the request left and no reply came, so its outcome is not known"},
+      {Errc::lost, "lost", transient, "the lease is no longer ours"},
+      {Errc::timed_out, "timed_out", unreachable, "the deadline passed and nothing was executed", errc::timed_out},
+      {Errc::cancelled, "cancelled", transient, "cancelled by its stop token", errc::operation_canceled},
+      {Errc::resolve_failed, "resolve_failed", unreachable, "the host name has no address", errc::host_unreachable},
+      {Errc::connect_failed, "connect_failed", unreachable, "no address of the host took a connection",
+       errc::connection_refused},
+      {Errc::connection_closed, "connection_closed", unreachable, "the connection was closed", errc::connection_reset},
+      {Errc::tls_failed, "tls_failed", final, "no trusted TLS connection could be made"},
+      {Errc::denied, "denied", final, "the server denied access", errc::permission_denied},
+      {Errc::not_ready, "not_ready", transient, "the server cannot serve this now",
+       errc::resource_unavailable_try_again},
+      {Errc::not_a_lease, "not_a_lease", final, "the key holds something that is not a lease"},
+      {Errc::no_quorum, "no_quorum", transient, "fewer than a majority of the servers agreed"},
+      {Errc::too_few_acks, "too_few_acks", transient,
+       "fewer replicas than asked for have acknowledged, or it is not on disk"},
+      {Errc::unsupported, "unsupported", final, "the server lacks what was asked for", errc::not_supported},
+      {Errc::server_error, "server_error", final, "the server answered with an error"},
+      {Errc::bad_reply, "bad_reply", transient, "the reply does not belong to what was asked"},
+      {Errc::overloaded, "overloaded", transient, "the server is overloaded, so the request was not sent",
+       errc::resource_unavailable_try_again},
+  });
+}();
+
+// Null for a number that is no Errc.
+const ErrorRow* row_of(int code) noexcept {
+  const auto* const row = std::ranges::find(error_rows, static_cast<Errc>(code), &ErrorRow::code);
+  return row != error_rows.end() ? row : nullptr;
+}
+
+const std::error_category& category() noexcept;
+
+// An error of the system, such as a lack of memory, may pass.
+ErrorKind kind_of(const std::error_code& code) noexcept {
+  const ErrorRow* const row = code.category() == category() ? row_of(code.value()) : nullptr;
+  return row != nullptr ? row->kind : ErrorKind::transient;
+}
+
+class Category final : public std::error_category {
+ public:
+  const char* name() const noexcept override { return "redlease"; }
+  std::string message(int code) const override {
+    const ErrorRow* const row = row_of(code);
+    return row != nullptr ? std::string(row->message) : fmt::format("unknown redlease error {}", code);
+  }
+  std::error_condition default_error_condition(int code) const noexcept override {
+    const ErrorRow* const row = row_of(code);
+    if (row != nullptr && row->condition != std::errc{}) return row->condition;
+    return {code, *this};
+  }
+};
+
+const std::error_category& category() noexcept { return immortal<Category>(); }
+
+}  // namespace
+
+bool detail::is_final(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::final; }
+
+bool detail::is_unreachable(const std::error_code& code) noexcept { return kind_of(code) == ErrorKind::unreachable; }
+
+bool Error::is_final() const noexcept { return detail::is_final(code); }
+
+const Error& detail::no_error() noexcept { return immortal<Error>(); }
+
+std::string_view to_string(Errc code) noexcept {
+  const ErrorRow* const row = row_of(static_cast<int>(code));
+  return row != nullptr ? row->name : "?";
+}
+
+std::error_code make_error_code(Errc code) noexcept { return {static_cast<int>(code), category()}; }
+
+AcquireError::AcquireError(AcquireOutcome outcome, Error error)
+    : std::system_error(error.code), outcome_(outcome), detail_(error.detail) {}
+
+LeaseLost::LeaseLost(Error error) : std::system_error(error.code), detail_(error.detail) {}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,59 @@
+#include "redlease/options.hpp"
+
+#include <algorithm>
+
+#include "redlease/detail/base/tls_support.hpp"
+
+namespace redlease::inline v0 {
+
+using namespace std::chrono_literals;
+
+// Durations are divided, never multiplied, since the caller may pass any value and a product could overflow.
+std::optional<std::string_view> validate(const LeaseOptions& o) noexcept {
+  if (o.ttl < 10ms || o.ttl > 24h) return "ttl must be between 10 ms and 24 h";
+  if (o.op_timeout && (*o.op_timeout < 1ms || *o.op_timeout > o.ttl / 3)) {
+    return "op_timeout must be between 1 ms and a third of ttl";
+  }
+  if (o.max_hold && *o.max_hold <= 0ms) return "max_hold must be positive (leave it out for no limit)";
+  if (o.min_hold && (*o.min_hold <= 0ms || *o.min_hold > 24h)) {
+    return "min_hold must be positive and at most 24 h (leave it out for none)";
+  }
+  if (o.stop_before < 0ms || o.stop_before > o.ttl / 2) return "stop_before must be between 0 and half of ttl";
+  if (o.max_hold && o.stop_before >= *o.max_hold) return "stop_before must be shorter than max_hold";
+  if (o.fence_floor && *o.fence_floor >= FencingToken{std::uint64_t{1} << 52}) return "fence_floor must be below 2^52";
+  if (o.label.size() > 256) return "label must have at most 256 bytes";
+  return std::nullopt;
+}
+
+Millis LeaseOptions::op_timeout_or_default(bool on_disk) const noexcept {
+  return op_timeout.value_or(std::clamp<Millis>(ttl / 3, 1ms, on_disk ? 3s : 1s));
+}
+
+namespace {
+
+bool asks_for_tls(const TlsOptions& o) noexcept {
+  return !o.verify || !(o.ca_file.empty() && o.cert_file.empty() && o.key_file.empty() && o.server_name.empty());
+}
+
+}  // namespace
+
+std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
+  // The characters are the rule of CLIENT SETNAME; the size limit is ours.
+  if (!std::ranges::all_of(o.name, [](char c) { return c > ' ' && c <= '~'; }) || o.name.size() > 256) {
+    return "name must be printable ASCII without spaces, at most 256 bytes";
+  }
+  if (o.key_prefix.size() > 511) return "key_prefix must have at most 511 bytes";
+  if (!(o.drift >= 0 && o.drift < 0.5)) return "drift must be at least 0 and below 0.5";  // false for NaN too
+  if (o.quarantine < 0ms) return "quarantine must not be negative (0 switches it off)";
+  if (o.fence_retention < 1s || o.fence_retention > 365 * 24h)
+    return "fence_retention must be between 1 s and 365 days";
+  if (o.acks > 100) return "acks must be at most 100";
+  if (o.call_timeout < 1ms || o.call_timeout > 24h) return "call_timeout must be between 1 ms and 24 h";
+  if (!detail::has_tls && asks_for_tls(o.tls)) return detail::tls_missing;
+  if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {
+    return "tls.cert_file and tls.key_file must be given together or not at all";
+  }
+  return std::nullopt;
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,51 @@
+#pragma once
+// A share is the suffix of its owner token: "+2/8" for 2 permits of 8, "+r" for a reader. An exclusive token has none.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "redlease/detail/base/number.hpp"
+#include "redlease/lease_info.hpp"
+#include "redlease/types.hpp"
+
+namespace redlease::inline v0::detail {
+
+inline OwnerToken generate_token(const Share& share) {
+  OwnerToken token = OwnerToken::generate();
+  if (share.kind == Share::Kind::exclusive) return token;
+  if (share.kind == Share::Kind::reader) return OwnerToken(fmt::format("{}+r", token.str()));
+  return OwnerToken(fmt::format("{}+{}/{}", token.str(), share.permits, share.limit));
+}
+
+// Only a token that generate_token could have made has a share, so no other library's token passes for one.
+// lua/lib/share_of.lua has the same rules.
+inline Share share_of(std::string_view token) noexcept {
+  constexpr std::string_view hex = "0123456789abcdef";
+  constexpr std::size_t dot = 16, plus = 49;
+  if (token.size() <= plus || token[dot] != '.' || token[plus] != '+') return {};
+  if (token.find_first_not_of(hex) != dot || token.find_first_not_of(hex, dot + 1) != plus) return {};
+  const std::string_view suffix = token.substr(plus + 1);
+  if (suffix == "r") return {Share::Kind::reader, 1, Share::max_holders};
+  const std::size_t slash = suffix.find('/');
+  if (slash == std::string_view::npos) return {};
+  const std::uint32_t permits = number_in<std::uint32_t>(suffix.substr(0, slash)).value_or(0);
+  const std::uint32_t limit = number_in<std::uint32_t>(suffix.substr(slash + 1)).value_or(0);
+  if (permits == 0 || permits > limit || limit > Share::max_limit) return {};
+  return {Share::Kind::semaphore, permits, limit};
+}
+
+constexpr bool has_slot(const Share& share) noexcept {
+  return share.kind == Share::Kind::semaphore && share.permits == 1;
+}
+
+// Sets the members that describe the name as a whole from `holders`.
+inline void summarize_holders(LeaseInfo& info) {
+  info.held = !info.holders.empty();
+  info.remaining.reset();
+  for (const LeaseInfo::Holder& each : info.holders) info.remaining = std::max(info.remaining, each.remaining);
+}
+
+}  // namespace redlease::inline v0::detail

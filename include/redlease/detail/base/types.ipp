@@ -1,0 +1,152 @@
+#include "redlease/types.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <span>
+#include <stdexcept>
+#include <system_error>
+#include <utility>
+
+#include <fmt/format.h>
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/process_wide.hpp"
+#include "redlease/detail/os/entropy.hpp"
+#include "redlease/lease_info.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+
+namespace {
+
+void randomize(std::span<unsigned char> bytes) {
+  if (const std::error_code error = read_entropy(bytes))
+    throw std::system_error(error, "no owner token could be made: getentropy");
+}
+
+char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
+  constexpr std::string_view digits = "0123456789abcdef";
+  for (const unsigned char byte : bytes) {
+    *to++ = digits[byte >> 4];
+    *to++ = digits[byte & 15];
+  }
+  return to;
+}
+
+// The part of a token that stands for the process, with the dot behind it.
+struct ProcessId {
+  ProcessId() {
+    std::array<unsigned char, 8> bytes;
+    randomize(bytes);
+    *put_hex(text.data(), bytes) = '.';
+  }
+  std::array<char, 17> text{};
+};
+
+// Random bytes for the tokens of one thread, so that a burst of acquires needs one system call for 16 tokens. They are
+// never kept for long: the clones of a virtual machine's snapshot, like a forked child, must not repeat them.
+class NonceBuffer {
+ public:
+  static constexpr std::size_t nonce_size = 16;
+
+  std::span<const unsigned char, nonce_size> take() {
+    const Deadline now = LeaseClock::now();
+    if (used_ == bytes_.size() || now >= fresh_until_ || generation_ != fork_generation()) {
+      randomize(bytes_);
+      used_ = 0;
+      fresh_until_ = now + max_age;
+      generation_ = fork_generation();
+    }
+    return std::span(bytes_).subspan(std::exchange(used_, used_ + nonce_size)).first<nonce_size>();
+  }
+
+ private:
+  static constexpr Millis max_age{10};
+  std::array<unsigned char, 256> bytes_{};
+  std::size_t used_{0};
+  Deadline fresh_until_{Deadline::min()};
+  std::uint64_t generation_{0};
+};
+
+}  // namespace
+
+LeaseKey::LeaseKey(std::string name, int) : name_(std::move(name)) {
+  if (name_.empty()) throw std::invalid_argument("the name of a lease must not be empty");
+  if (name_.size() > max_size) {
+    throw std::invalid_argument(
+        fmt::format("the name of a lease must have at most 512 bytes; this one has {}", name_.size()));
+  }
+  if (is_helper_name(name_)) {
+    throw std::invalid_argument(fmt::format(
+        "the name of a lease must not end in lease:meta, lease:queue, lease:seen or lease:once, which are helper "
+        "keys of other leases: {}",
+        in_quotes(name_)));
+  }
+}
+
+OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
+  if (value_.empty()) throw std::invalid_argument("an owner token must not be empty");
+  if (value_.size() > max_size) {
+    throw std::invalid_argument(
+        fmt::format("an owner token must have at most 256 bytes; this one has {}", value_.size()));
+  }
+}
+
+OwnerToken OwnerToken::generate() {
+  static constinit thread_local NonceBuffer nonces;
+  const auto& process = process_wide<ProcessId>().text;
+  std::array<char, sizeof process + 2 * NonceBuffer::nonce_size> text;
+  put_hex(std::ranges::copy(process, text.begin()).out, nonces.take());
+  return OwnerToken(std::string(text.data(), text.size()));
+}
+
+std::string_view to_string(AcquireOutcome outcome) noexcept {
+  switch (outcome) {
+    case AcquireOutcome::acquired: return "acquired";
+    case AcquireOutcome::busy: return "busy";
+    case AcquireOutcome::unknown: return "unknown";
+    case AcquireOutcome::unavailable: return "unavailable";
+  }
+  return "?";
+}
+
+std::string_view to_string(RenewOutcome outcome) noexcept {
+  switch (outcome) {
+    case RenewOutcome::renewed: return "renewed";
+    case RenewOutcome::lost: return "lost";
+    case RenewOutcome::unknown: return "unknown";
+    case RenewOutcome::unavailable: return "unavailable";
+  }
+  return "?";
+}
+
+std::string_view to_string(ReleaseOutcome outcome) noexcept {
+  switch (outcome) {
+    case ReleaseOutcome::released: return "released";
+    case ReleaseOutcome::not_held: return "not_held";
+    case ReleaseOutcome::unknown: return "unknown";
+    case ReleaseOutcome::unavailable: return "unavailable";
+  }
+  return "?";
+}
+
+std::string_view to_string(Share::Kind kind) noexcept {
+  switch (kind) {
+    case Share::Kind::exclusive: return "exclusive";
+    case Share::Kind::semaphore: return "semaphore";
+    case Share::Kind::reader: return "reader";
+  }
+  return "?";
+}
+
+std::string_view to_string(LossCause cause) noexcept {
+  switch (cause) {
+    case LossCause::deadline: return "deadline";
+    case LossCause::gone: return "gone";
+    case LossCause::taken: return "taken";
+    case LossCause::max_hold: return "max_hold";
+  }
+  return "?";
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,68 @@
+#include "redlease/detail/io/task.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+#if defined(__SANITIZE_ADDRESS__)
+#define REDLEASE_ASAN
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define REDLEASE_ASAN
+#endif
+#endif
+
+#ifdef REDLEASE_ASAN
+constexpr std::size_t max_pooled_bytes = 1;  // a recycled frame would hide a use after free
+#else
+constexpr std::size_t max_pooled_bytes = std::size_t{1} << 20;
+#endif
+constexpr std::size_t frame_granule = 64;
+
+constexpr std::size_t size_class(std::size_t size) noexcept { return (size + frame_granule - 1) / frame_granule; }
+
+constinit thread_local FramePool* current_pool = nullptr;
+
+}  // namespace
+
+FramePool::~FramePool() {
+  for (Block* block : free_) {
+    while (block != nullptr) ::operator delete(std::exchange(block, block->next));
+  }
+}
+
+FramePool* FramePool::use(FramePool* pool) noexcept { return std::exchange(current_pool, pool); }
+
+void* FramePool::allocate(std::size_t size) {
+  FramePool* const pool = current_pool;
+  const std::size_t index = size_class(size);
+  if (pool == nullptr || index >= pool->free_.size() || pool->free_[index] == nullptr)
+    return ::operator new(index* frame_granule);
+  pool->bytes_ -= index * frame_granule;
+  return std::exchange(pool->free_[index], pool->free_[index]->next);
+}
+
+void FramePool::deallocate(void* frame, std::size_t size) noexcept {
+  FramePool* const pool = current_pool;
+  const std::size_t index = size_class(size);
+  if (pool == nullptr || index >= pool->free_.size() || pool->bytes_ + size > max_pooled_bytes)
+    return ::operator delete(frame);
+  pool->bytes_ += index * frame_granule;
+  pool->free_[index] = new (frame) Block{pool->free_[index]};
+}
+
+void TaskGroup::spawn(Task<void> task, Caller* caller) noexcept {
+  const auto handle = std::exchange(task.handle_, {});
+  Promise<void>& promise = handle.promise();
+  promise.detached = true;
+  promise.caller = caller;
+  promise.link = &first_;
+  promise.next = std::exchange(first_, &promise);
+  if (promise.next != nullptr) promise.next->link = &promise.next;
+  handle.resume();
+}
+
+void TaskGroup::cancel() noexcept {
+  while (first_ != nullptr) std::coroutine_handle<Promise<void>>::from_promise(*first_).destroy();
+}
+
+}  // namespace redlease::inline v0::detail

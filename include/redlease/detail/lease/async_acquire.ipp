@@ -1,0 +1,197 @@
+#include <fmt/format.h>
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/lease/async.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+namespace {
+
+// Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
+Unavailable release_unseen(Guard guard, Errc code, std::string_view why) noexcept {
+  waive_min_hold(guard);
+  return {{code, fmt::format("acquire {} at {}: the lease was granted, but is released: {}",
+                             in_quotes(guard.key().str()), GuardState::of(guard)->lease.core().server, why)}};
+}
+
+// A result on its way to the program's loop. Only the posted function owns it. Thread-safe.
+class PostedResult {
+ public:
+  PostedResult(GuardResult result, std::stop_source settled)
+      : result_(std::move(result)), settled_(std::move(settled)) {}
+  ~PostedResult() {
+    revoke(Errc::cancelled, {});
+    settled_.request_stop();
+  }
+
+  void deliver(Receiver<GuardResult>& receiver) {
+    std::shared_ptr<Core> handle;  // it may be the last one, whose end must not wait for the operation under the mutex
+    {
+      const std::scoped_lock lock(mutex_);
+      if (result_) {
+        handle = GuardState::of(*result_)->lease.core().handle.lock();
+        hand_to_program(handle);
+      }
+      delivered_ = true;
+    }
+    settled_.request_stop();
+    receiver.complete(std::move(result_));
+    // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
+    if (result_) waive_min_hold(*result_);
+    result_ = {};
+  }
+
+  void revoke(Errc code, std::string_view why) noexcept {
+    const std::scoped_lock lock(mutex_);
+    if (!delivered_ && result_) result_ = release_unseen(*std::move(result_), code, why);
+  }
+
+ private:
+  // From now on the guard keeps its Client alive, as every guard of the program does.
+  void hand_to_program(const std::shared_ptr<Core>& handle) noexcept {
+    if (!handle || !result_->held()) {
+      result_ = handle
+                    ? release_unseen(*std::move(result_), Errc::timed_out, "it had ended when the event loop took it")
+                    : release_unseen(*std::move(result_), Errc::cancelled, "its client was destroyed");
+      return;
+    }
+    for (GuardState* name = GuardState::of(*result_); name != nullptr; name = name->next.get())
+      name->lease.context.core = handle;
+  }
+
+  std::mutex mutex_;
+  GuardResult result_;
+  std::stop_source settled_;
+  bool delivered_{false};
+};
+
+class AcquireOperation final : public Dispatcher::Operation {
+ public:
+  // `core`: a plain pointer, not a handle.
+  AcquireOperation(const std::shared_ptr<Core>& core, AsyncRequest request, std::stop_source stop,
+                   const std::stop_token& cancelled, const std::stop_token& aborted,
+                   Continuation<GuardResult> continuation)
+      : core_(core),
+        request_(std::move(request)),
+        stop_(std::move(stop)),
+        builder_(std::in_place, core, request_.target.view(), request_.options, request_.options.wait,
+                 stop_.get_token(), GuardBuilder::Front::async),
+        completion_(std::move(continuation)),
+        on_cancel_(cancelled, [this] { stop_.request_stop(); }),
+        on_abort_(aborted, [this] {
+          complete_unknown("its AsyncClient or AsioClient was destroyed");
+          stop_.request_stop();
+          settled_.request_stop();
+        }) {}
+
+  Task<void> run(Dispatcher& dispatcher) override {
+    Loop& loop = core_->backend().loop();
+    const auto advance = [this] {
+      if (std::optional<GuardResult> result = builder_->advance()) post_result(*std::move(result));
+    };
+    while (builder_) {
+      Wait& wait = builder_->wait();
+      const Limits behind_release{loop.cached_now() + wait.context().op_timeout / 2, stop_.get_token()};
+      co_await dispatcher.await_release(wait.context().full_key(), behind_release);
+      co_await wait.run(dispatcher.queueing_delay());
+      co_await loop.on_caller(advance);
+    }
+    // A loop that has stopped must not keep the lease for ever.
+    const Limits delivery{loop.cached_now() + request_.options.ttl, settled_.get_token()};
+    if (!grant_.expired()) co_await loop.sleep_until(delivery.deadline, delivery);
+  }
+
+  void finish() noexcept override {
+    const bool has_result = !builder_;
+    builder_.reset();
+    if (!has_result) complete_unknown("no thread could be started for it");
+    const std::shared_ptr<PostedResult> grant = grant_.lock();
+    if (!grant) return;
+    if (settled_.stop_requested()) return grant->revoke(Errc::cancelled, "its client was destroyed");
+    grant->revoke(Errc::timed_out, "the event loop did not take it within one ttl. Is the loop blocked or stopped?");
+  }
+
+ private:
+  void post_result(GuardResult result) noexcept {
+    builder_.reset();
+    const bool granted = static_cast<bool>(result);
+    auto posted = std::make_shared<PostedResult>(std::move(result), settled_);
+    if (granted) grant_ = posted;
+    completion_.post([owned = std::move(posted)](Receiver<GuardResult>& receiver) { owned->deliver(receiver); });
+  }
+
+  void complete_unknown(std::string_view why) noexcept {
+    Error error{Errc::unknown_outcome,
+                fmt::format("acquire {} at {}: {}; the request is withdrawn in the background",
+                            in_quotes(request_.target.keys().front().str()), core_->server, why)};
+    completion_.post(
+        [owned = std::move(error)](Receiver<GuardResult>& receiver) { receiver.complete(Unknown{owned}); });
+  }
+
+  const std::shared_ptr<Core> core_;
+  const AsyncRequest request_;
+  std::stop_source stop_;
+  std::stop_source settled_;             // the grant was delivered or dropped, or is to be revoked
+  std::optional<GuardBuilder> builder_;  // empty once the result is posted
+  std::weak_ptr<PostedResult> grant_;
+  Completion<GuardResult> completion_;
+  const StopCallback on_cancel_, on_abort_;  // the last members: they use the others
+};
+
+class PostScheduler final : public Scheduler {
+ public:
+  explicit PostScheduler(AsyncClient::Post post) : post_(std::move(post)) {
+    if (!post_) throw std::invalid_argument("redlease: an AsyncClient needs a post function, and this one is empty");
+  }
+  void post(std::function<void()> function) override { post_(std::move(function)); }
+
+ private:
+  const AsyncClient::Post post_;
+};
+
+}  // namespace
+
+AsyncClient::AsyncClient(const Client& client, Post post)
+    : scheduler_(std::make_shared<PostScheduler>(std::move(post))), scope_(client) {}
+
+AsyncScope::AsyncScope(const Client& client) : state_(std::make_shared<State>(Core::of(client))) {}
+
+AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& options) const {
+  AsyncRequest request{std::move(target),
+                       {.ttl = options.ttl,
+                        .wait = options.wait,
+                        .op_timeout = options.op_timeout,
+                        .renew = options.renew,
+                        .max_hold = options.max_hold,
+                        .min_hold = options.min_hold,
+                        .stop_before = options.stop_before,
+                        .fence_floor = options.fence_floor,
+                        .label = std::string(options.label)}};
+  if (const auto what = validate(request.options))
+    throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));
+  check_request(*state_->core, request.target.view(), request.options);
+  (void)state_->core->full_name(request.target.keys().front().str());  // a lazy operation makes its Wait much later
+  return request;
+}
+
+void AsyncScope::start_acquire(AsyncRequest request, std::stop_source stop, const std::stop_token& cancelled,
+                               Continuation<GuardResult> continuation) const {
+  const std::shared_ptr<State> state = state_;  // an Observer may destroy this scope
+  const std::shared_ptr<Core> core = state->core->shared_from_this();
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<AcquireOperation>(core, std::move(request), std::move(stop), cancelled,
+                                         state->destroyed.get().get_token(), std::move(continuation));
+  core->services.get().dispatcher.submit(operation);
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,94 @@
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stop_token>
+#include <system_error>
+#include <utility>
+
+#include "redlease/detail/lease/async.hpp"
+
+namespace redlease::inline v0::detail {
+
+// The completion of one release call. It is posted when the releases of all names have dropped their references.
+class ReleaseGroup {
+ public:
+  ReleaseGroup(Continuation<ReleaseOutcome> continuation, const std::stop_token& aborted) noexcept
+      : completion_(std::move(continuation)), on_abort_(aborted, [this] { complete(ReleaseOutcome::unknown); }) {}
+  ~ReleaseGroup() { complete(outcome_.value_or(ReleaseOutcome::not_held)); }
+
+  void add(ReleaseOutcome outcome) noexcept {
+    const std::scoped_lock lock(mutex_);
+    outcome_ = worse(outcome_.value_or(outcome), outcome);
+  }
+
+ private:
+  void complete(ReleaseOutcome outcome) noexcept {
+    completion_.post([outcome](Receiver<ReleaseOutcome>& receiver) { receiver.complete(ReleaseOutcome(outcome)); });
+  }
+
+  std::mutex mutex_;
+  std::optional<ReleaseOutcome> outcome_;
+  Completion<ReleaseOutcome> completion_;
+  const StopCallback on_abort_;
+};
+
+namespace {
+
+class ReleaseOperation final : public Dispatcher::Operation {
+ public:
+  ReleaseOperation(std::unique_ptr<GuardState> name, const LeaseState::Releasing& releasing,
+                   std::shared_ptr<ReleaseGroup> group) noexcept
+      : name_(std::move(name)), releasing_(releasing), group_(std::move(group)) {
+    releasing_.result.error = {Errc::not_ready, "no thread could be started for the release"};
+  }
+
+  Task<void> run(Dispatcher& dispatcher) override {
+    const std::string_view key = releasing_.request.key;
+    Dispatcher::Release in_flight(dispatcher, key, name_->lease.core().backend().server_of(key));
+    co_await in_flight.turn();
+    releasing_.result = co_await name_->lease.send_release(releasing_);
+  }
+  void finish() noexcept override {
+    const ReleaseOutcome outcome = name_->lease.end_release(releasing_);
+    if (group_) group_->add(outcome);
+  }
+
+ private:
+  const std::unique_ptr<GuardState> name_;
+  LeaseState::Releasing releasing_;
+  const std::shared_ptr<ReleaseGroup> group_;  // null: nobody waits for it
+};
+
+}  // namespace
+
+void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<ReleaseGroup>& group) noexcept {
+  std::optional<LeaseState::Releasing> releasing;
+  if (!name->released) {
+    name->unregister();
+    releasing = name->lease.begin_release(!group);
+  }
+  if (!releasing) {
+    if (group) group->add(ReleaseOutcome::not_held);
+    return;
+  }
+  // The operation owns a plain pointer. If the guard had the last handle, the end of this function waits for it.
+  const std::shared_ptr<Core> core = std::exchange(name->lease.context.core, name->lease.core().shared_from_this());
+  std::unique_ptr<Dispatcher::Operation> operation =
+      std::make_unique<ReleaseOperation>(std::move(name), *releasing, group);
+  try {
+    core->services.get().dispatcher.submit(operation);
+  } catch (const std::system_error&) {
+    operation->finish();  // leaves the lease to the withdrawals
+  }
+}
+
+void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation) const {
+  const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
+  if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
+  for (std::unique_ptr<GuardState> name = GuardState::take(guard); name;) {
+    std::unique_ptr<GuardState> next = std::move(name->next);
+    queue_release(std::exchange(name, std::move(next)), group);
+  }
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,53 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/lease/wait.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+std::string why_not_admitted(const Busy& busy, const Share& wanted) {
+  if (wanted.kind == Share::Kind::exclusive) return "an exclusive lease must wait until no holder is left";
+  if (busy.shares >= Share::max_holders) return "a name cannot have more holders";
+  const std::uint32_t limit = std::min(busy.limit, wanted.limit);
+  if (busy.permits_held + wanted.permits <= limit) return "there is room, but nobody may pass an earlier waiter";
+  return fmt::format("{} {} in use, and {} more would exceed {} limit of {}", busy.permits_held,
+                     busy.permits_held == 1 ? "permit is" : "permits are", wanted.permits,
+                     busy.limit < wanted.limit ? "that holder's lower" : "the", limit);
+}
+
+std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view this_process) {
+  const std::string holder = busy.holder.empty() ? "another" : in_quotes(busy.holder);
+  if (busy.shares > 0) {
+    return fmt::format("is held by {}{}: {}", holder,
+                       busy.shares > 1 ? fmt::format(" and {} more", busy.shares - 1) : "",
+                       why_not_admitted(busy, wanted));
+  }
+  std::string text = fmt::format("{} by {}", busy.released ? "was released" : "is held", holder);
+  if (busy.released) {
+    if (busy.remaining) text += fmt::format(" and stays busy for another {} ms, its min_hold", busy.remaining->count());
+    return text;
+  }
+  if (busy.remaining) text += fmt::format(" for another {} ms unless renewed", busy.remaining->count());
+  if (busy.holder.substr(0, busy.holder.find(' ')) == this_process) {
+    // A restarted container has the same host name and pid.
+    text +=
+        ". That is this process, or an earlier one with its host name and pid. Leases are not reentrant: if the caller "
+        "holds it already, pass its guard on";
+  }
+  return text;
+}
+
+}  // namespace
+
+Error busy_error(const Busy& busy, const LeaseContext& context, const Share& wanted) {
+  return {Errc::busy, fmt::format("lease {} at {} {}", in_quotes(context.key.str()), context.core->server,
+                                  who_holds_it(busy, wanted, context.core->holder.get()))};
+}
+
+}  // namespace redlease::inline v0::detail

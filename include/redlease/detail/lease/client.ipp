@@ -1,0 +1,79 @@
+#include "redlease/client.hpp"
+
+#include <stdexcept>
+#include <string>
+#include <utility>
+
+#include "redlease/detail/lease/guard_builder.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+namespace {
+
+// A program that sets these options relies on them, so ignoring them could let its work run without the lease.
+void refuse_guard_options(const LeaseOptions& options) {
+  if (!options.renew.value_or(false) && !options.on_lost) return;
+  throw std::invalid_argument(
+      fmt::format("redlease: LeaseOptions::{} needs a guard, since nothing renews or watches a Lease. Use LeaseGuard, "
+                  "or Client::acquire<LeaseGuard>",
+                  options.on_lost ? "on_lost" : "renew"));
+}
+
+Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only) {
+  const std::string key = core->full_name(name.str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.break_lease(key, only, limits); });
+}
+
+}  // namespace
+
+Client::Client(std::string_view url, const ClientOptions& options)
+    : Client(Core::make_client(open_store(url, checked(options)), options)) {}
+
+Client::Client(std::shared_ptr<Core> core) noexcept : core_(std::move(core)) {}
+
+AcquireResult Client::acquire_lease(TargetView target, const LeaseOptions& options, Millis limit,
+                                    const std::stop_token& stop) const {
+  check_request(*core_, target, options);
+  refuse_guard_options(options);
+  Wait wait(core_, *target.keys, target.share, options, limit, stop);
+  wait.block();
+  if (!wait.is_granted()) return wait.take_refusal();
+  // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
+  return LeaseState::make_lease(std::unique_ptr<LeaseState>(new LeaseState(wait.take_lease())));
+}
+
+BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOptions& options, Millis limit,
+                                                const std::stop_token& stop) const {
+  check_request(*core_, target, options);
+  return GuardBuilder(core_, target, options, limit, stop, GuardBuilder::Front::blocking).block();
+}
+
+Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {
+  if (token.str().empty()) throw std::invalid_argument("redlease: this OwnerToken is empty, since it was moved from");
+  refuse_guard_options(checked(options));
+  return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options.label));
+}
+
+Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {
+  const std::shared_ptr<Core> core = core_;
+  const std::string key = core->full_name(name.str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.inspect(key, limits); });
+}
+
+Result<bool> Client::break_lease(const LeaseKey& key) const { return break_grant(core_, key, std::nullopt); }
+
+Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) const {
+  return break_grant(core_, key, fence);
+}
+
+Result<Unit> Client::ping() const {
+  const std::shared_ptr<Core> core = core_;
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.ping(limits); });
+}
+
+const std::string& Client::server() const noexcept { return core_->server; }
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,93 @@
+#include "redlease/detail/lease/core.hpp"
+
+#include <unistd.h>
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/base/helper_names.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+std::string* host_and_pid() {
+  std::array<char, 256> host{};
+  if (::gethostname(host.data(), host.size() - 1) != 0) host = {"unknown-host"};
+  std::string text = fmt::format("{}:{}", host.data(), ::getpid());
+  for (char& c : text) {
+    if (static_cast<unsigned char>(c) <= ' ') c = '_';  // a space ends the holder's name on the server
+  }
+  return new std::string(std::move(text));
+}
+
+class SeveralObservers final : public Observer {
+ public:
+  explicit SeveralObservers(std::vector<std::shared_ptr<Observer>> all) : all_(std::move(all)) {}
+  void on_event(const Event& event) noexcept override {
+    for (const auto& observer : all_) observer->on_event(event);
+  }
+
+ private:
+  const std::vector<std::shared_ptr<Observer>> all_;
+};
+
+std::shared_ptr<Observer> as_one(std::vector<std::shared_ptr<Observer>> observers) {
+  std::erase(observers, nullptr);
+  if (observers.size() > 1) return std::make_shared<SeveralObservers>(std::move(observers));
+  return observers.empty() ? nullptr : observers.front();
+}
+
+// What the handles of a Core own together.
+struct HandleOwner {
+  explicit HandleOwner(std::shared_ptr<Core> of) noexcept : core(std::move(of)) {}
+  ~HandleOwner() {
+    if (Services* const services = core->services.existing()) services->dispatcher.close();
+  }
+  const std::shared_ptr<Core> core;
+};
+
+}  // namespace
+
+Core::Core(Store store, const ClientOptions& options)
+    : server(std::move(store.server)),
+      observer(as_one(options.observer)),
+      clock(options.clock != nullptr ? *options.clock : Clock::real()),
+      prefix(options.key_prefix),
+      drift(options.drift),
+      on_disk(options.on_disk),
+      call_timeout(options.call_timeout),
+      holder(&host_and_pid),
+      engine([this, add_backends = std::move(store.add_backends)] {
+        auto made = std::make_unique<Engine>(observer);
+        add_backends(*made);
+        return made.release();
+      }),
+      services([this] {
+        return new Services(engine.get(), weak_from_this(), observer,
+                            {clock, prefix, holder.get(), observer != nullptr});
+      }) {}
+
+Client Core::make_client(Store store, const ClientOptions& options) {
+  const auto core = std::make_shared<Core>(std::move(store), options);
+  std::shared_ptr<Core> handle(std::make_shared<HandleOwner>(core), core.get());
+  core->handle = handle;
+  return Client(std::move(handle));
+}
+
+std::string Core::full_name(std::string_view name) const {
+  if (name.empty()) throw std::invalid_argument("redlease: this LeaseKey has no name, since it was moved from");
+  std::string full = prefix;
+  full += name;
+  if (full.size() > LeaseKey::max_size) {
+    throw std::invalid_argument(
+        fmt::format("redlease: prefix and name have {} bytes together; at most 512 are allowed", full.size()));
+  }
+  if (is_helper_name(full)) {
+    throw std::invalid_argument(
+        fmt::format("redlease: prefix and name together end like a helper key ({})", in_quotes(full)));
+  }
+  return full;
+}
+
+}  // namespace redlease::inline v0::detail

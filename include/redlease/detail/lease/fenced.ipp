@@ -1,0 +1,27 @@
+#include "redlease/fenced.hpp"
+
+#include <stdexcept>
+
+#include "redlease/detail/lease/core.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+
+Result<Fenced> fenced_set(const Client& client, std::string_view resource_key, std::string_view value,
+                          FencingToken fence) {
+  if (fence > highest_fencing_token)
+    throw std::invalid_argument("redlease: a fencing token is at most 2^53 - 2, as the servers' scripts count");
+  const std::shared_ptr<Core> core = Core::of(client);
+  const std::string key = core->full_name(LeaseKey(resource_key).str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.fenced_set(key, value, fence, limits); });
+}
+
+Result<std::optional<std::string>> fenced_get(const Client& client, std::string_view resource_key) {
+  const std::shared_ptr<Core> core = Core::of(client);
+  const std::string key = core->full_name(LeaseKey(resource_key).str());
+  const Limits limits = core->call_limits();
+  return core->run([&](Backend& backend) { return backend.fenced_get(key, limits); });
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,153 @@
+#include "redlease/guard.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/share.hpp"
+#include "redlease/detail/lease/guard_builder.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+
+struct Guard::FailedTry {
+  LeaseKey key;
+  Busy busy;
+  Error error;
+};
+
+Guard::Guard(const Client& client, TargetView target, const LeaseOptions& options, const std::stop_token& stop) {
+  check_request(*Core::of(client), target, options);
+  auto result =
+      GuardBuilder(Core::of(client), target, options, options.wait, stop, GuardBuilder::Front::blocking).block();
+  first_ = std::move(result->first_);
+}
+
+Guard::Guard(const Client& client, TargetView target, std::try_to_lock_t, const LeaseOptions& options) {
+  check_request(*Core::of(client), target, options);
+  GuardBuilder builder(Core::of(client), target, options, Millis(0), {}, GuardBuilder::Front::blocking);
+  auto result = builder.block();
+  if (const Busy* const holder = result.busy()) {
+    failed_try_ = std::make_unique<FailedTry>(FailedTry{builder.key(), *holder, result.error()});
+  } else {
+    first_ = std::move(result->first_);
+  }
+}
+
+Guard::Guard(std::unique_ptr<GuardState> first) noexcept : first_(std::move(first)) {}
+Guard::Guard(Guard&&) noexcept = default;
+
+Guard& Guard::operator=(Guard&& other) noexcept {
+  if (&other == this) return *this;
+  const Guard before(std::move(*this));  // released on return
+  first_ = std::move(other.first_);
+  failed_try_ = std::move(other.failed_try_);
+  return *this;
+}
+
+Guard::~Guard() {
+  while (std::unique_ptr<GuardState> name = std::move(first_)) {
+    first_ = std::move(name->next);
+    if (name->in_forked_child()) {
+      LeaseContext& context = name->lease.context;
+      leak_inherited(std::move(name), context);
+    } else if (name->is_async) {
+      queue_release(std::move(name), nullptr);
+    }
+  }
+}
+
+bool Guard::owns() const& noexcept { return first_ && !first_->released; }
+
+bool Guard::held() const& noexcept {
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    if (!name->held()) return false;
+  }
+  return first_ != nullptr;
+}
+
+void Guard::ensure_held() const {
+  (void)fence_of(nullptr);
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    if (!name->held()) throw LeaseLost({Errc::lost, name->not_held_error().detail + ". Stop the work"});
+  }
+}
+
+std::stop_token Guard::stop_token() const noexcept {
+  if (!first_) return {};
+  if (!first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
+  std::stop_source stopped;
+  stopped.request_stop();
+  return stopped.get_token();
+}
+
+Deadline Guard::deadline() const noexcept {
+  Deadline earliest = first_ ? Deadline::max() : Deadline::min();
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get())
+    earliest = std::min(earliest, name->entry.deadline.load());
+  return earliest;
+}
+
+std::optional<LossCause> Guard::loss() const noexcept {
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    if (const auto cause = name->loss()) return cause;
+  }
+  return std::nullopt;
+}
+
+const LeaseKey& Guard::key() const noexcept {
+  if (first_) return first_->lease.context.key;
+  return failed_try_ ? failed_try_->key : no_key();
+}
+
+const OwnerToken& Guard::token() const noexcept { return first_ ? first_->lease.token : no_token(); }
+
+const Busy* Guard::busy() const noexcept { return failed_try_ ? &failed_try_->busy : nullptr; }
+
+std::uint64_t Guard::fence_of(const LeaseKey* key) const {
+  if (failed_try_) throw LeaseLost({Errc::lost, "this guard never held a lease: " + failed_try_->error.detail});
+  if (!first_) throw LeaseLost({Errc::lost, "this guard never held a lease, or was moved from"});
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    if (key == nullptr || name->lease.context.key == *key) return to_integer(name->lease.fence);
+  }
+  throw std::invalid_argument(fmt::format("redlease: {} is none of this guard's names", in_quotes(key->str())));
+}
+
+std::vector<Guard::Grant> Guard::grants() const {
+  std::vector<Grant> all;
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    const LeaseState& lease = name->lease;
+    all.push_back(
+        {.key = lease.context.key,
+         .token = lease.token,
+         .fence = to_integer(lease.fence),
+         .slot = has_slot(share_of(lease.token.str())) ? std::optional<std::uint32_t>(lease.slot) : std::nullopt,
+         .deadline = name->entry.deadline,
+         .loss = name->loss()});
+  }
+  return all;
+}
+
+ReleaseOutcome Guard::release() noexcept {
+  ReleaseOutcome outcome = owns() ? ReleaseOutcome::released : ReleaseOutcome::not_held;
+  for (GuardState* name = first_.get(); name != nullptr; name = name->next.get())
+    outcome = worse(outcome, name->release());
+  return outcome;
+}
+
+ReleaseOutcome Guard::cancel() noexcept {
+  waive_min_hold(*this);
+  return release();
+}
+
+const Error& Guard::last_error() const noexcept {
+  for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
+    if (name->lease.error().code) return name->lease.error();
+  }
+  return failed_try_ ? failed_try_->error : no_error();
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,68 @@
+#pragma once
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <stop_token>
+
+#include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/detail/lease/wait.hpp"
+
+namespace redlease::inline v0::detail {
+
+using StopCallback = std::stop_callback<std::function<void()>>;
+
+// Throws std::invalid_argument if the options are invalid, or if the Client's store cannot grant the target with them.
+void check_request(Core&, const TargetView&, const LeaseOptions&);
+
+// Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. The caller
+// runs each Wait on the call loop, and calls the other members without the loop's lock.
+class GuardBuilder {
+ public:
+  enum class Front : std::uint8_t { blocking, async };
+
+  // The request has passed check_request(). The target's names and the options outlive this object.
+  GuardBuilder(std::shared_ptr<Core>, const TargetView&, const LeaseOptions&, Millis wait, const std::stop_token&,
+               Front);
+  // Releases the names of a guard that it has not returned.
+  ~GuardBuilder() { waive_min_hold(guard_); }
+
+  Wait& wait() noexcept { return *wait_; }
+  // Call it when wait() has ended. Returns nothing if there is another wait.
+  std::optional<BasicAcquireResult<Guard>> advance();
+  // Runs all waits on this thread.
+  BasicAcquireResult<Guard> block();
+  // The name of the latest wait.
+  const LeaseKey& key() const noexcept { return target_.keys[index_]; }
+
+ private:
+  // What only a guard with several names needs.
+  struct SeveralNames {
+    SeveralNames(const std::stop_token& caller, Deadline until);
+
+    const Deadline give_up;
+    std::stop_source lost;       // all names share it
+    std::stop_source end_waits;  // after the caller's stop, or the loss of an earlier name
+    const StopCallback on_stop, on_loss;
+    // on_lost is called once, and only after all names were acquired.
+    const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
+  };
+
+  void keep_granted_name();
+  std::shared_ptr<Notice> make_notice() const;
+  std::optional<Unavailable> earlier_loss() const;
+
+  const std::shared_ptr<Core> core_;
+  const TargetView target_;
+  const LeaseOptions& options_;
+  const Front front_;
+  std::optional<SeveralNames> several_;
+  Guard guard_{GuardState::make_guard(nullptr)};
+  GuardState* last_{nullptr};  // of the guard's list
+  std::size_t index_{0};
+  std::optional<Wait> wait_;
+};
+
+}  // namespace redlease::inline v0::detail

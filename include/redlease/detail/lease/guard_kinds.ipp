@@ -1,0 +1,86 @@
+// What the kinds of guard add to Guard.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <stdexcept>
+#include <string_view>
+#include <utility>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/share.hpp"
+#include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/lease_guard.hpp"
+#include "redlease/multi_guard.hpp"
+#include "redlease/share_guard.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+namespace {
+
+Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options) {
+  (void)checked(options);
+  LeaseState* const state = LeaseState::of(lease).get();
+  if (state == nullptr) throw LeaseLost({Errc::lost, "there is no lease to take over: it was moved from"});
+  if (state->context.core != Core::of(client)) {
+    throw std::invalid_argument(fmt::format(
+        "redlease: lease {} is another Client's. Give the guard that Client or a copy of it, or use Client::adopt",
+        in_quotes(lease.key().str())));
+  }
+  if (share_of(lease.token().str()).kind != Share::Kind::exclusive) {
+    throw std::invalid_argument(fmt::format(
+        "redlease: a LeaseGuard holds an exclusive lease, and this is a share of {}", in_quotes(lease.key().str())));
+  }
+  state->context.ttl = ShortMillis(options.ttl);
+  state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
+  if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
+  if (!options.label.empty() && state->core().observer && !state->extras) state->need_extras().label = options.label;
+
+  // With less than stop_before left, the Renewer would ask the work to stop before it renews.
+  if (!lease.held() || (options.renew.value_or(true) && lease.remaining() <= options.stop_before)) {
+    const RenewOutcome renewed = lease.renew();
+    if (renewed == RenewOutcome::lost || (renewed != RenewOutcome::renewed && !lease.held()))
+      throw LeaseLost({Errc::lost, lease.last_error().detail});
+  }
+  auto notice = options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr;
+  // `new` allocates before the state leaves the Lease. So if memory is short, the Lease still releases it.
+  return GuardState::make_guard(std::unique_ptr<GuardState>(
+      new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(notice), true)));
+}
+
+}  // namespace
+
+LeaseGuard::LeaseGuard(const Client& client, Lease lease, const LeaseOptions& options)
+    : Guard(take_over(client, lease, options)) {}
+
+Target<SemaphoreGuard> semaphore(const LeaseKey& key, SemaphoreOptions options) {
+  const auto refuse = [&](std::string_view why) {
+    throw std::invalid_argument(fmt::format("redlease: semaphore {}: {}", in_quotes(key.str()), why));
+  };
+  if (options.limit < 1 || options.limit > Share::max_limit) refuse("the limit must be between 1 and 1,000,000");
+  if (options.permits < 1) refuse("permits must be at least 1");
+  if (options.permits > options.limit) refuse("more permits than the limit could never be granted");
+  return {{key}, {Share::Kind::semaphore, options.permits, options.limit}};
+}
+
+std::optional<SemaphoreGuard::Slot> SemaphoreGuard::slot() const {
+  const FencingToken fence{fence_of(nullptr)};
+  if (!has_slot(share_of(token().str()))) return std::nullopt;
+  return Slot{GuardState::of(*this)->lease.slot, fence};
+}
+
+Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
+  return {{key}, {Share::Kind::reader, 1, Share::max_holders}};
+}
+
+// All names of a Client have the same prefix, so this is also the order of their keys, on which all Clients agree.
+Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys) {
+  if (keys.empty()) throw std::invalid_argument("redlease: a guard needs at least one name");
+  std::ranges::sort(keys);
+  if (const auto twice = std::ranges::adjacent_find(keys); twice != keys.end()) {
+    throw std::invalid_argument(
+        fmt::format("redlease: the name {} is given twice, and would wait for itself", in_quotes(twice->str())));
+  }
+  return {std::move(keys), Share{}};
+}
+
+}  // namespace redlease::inline v0

@@ -1,0 +1,62 @@
+#pragma once
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "redlease/detail/lease/lease_state.hpp"
+#include "redlease/guard.hpp"
+
+namespace redlease::inline v0::detail {
+
+// One name of a Guard: a lease that the Renewer keeps. While it does, the deadline and the loss are those of `entry`.
+struct GuardState {
+  // Starts the renewals. Throws std::system_error if no thread can be started, after releasing the lease.
+  // `work_has_begun`: whether min_hold applies to that release. `notice`: null if there is nothing to notify yet.
+  GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<Notice> notice, bool work_has_begun);
+  GuardState(const GuardState&) = delete;
+  GuardState& operator=(const GuardState&) = delete;
+  // Releases the lease, and waits for the server.
+  ~GuardState() { (void)release(true); }
+
+  static Guard make_guard(std::unique_ptr<GuardState> first) noexcept { return Guard(std::move(first)); }
+  // The first of the guard's list; null if it has none.
+  static GuardState* of(const Guard& guard) noexcept { return guard.first_.get(); }
+  static std::unique_ptr<GuardState> take(Guard& guard) noexcept { return std::move(guard.first_); }
+
+  Renewer& renewer() const { return lease.core().services.get().renewer; }
+  bool in_forked_child() const noexcept { return lease.context.in_forked_child(); }
+  bool held() const noexcept;
+  std::optional<LossCause> loss() const noexcept;
+  // Why the lease is not held.
+  Error not_held_error() const;
+
+  // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew.
+  void unregister() noexcept;
+  // `at_the_end`: the caller is a destructor.
+  ReleaseOutcome release(bool at_the_end = false) noexcept;
+
+  LeaseState lease;
+  RenewalEntry entry;
+  std::unique_ptr<GuardState> next;  // the guard's next name
+  bool released{false};
+  bool is_async{false};  // the guard's destructor queues the release
+
+ private:
+  bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
+  LossCause cause_at_deadline() const noexcept;
+};
+
+// For work that has not begun: the release will free the guard's names at once.
+void waive_min_hold(const Guard&) noexcept;
+
+// The outcome of two releases together. A loss matters most.
+constexpr ReleaseOutcome worse(ReleaseOutcome a, ReleaseOutcome b) noexcept {
+  return a == ReleaseOutcome::released || b == ReleaseOutcome::not_held ? b : a;
+}
+
+// Ends the renewals of one name, and leaves its release to the Dispatcher. `group` learns the outcome, unless it is
+// null.
+class ReleaseGroup;
+void queue_release(std::unique_ptr<GuardState>, const std::shared_ptr<ReleaseGroup>& group) noexcept;
+
+}  // namespace redlease::inline v0::detail

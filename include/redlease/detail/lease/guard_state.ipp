@@ -1,0 +1,89 @@
+#include "redlease/detail/lease/guard_state.hpp"
+
+#include <functional>
+#include <string>
+
+#include "redlease/detail/base/loss.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+RenewalPlan first_plan(const LeaseState& lease, const LeaseOptions& options) noexcept {
+  const RenewalConfig config{
+      .ttl = options.ttl,
+      .margin = lease.core().margin(options.ttl),
+      .op_timeout = lease.context.op_timeout,
+      .stop_before = options.stop_before,
+      .cap = options.max_hold ? deadline_after(lease.acquired, *options.max_hold) : Deadline::max(),
+      .renew = options.renew.value_or(true)};
+  RenewalPlan plan(config, lease.deadline, std::hash<std::string>{}(lease.token.str()));
+  if (lease.partial) plan.repair(lease.acquired);
+  return plan;
+}
+
+}  // namespace
+
+GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::shared_ptr<Notice> notice,
+                       bool work_has_begun)
+    : lease(std::move(granted)),
+      entry({.key = lease.context.full_key(),
+             .token = lease.token.str(),
+             .label = lease.extras ? &lease.extras->label : nullptr,
+             .fence = lease.fence,
+             .acquired = lease.acquired,
+             .min_hold = lease.context.min_hold},
+            first_plan(lease, options), std::move(notice)) {
+  try {
+    renewer().keep(entry);
+  } catch (...) {
+    if (!work_has_begun) lease.context.min_hold = {};
+    (void)lease.release();
+    throw;
+  }
+}
+
+LossCause GuardState::cause_at_deadline() const noexcept {
+  return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;
+}
+
+bool GuardState::held() const noexcept { return !released && !in_forked_child() && (in_time() || !loss()); }
+
+std::optional<LossCause> GuardState::loss() const noexcept {
+  if (released || in_forked_child()) return lease.loss();
+  if (const auto signalled = entry.loss.load()) return signalled;
+  if (lease.now() < entry.deadline.load()) return std::nullopt;
+  renewer().settle();  // a renewal may have been answered at this moment
+  if (const auto signalled = entry.loss.load()) return signalled;
+  return lease.now() < entry.deadline.load() ? std::nullopt : std::optional(cause_at_deadline());
+}
+
+Error GuardState::not_held_error() const {
+  if (released || in_forked_child()) return lease.not_held_error();
+  const std::shared_ptr<const std::string> failure = renewer().last_failure(entry);
+  return no_longer_held(lease.context.key.str(), lease.core().server,
+                        loss_reason(loss().value_or(LossCause::deadline), lease.context.ttl, failure ? *failure : ""));
+}
+
+void GuardState::unregister() noexcept {
+  released = true;
+  renewer().unregister(entry);
+  const auto signalled = entry.loss.load();
+  lease.deadline = entry.deadline;
+  lease.cause = signalled.value_or(cause_at_deadline());
+  lease.loss_reported = signalled.has_value();
+  if (signalled == LossCause::gone || signalled == LossCause::taken) lease.phase = LeaseState::Phase::lost;
+  if (entry.failure) lease.need_extras().last_failure = *entry.failure;
+}
+
+ReleaseOutcome GuardState::release(bool at_the_end) noexcept {
+  if (released) return ReleaseOutcome::not_held;
+  if (!in_forked_child()) unregister();
+  return lease.release(at_the_end);
+}
+
+void waive_min_hold(const Guard& guard) noexcept {
+  for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get())
+    name->lease.context.min_hold = {};
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,99 @@
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <stdexcept>
+#include <stop_token>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/leader.hpp"
+
+namespace redlease::inline v0 {
+using namespace detail;
+namespace {
+
+// A term that ends at once, for example because a resource refuses its fence, must not flood the server.
+constexpr Millis min_candidacy_interval{100};
+
+void sleep_until(Deadline deadline, const std::stop_token& stop) {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_for(lock, stop, time_left(deadline, LeaseClock::now()), [] { return false; });
+}
+
+// True: the term has ended by a loss.
+bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<void(const LeaseGuard&)>& work) {
+  GuardState& state = *GuardState::of(guard);
+  std::stop_source term = state.renewer().stop_source(state.entry);
+  const std::stop_callback on_stop(stop, [&] { term.request_stop(); });
+  try {
+    if (!term.stop_requested()) work(guard);
+  } catch (const LeaseLost&) {
+    return true;
+  }
+  return term.stop_requested() || guard.release() == ReleaseOutcome::not_held;
+}
+
+std::optional<Leader> leader_in(const LeaseInfo& info) {
+  if (info.holders.empty() || info.released) return std::nullopt;
+  const LeaseInfo::Holder& leader = info.holders.front();
+  return Leader{leader.label, leader.holder, leader.fence};
+}
+
+}  // namespace
+
+void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions options, const std::stop_token& stop,
+                   const std::function<void(const LeaseGuard&)>& work) {
+  if (!work) throw std::invalid_argument("redlease: run_as_leader needs work, and this function is empty");
+  if (!options.wait.is_set) options.wait = forever;
+  for (;;) {
+    const Deadline next = deadline_in(min_candidacy_interval);
+    {
+      auto term = client.acquire<LeaseGuard>(key, options, stop);
+      // Even a wait without a limit ends if its grant is read too late.
+      if (!term && !stop.stop_requested() && (options.wait != forever || term.error().is_final()))
+        throw AcquireError(term.outcome(), term.error());
+      if ((term && !lead(*term, stop, work)) || stop.stop_requested()) return;
+    }
+    sleep_until(next, stop);
+  }
+}
+
+Result<std::optional<Leader>> current_leader(const Client& client, const LeaseKey& key) {
+  const Result<LeaseInfo> info = client.inspect(key);
+  if (!info.has_value()) return info.error();
+  return leader_in(info.value());
+}
+
+void watch_leader(const Client& client, const LeaseKey& key, const std::stop_token& stop,
+                  const std::function<void(const std::optional<Leader>&)>& on_change, Millis interval) {
+  if (!on_change) throw std::invalid_argument("redlease: watch_leader needs on_change, and this function is empty");
+  if (interval < Millis(1) || interval > std::chrono::hours(24))
+    throw std::invalid_argument("redlease: the interval of watch_leader must be between 1 ms and 24 h");
+  const std::shared_ptr<Core> core = Core::of(client);
+  const std::string full_key = core->full_name(key.str());
+  std::optional<Leader> known;
+  Deadline known_until = Deadline::min();
+  for (bool first = true;; first = false) {
+    const Deadline sent = LeaseClock::now();
+    const Limits limits{sent + core->call_timeout, stop};
+    const Result<LeaseInfo> info = core->run([&](Backend& backend) { return backend.inspect(full_key, limits); });
+    if (stop.stop_requested()) return;
+    std::optional<Leader> leader = LeaseClock::now() < known_until ? known : std::nullopt;
+    if (info.has_value()) {
+      leader = leader_in(info.value());
+      known_until = deadline_after(sent, info.value().remaining.value_or(forever));
+    } else if (info.error().is_final()) {
+      throw std::system_error(info.error().code, info.error().detail);
+    }
+    if (std::exchange(known, leader) != leader || first) on_change(known);
+    sleep_until(sent + interval, stop);
+  }
+}
+
+}  // namespace redlease::inline v0

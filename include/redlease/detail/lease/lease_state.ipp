@@ -1,0 +1,206 @@
+#include "redlease/detail/lease/lease_state.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "redlease/detail/base/loss.hpp"
+#include "redlease/detail/plan/renewal_plan.hpp"
+
+namespace redlease::inline v0::detail {
+
+LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, const LeaseOptions& options)
+    : core(std::move(client)),
+      key(name),
+      ttl(options.ttl),
+      op_timeout(options.op_timeout_or_default(core->on_disk)),
+      min_hold(options.min_hold.value_or(Millis(0))) {
+  // A LeaseKey is valid by itself, unless it was moved from.
+  if (!core->prefix.empty() || key.str().empty())
+    prefixed = std::make_shared<const std::string>(core->full_name(key.str()));
+}
+
+// The token lasts on the server for the ttl or min_hold, whichever is longer, from now or from its last request.
+void LeaseContext::withdraw_later(const OwnerToken& token, const Doubt& doubt,
+                                  std::optional<Millis> release_hold) const {
+  const Deadline now = LeaseClock::now();
+  const Deadline from = doubt.refused_after == Deadline::max() ? now : std::max(now, doubt.refused_after);
+  const Deadline expires_by = deadline_after(from, std::max(ttl, min_hold));
+  core->services.get().withdrawals.add({full_key(), token.str(), op_timeout, doubt, expires_by, release_hold});
+}
+
+LeaseState::LeaseState(LeaseContext of, OwnerToken owner, std::string_view label)
+    : context(std::move(of)), token(std::move(owner)) {
+  if (!label.empty() && core().observer) need_extras().label = label;
+}
+
+LeaseState::Extras& LeaseState::need_extras() {
+  if (!extras) extras = std::make_unique<Extras>();
+  return *extras;
+}
+
+void LeaseState::report(Event event) const noexcept {
+  if (!core().observer) return;
+  event.key = context.key.str();
+  if (fence != FencingToken{0}) event.fence = fence;
+  event.holder = core().holder.get();
+  if (extras) event.label = extras->label;
+  core().report(event);
+}
+
+std::optional<LossCause> LeaseState::loss() const noexcept {
+  if (context.in_forked_child()) return std::nullopt;
+  if (phase != Phase::held) return cause;
+  if (now() < deadline) return std::nullopt;
+  return cause.value_or(LossCause::deadline);
+}
+
+Error LeaseState::not_held_error() const {
+  std::string reason = "it was released or abandoned";
+  if (context.in_forked_child()) reason = "it belongs to the parent of this process";
+  if (const auto known = loss()) reason = loss_reason(*known, context.ttl, extras ? extras->last_failure : "");
+  return no_longer_held(context.key.str(), core().server, reason);
+}
+
+void LeaseState::lose(LossCause why) noexcept {
+  const Deadline at = std::min(now(), deadline);
+  const bool was_held = phase == Phase::held;  // an adopted lease was not held here before its first renewal
+  phase = Phase::lost;
+  cause = why;
+  if (!was_held || loss_reported || !core().observer) return;
+  const Error error = not_held_error();
+  report({.kind = Event::Kind::lost, .held = at - acquired, .error = &error, .loss = why});
+}
+
+void LeaseState::remember(Error error) noexcept {
+  if (extras || error.code) need_extras().error = std::move(error);
+}
+
+RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
+  Error error = not_held_error();
+  if (!why.empty()) error.detail += fmt::format(". {}", why);
+  remember(std::move(error));
+  return RenewOutcome::lost;
+}
+
+RenewOutcome LeaseState::renew() noexcept {
+  if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) return not_renewed({});
+  const bool adopted = phase == Phase::adopted;
+  const Deadline begun = now(), old_deadline = deadline;
+  RenewalPlan plan({.ttl = context.ttl, .margin = core().margin(context.ttl), .op_timeout = context.op_timeout},
+                   adopted ? Deadline::max() : old_deadline, 0);
+  if (begun >= plan.deadline()) return not_renewed("So nothing was sent");
+
+  const std::uint32_t number = plan.sent(begun);
+  // With a min_hold the key outlives its release, and this renewal may be executed after that.
+  const RenewRequest request{context.full_key(), token.str(), context.ttl, adopted || context.min_hold > Millis(0)};
+  const Limits limits{deadline_in(plan.next().at - begun), {}};
+  Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, limits); });
+  const Deadline answered = now();
+
+  if (renewal.outcome == RenewOutcome::lost) {
+    (void)plan.on_not_ours(number, renewal.cause.value_or(LossCause::gone), answered);
+    lose(plan.loss().value_or(LossCause::deadline));
+    return not_renewed({});
+  }
+  if (extras || renewal.error.code) need_extras().last_failure = renewal.error.detail;
+  remember(std::move(renewal.error));
+  if (renewal.outcome != RenewOutcome::renewed) {
+    report({.kind = Event::Kind::renew_failed, .elapsed = answered - begun, .error = &error()});
+    return renewal.outcome;
+  }
+  if (!plan.on_renewed(number, renewal.counted_from, answered))
+    return not_renewed("It was renewed, but the answer was read after the deadline");
+  if (adopted) {
+    acquired = renewal.counted_from;
+    fence = renewal.fence.value_or(FencingToken{0});
+  }
+  phase = Phase::held;
+  deadline = plan.deadline();
+  if (answered >= deadline) return not_renewed("It was renewed, but the new deadline has passed already");
+  const auto slack = adopted ? LeaseClock::duration::zero() : old_deadline - answered;
+  report({.kind = Event::Kind::renewed, .elapsed = answered - begun, .slack = slack});
+  return RenewOutcome::renewed;
+}
+
+ReleaseOutcome LeaseState::release(bool at_the_end) noexcept {
+  std::optional<Releasing> releasing = begin_release(at_the_end);
+  if (!releasing) return ReleaseOutcome::not_held;
+  releasing->result = core().run([&](Backend&) { return send_release(*releasing); });
+  // The destructor of the last handle also ends the Client, and has one op_timeout for both.
+  if (at_the_end && !nothing_left(releasing->result.outcome) && context.core.use_count() == 1)
+    core().services.get().withdrawals.close_by(deadline_in(context.op_timeout - (now() - releasing->begun)));
+  return end_release(*releasing);
+}
+
+std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) noexcept {
+  if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) {
+    remember(not_held_error());
+    return std::nullopt;
+  }
+  const Deadline begun = now();
+  const bool was_held = phase == Phase::held;
+  const bool too_late = was_held && begun >= deadline;
+  if (too_late) {
+    lose(*loss());
+  } else {
+    phase = Phase::released;
+    cause.reset();
+  }
+  // Compared with the time before the release is sent: the release may overtake an older request that is refused only
+  // by the time of the release's reply.
+  const bool may_overtake = extras && LeaseClock::now() < extras->doubt.refused_after;
+  // The previous owner of an adopted lease may have released it already, with a min_hold.
+  std::optional<Millis> release_hold;
+  if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
+  const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
+  return Releasing{
+      {context.full_key(), token.str(), kind, release_hold}, begun, was_held, too_late, may_overtake, at_the_end};
+}
+
+Task<Released> LeaseState::send_release(const Releasing& releasing) const {
+  return core().backend().release_within(releasing.request, context.op_timeout, releasing.may_defer);
+}
+
+ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
+  auto& [request, begun, was_held, too_late, may_overtake, may_defer, released] = releasing;
+  std::optional<Millis> release_hold = request.min_hold;
+  const Deadline answered = core().reported_at();
+  if (may_overtake || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {
+    // A grant that arrives after the release covers no work, so min_hold does not apply to it.
+    if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
+    // The withdrawal follows the release, whose connection may not be that of an unanswered acquire.
+    Doubt doubt = may_overtake ? std::move(extras->doubt) : Doubt();
+    doubt.unordered_until = doubt.refused_after;
+    doubt.connection = released.connection;
+    context.withdraw_later(token, doubt, release_hold);
+  }
+  Event event{.kind = Event::Kind::released, .elapsed = answered - begun};
+  if (was_held) event.held = std::min(begun, deadline) - acquired;
+  if (too_late) event.loss = cause;
+  if (released.outcome == ReleaseOutcome::not_held && !too_late) {
+    // After the deadline, a missing or taken key only shows that the lease has expired.
+    cause = was_held && now() >= deadline ? LossCause::deadline : released.cause;
+    if (cause != LossCause::deadline) event.loss = cause;  // `deadline` would say that `lost` was reported before
+    released.error = not_held_error();
+  }
+  remember(std::move(released.error));
+  if (released.outcome != ReleaseOutcome::released) {
+    event.kind = Event::Kind::release_failed;
+    if (error().code) event.error = &error();
+  }
+  report(event);
+  if (!too_late) return released.outcome;
+  remember(not_held_error());
+  return ReleaseOutcome::not_held;
+}
+
+void LeaseState::abandon() noexcept {
+  if (context.in_forked_child()) return;
+  const Deadline at = now();
+  const bool was_held = phase == Phase::held;
+  if (was_held && at >= deadline) lose(*loss());
+  phase = Phase::released;
+  if (was_held && at < deadline) report({.kind = Event::Kind::abandoned, .held = at - acquired});
+}
+
+}  // namespace redlease::inline v0::detail

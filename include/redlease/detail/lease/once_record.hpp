@@ -1,0 +1,34 @@
+#pragma once
+// What OnceRun, last_run and reset_last_run share.
+#include <fmt/format.h>
+
+#include <stdexcept>
+#include <string>
+#include <string_view>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/lease/core.hpp"
+#include "redlease/detail/lease/once_rules.hpp"
+
+namespace redlease::inline v0::detail {
+
+// The lease's whole key. Throws if the store keeps no records.
+inline std::string job_key(Core& core, const LeaseKey& key) {
+  if (const std::string_view reason = core.backend().refusal_of_records(); !reason.empty()) {
+    throw std::invalid_argument(
+        fmt::format("redlease: {} cannot run once per period: {}", in_quotes(key.str()), reason));
+  }
+  return core.full_name(key.str());
+}
+
+inline Result<RecordReply> request_record(Core& core, const RecordRequest& request, const Limits& limits) {
+  return core.run([&](Backend& backend) { return backend.swap_record(request, limits); });
+}
+
+inline Error malformed_record(const Core& core) {
+  return {Errc::not_a_lease, fmt::format("the record of its last run at {} is malformed. Reset it", core.server)};
+}
+
+inline bool must_stop(const Guard& guard) { return !guard.held() || guard.stop_token().stop_requested(); }
+
+}  // namespace redlease::inline v0::detail

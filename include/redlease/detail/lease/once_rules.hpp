@@ -1,0 +1,40 @@
+#pragma once
+// The rules of run_once for all stores, and the text of its record. No I/O.
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "redlease/detail/backend/record.hpp"
+#include "redlease/once.hpp"
+
+namespace redlease::inline v0::detail {
+
+struct Period {
+  std::string name;
+  std::optional<ServerTime> start;  // none: it has an id. Not an index, so that the length may change
+};
+
+// The period of a caller that comes at this time. For an early caller it has not begun yet.
+Period period_at(ServerTime, const OnceOptions&);
+
+struct StoredRun : RunRecord {
+  std::string token;
+  std::optional<ServerTime> period_start;
+};
+
+std::string encode_run(const StoredRun&);
+// Empty if the text is no record.
+std::optional<StoredRun> decode_run(const RecordReply&);
+
+// The number of the period's next run. Both periods must have an id, or neither.
+std::uint32_t next_attempt(const Period&, const std::optional<StoredRun>& last);
+// Why that run must not start, even with the lease. Empty: it may, or that depends on a run in progress.
+std::optional<OnceOutcome> reason_to_skip(const Period&, const std::optional<StoredRun>& last, ServerTime now,
+                                          const OnceOptions&);
+
+// "2027-03-28T03:00:00Z", with milliseconds unless they are 0.
+std::string utc_text(ServerTime);
+// "period P succeeded (attempt 1, started at T by "host:pid label")"
+std::string run_text(const RunRecord&);
+
+}  // namespace redlease::inline v0::detail

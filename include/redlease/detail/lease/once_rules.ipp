@@ -1,0 +1,156 @@
+#include "redlease/detail/lease/once_rules.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/number.hpp"
+
+namespace redlease::inline v0 {
+
+std::optional<std::string_view> validate(const OnceOptions& o) noexcept {
+  using std::chrono::days;
+  constexpr Millis zero{0};
+  if (o.period.has_value() == o.period_id.has_value())
+    return "period or OnceOptions::period_id is needed, but not both";
+  if (o.period) {
+    if (*o.period < Millis(10) || *o.period > days(366)) return "period must be between 10 ms and 366 days";
+    if (o.offset < zero || o.offset >= *o.period) return "offset must be at least 0 and less than the period";
+    if (o.tolerance && (*o.tolerance < zero || *o.tolerance > *o.period / 2)) {
+      return "tolerance must be between 0 and half of the period";
+    }
+  } else {
+    const std::string& id = *o.period_id;
+    if (id.empty() || id.size() > 64 || !std::ranges::all_of(id, [](char c) { return c > ' ' && c <= '~'; })) {
+      return "period_id must be 1 to 64 printable ASCII characters without spaces";
+    }
+    if (o.offset != zero || o.tolerance) return "period_id has no offset and no tolerance";
+  }
+  if (o.attempts == 0) return "attempts must be at least 1";
+  if (o.retention <= o.period.value_or(zero) || o.retention > days(3'650)) {
+    return "retention must be longer than the period, and at most 3,650 days";
+  }
+  return std::nullopt;
+}
+
+std::string_view to_string(RunState state) noexcept {
+  switch (state) {
+    case RunState::running: return "running";
+    case RunState::succeeded: return "succeeded";
+    case RunState::failed: return "failed";
+    case RunState::interrupted: return "interrupted";
+  }
+  return "?";
+}
+
+std::string_view to_string(OnceOutcome outcome) noexcept {
+  switch (outcome) {
+    case OnceOutcome::succeeded: return "succeeded";
+    case OnceOutcome::failed: return "failed";
+    case OnceOutcome::lost: return "lost";
+    case OnceOutcome::succeeded_earlier: return "succeeded_earlier";
+    case OnceOutcome::failed_earlier: return "failed_earlier";
+    case OnceOutcome::interrupted_earlier: return "interrupted_earlier";
+    case OnceOutcome::superseded: return "superseded";
+    case OnceOutcome::busy: return "busy";
+    case OnceOutcome::unknown: return "unknown";
+    case OnceOutcome::unavailable: return "unavailable";
+  }
+  return "?";
+}
+
+namespace detail {
+namespace {
+
+// No whole number of minutes: a cron that fires just there would fall into either period by chance.
+constexpr Millis max_default_tolerance{270'000};
+
+bool is_before(const StoredRun& run, const Period& period) {
+  return period.start ? *run.period_start < *period.start : run.period < period.name;
+}
+
+bool is_after(const StoredRun& run, const Period& period, const OnceOptions& options) {
+  return period.start ? *run.period_start >= *period.start + *options.period : run.period > period.name;
+}
+
+}  // namespace
+
+Period period_at(ServerTime now, const OnceOptions& options) {
+  if (options.period_id) return {*options.period_id, std::nullopt};
+  const Millis length = *options.period;
+  const ServerTime latest = now + options.tolerance.value_or(std::min(length / 4, max_default_tolerance));
+  const ServerTime start = latest - (latest.time_since_epoch() + length - options.offset) % length;
+  return {utc_text(start), start};
+}
+
+std::uint32_t next_attempt(const Period& period, const std::optional<StoredRun>& last) {
+  return !last || is_before(*last, period) ? 1 : last->attempt + 1;
+}
+
+std::optional<OnceOutcome> reason_to_skip(const Period& period, const std::optional<StoredRun>& last, ServerTime now,
+                                          const OnceOptions& options) {
+  // After so long a wait, the record of this period may have expired.
+  if (period.start && now >= *period.start + options.retention) return OnceOutcome::superseded;
+  if (!last || is_before(*last, period)) return std::nullopt;
+  if (is_after(*last, period, options)) return OnceOutcome::superseded;
+  if (last->state == RunState::succeeded) return OnceOutcome::succeeded_earlier;
+  if (last->state == RunState::running || last->attempt < options.attempts) return std::nullopt;
+  return last->state == RunState::failed ? OnceOutcome::failed_earlier : OnceOutcome::interrupted_earlier;
+}
+
+// "token period start attempt fence started_at exit_code duration holder label", with "-" for a missing number.
+std::string encode_run(const StoredRun& run) {
+  const std::string start = run.period_start ? fmt::to_string(run.period_start->time_since_epoch().count()) : "-";
+  const std::string result = run.exit_code ? fmt::format("{} {}", *run.exit_code, run.duration->count()) : "- -";
+  return fmt::format("{} {} {} {} {} {} {} {} {}", run.token, run.period, start, run.attempt, to_integer(run.fence),
+                     run.started_at.time_since_epoch().count(), result, run.holder, run.label);
+}
+
+std::optional<StoredRun> decode_run(const RecordReply& reply) {
+  std::string_view text = reply.text;
+  StoredRun run;
+  run.token = take_word(text);
+  run.period = take_word(text);
+  if (const auto start = number_in<Millis::rep>(take_word(text))) run.period_start = ServerTime(Millis(*start));
+  run.attempt = number_in<std::uint32_t>(take_word(text)).value_or(0);
+  run.fence = FencingToken{number_in<std::uint64_t>(take_word(text)).value_or(0)};
+  run.started_at = ServerTime(Millis(number_in<Millis::rep>(take_word(text)).value_or(0)));
+  run.exit_code = number_in<int>(take_word(text));
+  const Millis duration(number_in<Millis::rep>(take_word(text)).value_or(0));
+  run.holder = take_word(text);
+  run.label = text;
+  if (run.exit_code) {
+    run.duration = duration;
+    run.state = *run.exit_code == 0 ? RunState::succeeded : RunState::failed;
+  } else {
+    run.state = reply.held ? RunState::running : RunState::interrupted;
+  }
+  if (encode_run(run) != reply.text) return std::nullopt;  // a field is missing or malformed
+  return run;
+}
+
+std::string utc_text(ServerTime time) {
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss<Millis> clock(time - day);
+  const auto millis = clock.subseconds().count();
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", static_cast<int>(date.year()),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()), clock.hours().count(),
+                     clock.minutes().count(), clock.seconds().count(),
+                     millis == 0 ? "" : fmt::format(".{:03}", millis));
+}
+
+std::string run_text(const RunRecord& run) {
+  std::string result = "succeeded";
+  if (run.state == RunState::running) result = "is running";
+  if (run.state == RunState::failed) result = fmt::format("failed with exit code {}", *run.exit_code);
+  if (run.state == RunState::interrupted) result = "was interrupted, and nobody knows how far it got";
+  return fmt::format("period {} {} (attempt {}, started at {} by {})", run.period, result, run.attempt,
+                     utc_text(run.started_at),
+                     in_quotes(run.label.empty() ? run.holder : run.holder + ' ' + run.label));
+}
+
+}  // namespace detail
+}  // namespace redlease::inline v0

@@ -1,0 +1,69 @@
+#pragma once
+#include <cstdint>
+#include <stop_token>
+
+#include "redlease/detail/lease/lease_state.hpp"
+#include "redlease/detail/plan/wait_plan.hpp"
+
+namespace redlease::inline v0::detail {
+
+// The acquire of one name, for every front and topology. It carries out the steps of a WaitPlan, and reports their
+// results to the plan. A try is a wait of zero.
+//
+// The caller runs run() on the call loop. Then it calls take_lease() or take_refusal(), without the loop's lock. If an
+// exception comes between, the destructor withdraws whatever the requests may have got.
+class Wait {
+ public:
+  // The options are valid, and outlive this object. Throws as LeaseContext does.
+  Wait(std::shared_ptr<Core>, const LeaseKey&, const Share&, const LeaseOptions&, Millis limit, std::stop_token);
+  Wait(const Wait&) = delete;
+  Wait& operator=(const Wait&) = delete;
+  ~Wait();
+
+  const LeaseContext& context() const noexcept { return context_; }
+
+  // `grace`: how much later than the wait's end its last request may end. It is read at the time of that request.
+  Task<Unit> run(const LeaseClock::duration& grace);
+  // Runs run() without grace, and blocks until it has ended.
+  void block();
+
+  bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
+  LeaseState take_lease();
+  Refusal take_refusal();
+
+ private:
+  enum class Leaving : std::uint8_t { at_the_end, stopped, late_grant };
+
+  Deadline now() const noexcept { return context_.core->clock.now(); }
+  Deadline on_loop(Deadline) const noexcept;
+  Deadline deadline_of(const Granted&) const noexcept;
+  bool may_wait() const noexcept { return give_up_ > begun_; }
+
+  Task<void> await_turn(Waiter&);
+  Task<bool> request(Waiter&, WaitPlan&, QueueMode, LeaseClock::duration grace);
+  void report_attempt(Acquisition&) const noexcept;
+  Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
+  bool on_notification(const Notification&, WaitPlan&);
+  Limits leave_limits(const Waiter&, Leaving, LeaseClock::duration grace) const;
+  Task<void> leave(Waiter&, Leaving, LeaseClock::duration grace);
+  Task<void> release_late_grant(Waiter&, LeaseClock::duration grace);
+
+  const LeaseContext context_;
+  const Share share_;
+  const LeaseOptions& options_;
+  const std::stop_token stop_;
+  const Deadline begun_, give_up_;
+  Backend& backend_;
+  OwnerToken token_;
+  Doubt doubt_;
+  Acquisition latest_{Error{}};  // the result, if the wait ended now
+  Deadline step_begun_{};
+  Deadline left_at_{Deadline::min()};  // by the loop's clock
+  unsigned attempts_{0};
+  bool contended_{false}, is_taken_{false};
+};
+
+// Says who holds the lease, and why the request does not fit beside that holder.
+Error busy_error(const Busy&, const LeaseContext&, const Share& wanted);
+
+}  // namespace redlease::inline v0::detail

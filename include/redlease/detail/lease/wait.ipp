@@ -1,0 +1,278 @@
+#include "redlease/detail/lease/wait.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <new>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/share.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// How long a waiter that gives up waits for its withdrawal. A stop request must take effect within 50 ms, even on a
+// slow link.
+LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped) noexcept {
+  return stopped ? std::min<LeaseClock::duration>(Millis(25) + round_trip, Millis(40)) : Millis(25) + 2 * round_trip;
+}
+
+}  // namespace
+
+Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, const LeaseOptions& options,
+           Millis limit, std::stop_token stop)
+    : context_(std::move(core), key, options),
+      share_(share),
+      options_(options),
+      stop_(std::move(stop)),
+      begun_(now()),
+      give_up_(deadline_after(begun_, limit)),
+      backend_(context_.core->backend()),
+      token_(generate_token(share)) {
+  if (may_wait()) context_.core->report({.kind = Event::Kind::wait_started, .key = context_.key.str()});
+}
+
+Wait::~Wait() {
+  try {
+    // After an exception, any request may have been sent.
+    doubt_.refused_after = doubt_.unordered_until = Deadline::max();
+    if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, doubt_);
+  } catch (const std::bad_alloc&) {
+    // The caller is about to get an exception for the same reason. Nothing renews the lease, so it ends with its ttl.
+  }
+  if (!may_wait() || !context_.core->observer) return;
+  context_.core->report(
+      {.kind = Event::Kind::wait_ended, .key = context_.key.str(), .elapsed = now() - begun_, .attempts = attempts_});
+}
+
+void Wait::block() {
+  const LeaseClock::duration no_grace{};
+  backend_.loop().run([&] { return run(no_grace); });
+}
+
+Deadline Wait::deadline_of(const Granted& granted) const noexcept {
+  return deadline_after(granted.counted_from, context_.ttl - context_.core->margin(context_.ttl));
+}
+
+LeaseState Wait::take_lease() {
+  const Granted& granted = std::get<Granted>(latest_);
+  LeaseState lease(context_, token_, options_.label);
+  if (doubt_.refused_after != Deadline::min() && doubt_.refused_after > LeaseClock::now())
+    lease.need_extras().doubt = doubt_;
+  lease.phase = LeaseState::Phase::held;
+  lease.acquired = granted.counted_from;
+  lease.deadline = deadline_of(granted);
+  lease.fence = granted.fence;
+  lease.slot = granted.slot;
+  lease.partial = granted.partial;
+  lease.contended = contended_;
+  is_taken_ = true;
+  lease.report({.kind = Event::Kind::acquired, .elapsed = context_.core->reported_at() - step_begun_});
+  return lease;
+}
+
+Refusal Wait::take_refusal() {
+  auto* const in_doubt = std::get_if<InDoubt>(&latest_);
+  if (in_doubt != nullptr || doubt_.refused_after > left_at_) context_.withdraw_later(token_, doubt_);
+  is_taken_ = true;
+  if (in_doubt != nullptr)
+    return {AcquireOutcome::unknown,
+            {{Errc::unknown_outcome, in_doubt->error.detail + ". It is withdrawn in the background"}}};
+  if (auto* const busy = std::get_if<Busy>(&latest_))
+    return {AcquireOutcome::busy, {busy_error(*busy, context_, share_)}, std::move(*busy)};
+  return {AcquireOutcome::unavailable, {std::get<Error>(std::move(latest_))}};
+}
+
+Task<Unit> Wait::run(const LeaseClock::duration& grace) {
+  const AcquireRequest wanted{.key = context_.full_key(),
+                              .token = token_.str(),
+                              .ttl = std::max(context_.ttl, context_.min_hold),
+                              .floor = options_.fence_floor,
+                              .holder = context_.core->holder.get(),
+                              .label = options_.label,
+                              .op_timeout = context_.op_timeout};
+  Waiter waiter(backend_.loop(), wanted, token_, doubt_);
+  const bool subscribed = may_wait() && backend_.attach(waiter);
+  if (may_wait() && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
+  WaitPlan plan({.start = begun_,
+                 .give_up = give_up_,
+                 .ttl = context_.ttl,
+                 .margin = context_.core->margin(context_.ttl),
+                 .drift = context_.core->drift,
+                 .queue = backend_.has_queue(),
+                 .subscribed = subscribed,
+                 .seed = backend_.loop().random()});
+
+  bool done = false;
+  bool listened = false, notified = false;  // since the latest request
+  while (!done && !stop_.stop_requested()) {
+    plan.on_round_trip(waiter.round_trip.known());
+    step_begun_ = now();
+    const WaitPlan::Next next = plan.next(step_begun_);
+    if (next.step == WaitPlan::Step::give_up) {
+      done = true;
+    } else if (next.step == WaitPlan::Step::ask) {
+      done = co_await request(waiter, plan, next.how, grace);
+      if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
+      listened = notified = false;
+    } else if (next.step == WaitPlan::Step::subscribe) {
+      co_await subscribe(waiter, plan, next.until);
+    } else if (const auto notification = waiter.mailbox ? waiter.mailbox->take() : std::nullopt) {
+      done = on_notification(*notification, plan);
+      notified = true;
+    } else {
+      co_await waiter.wakeup.wait(on_loop(next.until), stop_);
+      listened = true;
+    }
+  }
+  if (const auto* const granted = std::get_if<Granted>(&latest_)) {
+    if (now() >= deadline_of(*granted)) co_await release_late_grant(waiter, grace);
+    co_return Unit{};
+  }
+  if (std::holds_alternative<InDoubt>(latest_)) co_return Unit{};
+
+  if (!done) {
+    latest_ =
+        Error{Errc::cancelled, fmt::format("acquire {} at {}: a stop was requested; nothing of it is on the server",
+                                           in_quotes(context_.key.str()), backend_.server())};
+  }
+  // An unanswered request may have got a queue entry, or the lease, after the latest reply.
+  if (plan.in_queue() || doubt_.refused_after != Deadline::min())
+    co_await leave(waiter, done ? Leaving::at_the_end : Leaving::stopped, grace);
+  co_return Unit{};
+}
+
+// When to wake for a time of the Client's clock. A test may move that, so it is polled.
+Deadline Wait::on_loop(Deadline at) const noexcept {
+  if (&context_.core->clock == &Clock::real()) return at;
+  return backend_.loop().now() + std::min<LeaseClock::duration>(time_left(at, now()), Millis(5));
+}
+
+// Waits in the process. If its turn does not come, the waiter still sends one request, to report who holds the lease.
+Task<void> Wait::await_turn(Waiter& waiter) {
+  const Deadline last = deadline_after(give_up_, -leave_timeout(waiter.round_trip.known(), false));
+  while (!stop_.stop_requested() && now() < last) {
+    const Deadline turn = backend_.turn_of(waiter);
+    if (turn <= backend_.loop().now()) break;
+    co_await waiter.wakeup.wait(std::min(turn, on_loop(last)), stop_);
+  }
+}
+
+// True: the wait is over.
+Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClock::duration grace) {
+  // A wait lasts at least one op_timeout for its first request; later ones end with the wait.
+  const LeaseClock::duration whole = context_.op_timeout;
+  auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
+  if (attempts_++ == 0)
+    timeout = std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
+  const Limits limits{backend_.loop().now() + timeout, stop_};
+  WaitReply reply = co_await backend_.acquire(waiter, how, plan.lifetime(), limits);
+  if (std::holds_alternative<Granted>(reply.outcome)) {
+    latest_ = std::move(reply.outcome);
+    co_return true;
+  }
+
+  contended_ = true;
+  const bool is_late = backend_.loop().cached_now() >= limits.deadline;
+  const auto* const busy = std::get_if<Busy>(&reply.outcome);
+  const auto* const error = std::get_if<Error>(&reply.outcome);
+  const bool is_timeout = error != nullptr && (error->code == Errc::timed_out || error->code == Errc::overloaded);
+  const auto report = [&] { report_attempt(reply.outcome); };
+  if (context_.core->observer) co_await backend_.loop().on_caller(report);
+
+  if (reply.position) {
+    plan.on_queued(now(), *reply.position);
+  } else if (busy != nullptr) {
+    plan.on_busy(now(), busy->remaining);
+  } else {
+    // A refusal inside the script may have left the queue entry.
+    plan.on_failure(now(), {.maybe_executed = !is_timeout, .timed_out = is_timeout || (error == nullptr && is_late)});
+  }
+  const bool final = error != nullptr && error->is_final();
+  // If the wait ended before this request was sent, its error says nothing about the lease.
+  const bool cut_short = is_timeout && timeout < whole && attempts_ > 1;
+  if (!cut_short || std::holds_alternative<InDoubt>(latest_)) latest_ = std::move(reply.outcome);
+  co_return final;
+}
+
+void Wait::report_attempt(Acquisition& outcome) const noexcept {
+  Event event{.key = context_.key.str(), .elapsed = now() - step_begun_, .error = error_in(outcome)};
+  if (const Busy* const busy = std::get_if<Busy>(&outcome)) {
+    const std::string_view who = busy->holder;
+    event.kind = Event::Kind::busy;
+    event.holder = who.substr(0, who.find(' '));
+    event.label = who.substr(std::min(event.holder.size() + 1, who.size()));
+  } else {
+    event.kind = std::holds_alternative<InDoubt>(outcome) ? Event::Kind::unknown : Event::Kind::unavailable;
+  }
+  context_.core->report(event);
+}
+
+Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
+  const Limits limits{backend_.loop().now() + std::min<LeaseClock::duration>(context_.op_timeout, until - step_begun_),
+                      stop_};
+  const Subscribed subscribed = co_await backend_.subscribe(waiter, limits);
+  switch (subscribed) {
+    case Subscribed::yes: plan.on_subscribed(now()); break;
+    case Subscribed::no: plan.on_unsubscribed(now()); break;
+    case Subscribed::refused: plan.on_subscription_refused(now());
+  }
+}
+
+// True: the lease is granted.
+bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
+  const Deadline at = now();
+  if (notification.kind == Notification::Kind::subscription_lost) plan.on_unsubscribed(at);
+  if (notification.kind == Notification::Kind::hint) plan.on_hint(at + notification.delay);
+  if (notification.kind != Notification::Kind::grant) return false;
+  const std::optional<Deadline> counted_from = plan.on_grant(at, notification.server_time);
+  if (counted_from)
+    latest_ = Granted{.fence = notification.fence, .counted_from = *counted_from, .slot = notification.slot};
+  return counted_from.has_value();
+}
+
+Limits Wait::leave_limits(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
+  const bool stopped = stop_.stop_requested();
+  const LeaseClock::duration whole = context_.op_timeout;
+  const LeaseClock::duration brief = std::min(whole, leave_timeout(waiter.round_trip.known(), stopped) + grace);
+  if (attempts_ != 1 || stopped || waiter.in_queue) return {left_at_ + brief, {}};
+  // A first attempt has a whole op_timeout, which includes releasing a grant that does not count. A try has no more
+  // than that, unless the process was paused.
+  const LeaseClock::duration rest = std::min(whole, whole - (now() - begun_) + grace);
+  if (rest > brief) return {left_at_ + rest, stop_};
+  return {left_at_ + (may_wait() || why == Leaving::late_grant ? brief : rest), {}};
+}
+
+Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
+  left_at_ = backend_.loop().now();
+  const Limits limits = leave_limits(waiter, why, grace);
+  Released left = co_await backend_.leave(waiter, limits);
+  if (nothing_left(left.outcome)) co_return;
+  const Error* const reason = std::get_if<Error>(&latest_);
+  left.error.detail = fmt::format(
+      "{}. The lease may still be granted, since what the call left at the server could not be withdrawn: {}",
+      reason != nullptr && why != Leaving::stopped
+          ? reason->detail
+          : fmt::format("acquire {}: the wait is over", in_quotes(context_.key.str())),
+      left.error.detail);
+  latest_ = InDoubt{std::move(left.error)};
+}
+
+// The process was paused between the request and its reply, or the reply took too long.
+Task<void> Wait::release_late_grant(Waiter& waiter, LeaseClock::duration grace) {
+  latest_ =
+      Error{Errc::timed_out,
+            fmt::format("acquire {} at {}: the lease was granted, but its time was over when the answer was read, "
+                        "perhaps after a pause of this process",
+                        in_quotes(context_.key.str()), backend_.server())};
+  co_await leave(waiter, Leaving::late_grant, grace);
+  if (Error* const error = std::get_if<Error>(&latest_)) error->detail += ". It was released";
+  const auto report = [&] { report_attempt(latest_); };
+  if (context_.core->observer) co_await backend_.loop().on_caller(report);
+}
+
+}  // namespace redlease::inline v0::detail

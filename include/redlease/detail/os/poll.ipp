@@ -1,0 +1,30 @@
+#include "redlease/detail/os/poll.hpp"
+
+#include <algorithm>
+#include <ctime>
+
+#include "redlease/detail/os/config.hpp"
+
+namespace redlease::inline v0::detail {
+
+int poll_for(std::span<pollfd> polled, std::chrono::nanoseconds timeout) noexcept {
+  timeout = std::clamp<std::chrono::nanoseconds>(timeout, {}, std::chrono::hours(24));
+  const auto count = static_cast<nfds_t>(polled.size());
+#if REDLEASE_LINUX_CALLS
+  // If the process is stopped and continued (SIGSTOP, SIGCONT), Linux lets a ppoll() go on for the time that was left
+  // when the process was stopped, but a poll() ends when it would have ended anyway. So poll() waits for the whole
+  // milliseconds, and ppoll() only for the rest.
+  const auto whole = std::chrono::floor<std::chrono::milliseconds>(timeout);
+  if (whole.count() > 0) {
+    const int ready = ::poll(polled.data(), count, static_cast<int>(whole.count()));
+    if (ready != 0 || whole == timeout) return ready;
+  }
+  const timespec rest{0, static_cast<long>((timeout - whole).count())};
+  return ::ppoll(polled.data(), count, &rest, nullptr);
+#else
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(timeout);
+  return ::poll(polled.data(), count, static_cast<int>(rounded.count()));
+#endif
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,58 @@
+#include "redlease/detail/os/thread.hpp"
+
+#ifdef __linux__
+#include <sched.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// On Linux each of these belongs to a thread, and a new thread inherits them.
+struct Scheduling {
+  // `thread`: its ID, or 0 for the calling one.
+  static Scheduling of(pid_t thread) noexcept {
+    Scheduling found;
+    found.policy = ::sched_getscheduler(thread);
+    found.nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(thread));
+    found.known = found.policy >= 0 && ::sched_getparam(thread, &found.parameters) == 0 &&
+                  ::sched_getaffinity(thread, sizeof found.processors, &found.processors) == 0;
+    return found;
+  }
+
+  bool known{false};
+  cpu_set_t processors{};
+  int policy{0}, nice{0};
+  sched_param parameters{};
+};
+
+// Read from the main thread when the library is loaded, so taskset, chrt and nice on the command line still apply.
+const Scheduling process_scheduling = Scheduling::of(::getpid());
+
+}  // namespace
+
+bool has_own_scheduling() noexcept {
+  const Scheduling own = Scheduling::of(0), &process = process_scheduling;
+  return own.known && process.known &&
+         (!CPU_EQUAL(&own.processors, &process.processors) || own.policy != process.policy ||
+          own.parameters.sched_priority != process.parameters.sched_priority || own.nice > process.nice);
+}
+
+// Failures are ignored: without privileges a thread may not raise its priority.
+void restore_scheduling() noexcept {
+  const Scheduling& process = process_scheduling;
+  ::sched_setaffinity(0, sizeof process.processors, &process.processors);
+  ::pthread_setschedparam(::pthread_self(), process.policy, &process.parameters);
+  if (::getpriority(PRIO_PROCESS, 0) > process.nice) ::setpriority(PRIO_PROCESS, 0, process.nice);
+}
+
+}  // namespace redlease::inline v0::detail
+#else
+
+namespace redlease::inline v0::detail {
+
+bool has_own_scheduling() noexcept { return false; }
+void restore_scheduling() noexcept {}
+
+}  // namespace redlease::inline v0::detail
+#endif

@@ -1,0 +1,120 @@
+#include "redlease/detail/plan/quorum_round.hpp"
+
+#include <algorithm>
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+// How much longer than the majority a server may take while others contend for the lease.
+constexpr int times_slower = 4;
+constexpr Millis min_straggler_timeout{10};
+
+}  // namespace
+
+Deadline straggler_deadline(Deadline begun, Deadline now) noexcept {
+  return now + std::max<LeaseClock::duration>((now - begun) * times_slower, min_straggler_timeout);
+}
+
+std::size_t Ballot::count(Vote vote) const noexcept {
+  return static_cast<std::size_t>(std::count(votes_.begin(), votes_.begin() + nodes_, vote));
+}
+
+void AcquireRound::record(std::size_t node, Vote vote, Deadline now) noexcept {
+  ballot_.record(node, vote);
+  if (straggler_deadline_ == Deadline::max() && ballot_.nodes() - ballot_.count(Vote::open) >= ballot_.majority()) {
+    straggler_deadline_ = straggler_deadline(begun_, now);
+  }
+  settle();
+}
+
+void AcquireRound::on_granted(std::size_t node, FencingToken fence, Deadline now, std::int64_t fence_time) noexcept {
+  const auto number = static_cast<std::uint64_t>(fence);
+  // A repeated request names no time.
+  nodes_[node] = {
+      .granted = number, .stored = number, .clock = std::max(nodes_[node].clock, fence_of_time(fence_time))};
+  record(node, Vote::yes, now);
+}
+
+void AcquireRound::on_busy(std::size_t node, std::uint64_t holder, Deadline now) noexcept {
+  nodes_[node].holder = holder;
+  record(node, Vote::no, now);
+}
+
+void AcquireRound::on_failure(std::size_t node, bool executed, Deadline now) noexcept {
+  record(node, executed ? Vote::unknown : Vote::unavailable, now);
+}
+
+void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
+  nodes_[node].stored = static_cast<std::uint64_t>(stored);
+  settle();
+}
+
+std::uint64_t AcquireRound::min_fence() const noexcept {
+  std::uint64_t lowest = ~std::uint64_t{0};
+  for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
+    if (ballot_.vote(i) == Vote::yes) lowest = std::min(lowest, nodes_[i].clock);
+  }
+  return lowest;
+}
+
+// Looks for a fence that a majority stores and that none of them had to exceed when it granted the lease. So it is
+// higher than all fences that this majority had stored before.
+void AcquireRound::settle() noexcept {
+  if (fence_) return;
+  for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
+    if (ballot_.vote(i) != Vote::yes || nodes_[i].stored < min_fence()) continue;
+    const std::uint64_t fence = nodes_[i].stored;
+    std::size_t agree = 0;
+    for (std::size_t j = 0; j < ballot_.nodes(); ++j) {
+      const bool holds = ballot_.vote(j) == Vote::yes;
+      if (holds && nodes_[j].granted <= fence && fence <= nodes_[j].stored) ++agree;
+    }
+    if (agree >= ballot_.majority()) fence_ = std::max(fence_.value_or(FencingToken{0}), FencingToken{fence});
+  }
+}
+
+std::optional<FencingToken> AcquireRound::raise(std::size_t node) noexcept {
+  if (ballot_.vote(node) != Vote::yes || !ballot_.has_majority()) return std::nullopt;
+  std::uint64_t target = fence_ ? static_cast<std::uint64_t>(*fence_) : min_fence();
+  for (std::size_t i = 0; !fence_ && i < ballot_.nodes(); ++i) {
+    if (ballot_.vote(i) == Vote::yes) target = std::max(target, nodes_[i].stored);
+  }
+  Node& own = nodes_[node];
+  if (own.stored >= target || own.wanted >= target) return std::nullopt;
+  own.wanted = target;
+  return FencingToken{target};
+}
+
+bool AcquireRound::decided(Deadline now) const noexcept {
+  if (fence_) return true;
+  if (ballot_.count(Vote::yes) + ballot_.count(Vote::open) < ballot_.majority()) return true;
+  return now >= until();
+}
+
+Deadline AcquireRound::until() const noexcept {
+  return ballot_.count(Vote::no) > 0 ? straggler_deadline_ : Deadline::max();
+}
+
+AcquireRound::Share AcquireRound::largest_share() const noexcept {
+  Share largest;
+  for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
+    if (ballot_.vote(i) != Vote::no) continue;
+    Share one{nodes_[i].holder, 0};
+    for (std::size_t j = 0; j < ballot_.nodes(); ++j) {
+      if (ballot_.vote(j) == Vote::no && nodes_[j].holder == one.holder) ++one.nodes;
+    }
+    if (one.nodes > largest.nodes) largest = one;
+  }
+  return largest;
+}
+
+AcquireRound::Outcome AcquireRound::outcome() const noexcept {
+  if (fence_) return Outcome::acquired;
+  if (ballot_.may_be_done()) return Outcome::unknown;
+  const std::size_t unavailable = ballot_.count(Vote::unavailable);
+  if (ballot_.nodes() - unavailable < ballot_.majority()) return Outcome::unavailable;
+  return largest_share().nodes >= ballot_.majority() ? Outcome::busy : Outcome::contested;
+}
+
+}  // namespace redlease::inline v0::detail

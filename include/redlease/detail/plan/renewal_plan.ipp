@@ -1,0 +1,108 @@
+#include "redlease/detail/plan/renewal_plan.hpp"
+
+#include <algorithm>
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+// After a shorter backoff than this, a retry could not be answered before the deadline.
+constexpr LeaseClock::duration min_retry_backoff = std::chrono::microseconds(300);
+
+// Time for rivals to withdraw their grants. A lease that is released sooner costs no renewal.
+constexpr Millis first_repair_backoff{10};
+constexpr std::uint32_t max_repairs = 12;
+
+}  // namespace
+
+RenewalPlan::RenewalPlan(const RenewalConfig& config, Deadline deadline, std::uint64_t seed) noexcept
+    : deadline_(std::min(deadline, config.cap)),
+      cap_(config.cap),
+      term_(config.ttl - config.margin),
+      ttl_(static_cast<std::int32_t>(config.ttl.count())),
+      op_timeout_(static_cast<std::int32_t>(config.op_timeout.count())),
+      stop_before_(static_cast<std::int32_t>(config.stop_before.count())),
+      random_(static_cast<std::uint32_t>(seed ^ (seed >> 32)) | 1),
+      renew_(config.renew) {
+  schedule(deadline_after(deadline, -term_));
+}
+
+RenewalPlan::Next RenewalPlan::signal() const noexcept {
+  if (ended_) return {Step::nothing, Deadline::max()};
+  if (asked_ || stop_before_ == 0) return {Step::lose, deadline_};
+  return {Step::ask_to_stop, deadline_after(deadline_, -Millis(stop_before_))};
+}
+
+RenewalPlan::Next RenewalPlan::next() const noexcept {
+  const Next signal = this->signal();
+  const Deadline renewal = in_flight() ? limit_ : due_;
+  if (ended_ || renewal >= signal.at) return signal;
+  return {in_flight() ? Step::give_up : Step::renew, renewal};
+}
+
+std::uint32_t RenewalPlan::sent(Deadline now) noexcept {
+  limit_ = std::min(deadline_after(now, op_timeout()), deadline_);
+  return ++number_;
+}
+
+void RenewalPlan::lost() noexcept {
+  if (ended_) return;
+  ended_ = true;
+  loss_ = deadline_ == cap_ ? LossCause::max_hold : LossCause::deadline;
+}
+
+bool RenewalPlan::on_renewed(std::uint32_t number, Deadline counted_from, Deadline now) noexcept {
+  if (ended_ || number <= answered_ || now >= deadline_) return false;
+  answered_ = number;
+  deadline_ = std::min(deadline_after(counted_from, term_), cap_);
+  failures_ = 0;
+  if (number == number_) limit_ = Deadline::max();
+  schedule(counted_from);
+  return true;
+}
+
+bool RenewalPlan::on_failed(std::uint32_t number, Deadline now) noexcept {
+  if (ended_ || number != number_ || !in_flight()) return false;
+  limit_ = Deadline::max();
+  const LeaseClock::duration left = (deadline_ - now) / 2;
+  const LeaseClock::duration backoff = jittered(LeaseClock::duration(ttl()) / 40 * (1 << failures_));
+  failures_ = std::min<std::uint8_t>(failures_ + 1, 3);
+  renew_at(left < min_retry_backoff ? Deadline::max() : now + std::clamp(backoff, min_retry_backoff, left));
+  return true;
+}
+
+bool RenewalPlan::on_not_ours(std::uint32_t number, LossCause cause, Deadline now) noexcept {
+  if (ended_ || number <= answered_ || now >= deadline_) return false;
+  ended_ = true;
+  loss_ = cause;
+  return true;
+}
+
+void RenewalPlan::repair(Deadline from) noexcept {
+  if (number_ >= max_repairs) return;
+  const Deadline at = deadline_after(from, first_repair_backoff * (1 << number_));
+  if (at >= due_) return;
+  renew_at(at);
+  repairing_ = true;
+}
+
+void RenewalPlan::schedule(Deadline counted_from) noexcept {
+  repairing_ = false;
+  const LeaseClock::duration whole = ttl();
+  // If margin and stop_before leave little of the ttl, a third of it would be too late.
+  const LeaseClock::duration room = term_ - (asked_ ? Millis(0) : Millis(stop_before_));
+  renew_at(deadline_after(counted_from, jittered(std::clamp(room * 9 / 4, whole / 4, whole)) / 3));
+}
+
+// Schedules no renewal once the deadline has reached the cap.
+void RenewalPlan::renew_at(Deadline at) noexcept { due_ = renew_ && deadline_ < cap_ ? at : Deadline::max(); }
+
+// Up to 10 % shorter or longer.
+LeaseClock::duration RenewalPlan::jittered(LeaseClock::duration d) noexcept {
+  random_ ^= random_ << 13;  // xorshift
+  random_ ^= random_ >> 17;
+  random_ ^= random_ << 5;
+  return d - d / 10 + d / 5 * static_cast<int>(random_ % 1'024) / 1'024;
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,97 @@
+#include "redlease/detail/resp/connect.hpp"
+
+#include <fmt/format.h>
+
+#include <cstddef>
+#include <string>
+#include <system_error>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/resp/tls.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+Error cancelled(const ServerConfig& endpoint) {
+  return {Errc::cancelled, fmt::format("stopped while connecting to {}; nothing was sent", endpoint.display)};
+}
+
+std::string hint(const std::error_code& error) {
+  if (error == std::errc::connection_refused || error == std::errc::no_such_file_or_directory) {
+    return " Is the server running there?";
+  }
+  if (error == std::errc::too_many_files_open) return " Raise the process' limit of open files.";
+  return "";
+}
+
+// Null without an error: the limits were reached.
+Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& address, const Limits& limits,
+                                         std::error_code& error) {
+  error.clear();
+  while (!loop.expired(limits)) {
+    std::unique_ptr<Stream> stream = loop.system().connect(address, error);
+    if (stream) {
+      const bool ready = co_await loop.wait_ready(*stream, POLLOUT, limits);
+      if (ready) error = stream->connect_error();
+      if (ready && !error) co_return std::move(stream);
+    }
+    if (error != std::errc::resource_unavailable_try_again) break;
+    error.clear();  // the backlog of a unix socket is full, and poll cannot wait for room
+    co_await loop.sleep_until(loop.now() + Millis(5), limits);
+  }
+  co_return nullptr;
+}
+
+Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const ServerConfig& endpoint,
+                                                     const std::vector<SocketAddress>& addresses,
+                                                     const Limits& limits) {
+  std::string failures;
+  std::error_code error;
+  for (std::size_t i = 0; i < addresses.size(); ++i) {
+    const Deadline now = loop.now();
+    const Limits share{now + time_left(limits.deadline, now) / static_cast<LeaseClock::rep>(addresses.size() - i),
+                       limits.stop};
+    std::unique_ptr<Stream> stream = co_await connect_to(loop, addresses[i], share, error);
+    if (stream) co_return std::move(stream);
+    if (limits.stop.stop_requested()) co_return cancelled(endpoint);
+    if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
+    failures += error ? error.message() : "no answer to the connection attempt within the limit";
+  }
+  co_return Error{
+      loop.now() >= limits.deadline ? Errc::timed_out : Errc::connect_failed,
+      fmt::format("cannot connect to {}: {}; nothing was sent.{}", endpoint.display, failures, hint(error))};
+}
+
+}  // namespace
+
+Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig& endpoint, const Limits& limits,
+                                                  std::string_view* step) {
+  const auto begin_step = [step](std::string_view text) {
+    if (step != nullptr) *step = text;
+  };
+  Resolved host;
+  if (endpoint.kind == ServerConfig::Kind::unix_socket) {
+    host.addresses.push_back(unix_address(endpoint.path));
+  } else {
+    begin_step("the name server has not answered");
+    auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, limits);
+    if (!resolved.has_value()) co_return resolved.error();
+    host = std::move(resolved).value();
+  }
+  begin_step("no address of the host has accepted a connection");
+  auto stream = co_await connect_to_any(loop, endpoint, host.addresses, limits);
+  if (!stream.has_value()) co_return stream.error();
+  if (endpoint.kind == ServerConfig::Kind::tls) {
+    begin_step(
+        "the TLS handshake has not ended. If the server does not speak TLS on this port, the URL must begin with "
+        "redis://");
+    auto error = co_await start_tls(loop, stream.value(), endpoint, limits);
+    if (error) co_return *std::move(error);
+  }
+  auto connection = std::make_unique<Connection>(loop, std::move(stream).value(), endpoint.display);
+  connection->close_on(host.outdated);
+  co_return std::move(connection);
+}
+
+}  // namespace redlease::inline v0::detail

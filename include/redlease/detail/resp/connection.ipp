@@ -1,0 +1,319 @@
+#include "redlease/detail/resp/connection.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <utility>
+
+#include "redlease/detail/resp/request_id.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/resp/tls.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+constexpr std::size_t max_in_flight = 512;
+constexpr std::size_t max_output = std::size_t{256} * 1024;
+// Enough for the replies of a full window, which must not time out after a pause of this process. The rest waits for
+// the loop's next turn, so that a fast server does not delay timers.
+constexpr int max_reads_per_turn = 32;
+// A shorter silence says more about a caller's timeout than about the connection.
+constexpr Millis min_stall{50};
+// What happens to a connection in so short a time may as well happen while the request is on its way.
+constexpr std::chrono::microseconds just_read{15};
+
+std::uint64_t next_connection_id() noexcept {
+  static constinit std::atomic<std::uint64_t> last{0};
+  return ++last;
+}
+
+bool is_message(const Reply& reply) noexcept {
+  return reply.kind == Reply::Kind::array && reply.elements == 3 && reply.items[0].text == "message";
+}
+
+}  // namespace
+
+Error no_reply(std::string_view server, bool stopped) {
+  if (stopped) return {Errc::cancelled, fmt::format("a stop was requested while waiting for {}", server)};
+  return {Errc::timed_out, fmt::format("{} did not answer within the limit", server)};
+}
+
+Request::~Request() {
+  leave_backlog();
+  if (connection_ != nullptr) connection_->entry_of(*this).request = nullptr;
+}
+
+void Request::on_overdue() const noexcept { connection_->on_overdue(time_.deadline); }
+
+void Request::leave_backlog() noexcept {
+  if (backlog_size_ == nullptr) return;
+  --*std::exchange(backlog_size_, nullptr);
+  unlink();
+}
+
+void Request::fail(Delivery delivery, const Error& error) noexcept {
+  leave_backlog();
+  connection_ = nullptr;
+  response_.delivery = delivery;
+  response_.error = error;
+  done_.set();
+}
+
+// Commands are numbered from a random start, so that a proxy which mixes up two connections is noticed too.
+Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string server)
+    : Pollable(loop),
+      server_(std::move(server)),
+      stream_(std::move(stream)),
+      state_{.id = next_connection_id(), .next_command = 100'000 + loop.random() % 800'000},
+      next_reply_(state_.next_command) {
+  watch(stream_->descriptor(), POLLIN);
+}
+
+Connection::~Connection() {
+  if (is_idle()) return;
+  close({Errc::connection_closed, fmt::format("the connection to {} was replaced before it answered", server_)});
+}
+
+bool Connection::is_awaited() const noexcept {
+  return std::ranges::any_of(in_flight_.all(), [this](const InFlight& entry) {
+    return entry.request != nullptr && entry.deadline > loop().cached_now();
+  });
+}
+
+bool Connection::is_full() const noexcept {
+  return in_flight_.size() >= max_in_flight || output_.size() - output_sent_ >= max_output;
+}
+
+LeaseClock::duration Connection::silence() const noexcept {
+  return is_idle() ? LeaseClock::duration::zero() : time_left(loop().cached_now(), progress_at_);
+}
+
+bool Connection::admits(const RequestTime& request, bool may_probe) const noexcept {
+  if (may_probe && is_idle()) return true;
+  return !is_full() && latency_.admits(request, loop().cached_now(), in_flight_.size(), silence());
+}
+
+Error Connection::overload() const {
+  const auto latency = std::chrono::ceil<Millis>(latency_.latency(in_flight_.size(), silence()));
+  return {Errc::overloaded,
+          fmt::format("{} is overloaded: with {} requests in flight, a reply takes {} ms or more, so none could have "
+                      "come in time; nothing was sent. Make fewer calls, or look for slow commands (SLOWLOG GET)",
+                      server_, in_flight_.size(), latency.count())};
+}
+
+void Connection::on_overdue(Deadline deadline) noexcept {
+  if (!is_idle()) overdue_at_ = std::min(overdue_at_, deadline);
+}
+
+bool Connection::is_stalled() const noexcept {
+  const Deadline now = loop().cached_now();
+  return now >= overdue_at_ && now - progress_at_ >= min_stall + 2 * round_trip_.known();
+}
+
+void Connection::close_on(const std::stop_token& token) {
+  if (is_open() && token.stop_possible()) shutdowns_.emplace_back(token, Shutdown{stream_.get()});
+}
+
+void Connection::set_primary(std::stop_source primary) {
+  primary_ = std::move(primary);
+  close_on(primary_.get_token());
+}
+
+void Connection::on_demoted() noexcept {
+  retired_ = true;
+  primary_.request_stop();
+}
+
+void Connection::send(Request& request) noexcept {
+  request.leave_backlog();
+  if (!is_open()) return request.fail(Delivery::not_executed, error_);
+  const bool was_idle = is_idle();
+  Encoder encoder{output_, state_};
+  request.encode_(encoder);
+  if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
+  in_flight_.push_back({.request = &request,
+                        .end = bytes_sent_ + output_.size() - output_sent_,
+                        .sent_at = loop().cached_now(),
+                        .deadline = request.time_.deadline,
+                        .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
+                        .replies = encoder.replies,
+                        .scripts = encoder.scripts,
+                        .texts = encoder.texts});
+  state_.next_command += encoder.replies;
+  texts_in_flight_ |= encoder.texts;
+  request.connection_ = this;
+  request.sequence_ = completed_ + in_flight_.size() - 1;
+  request.response_.connection = state_.id;
+  request.response_.sent_at = loop().cached_now();
+  request.response_.refused_after = encoder.refused_after;
+  if (was_idle) progress_at_ = loop().cached_now();
+  overdue_at_ = std::min(overdue_at_, request.time_.deadline);
+  schedule_flush(was_idle);
+}
+
+bool Connection::post(Request::Encode encode, Deadline deadline) {
+  Response ignored;
+  Request request(loop(), encode, deadline, ignored);
+  send(request);
+  return request.in_flight();
+}
+
+void Connection::give_up(Request& request, bool stopped) {
+  entry_of(request).request = nullptr;
+  request.on_overdue();
+  request.fail(Delivery::in_doubt, no_reply(server_, stopped));
+}
+
+Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const Limits& limits) {
+  std::vector<Reply> replies;
+  const auto collect = [&](const Reply& reply) { replies.push_back(reply); };
+  Response response;
+  Request request(loop(), encode, limits.deadline, response);
+  request.on_reply = collect;
+  send(request);
+  const bool done = co_await request.wait(limits);
+  if (!done) give_up(request, limits.stop.stop_requested());
+  if (response.error.code) co_return std::move(response.error);
+  co_return std::move(replies);
+}
+
+void Connection::catch_up() noexcept {
+  if ((is_idle() || !loop().is_driven()) && loop().cached_now() - read_at_ > just_read) read();
+}
+
+void Connection::on_ready(short events) noexcept {
+  if (events != POLLOUT) read();
+  if ((events & POLLOUT) != 0 && is_open()) write();
+  if (handler_ != nullptr) handler_->on_progress();
+}
+
+void Connection::write() noexcept {
+  while (output_sent_ < output_.size()) {
+    const Transfer sent = stream_->send(std::string_view(output_).substr(output_sent_));
+    if (sent.status == Transfer::Status::would_block) break;
+    if (sent.status != Transfer::Status::ok) {
+      read();  // the server may have said why it closed the connection
+      return on_broken(sent);
+    }
+    output_sent_ += sent.bytes;
+    bytes_sent_ += sent.bytes;
+  }
+  if (output_sent_ >= output_.size() / 2) output_.erase(0, std::exchange(output_sent_, 0));
+  if (output_.empty() && output_.capacity() > 4 * max_output) std::string().swap(output_);
+  watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
+}
+
+void Connection::read() noexcept {
+  std::array<char, 16'384> buffer;
+  for (int reads = 1; is_open(); ++reads) {
+    // Abandoned replies may hide the end of the stream, and the loop may have no next turn before the next request.
+    const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
+    const bool buffered = stream_->has_buffered_input();  // then this read says nothing about the socket
+    const Transfer received = stream_->receive(buffer);
+    read_at_ = loop().now();
+    if (received.status == Transfer::Status::would_block) {
+      if (buffered && reads < max_reads_per_turn) continue;
+      return;
+    }
+    if (received.status != Transfer::Status::ok) return on_broken(received);
+    parse({buffer.data(), received.bytes});
+    const bool more = (abandoned || buffered || received.bytes == buffer.size()) && reads < max_reads_per_turn;
+    if (is_open() && !more && !stream_->has_buffered_input()) return;
+  }
+}
+
+void Connection::parse(std::string_view bytes) {
+  reader_.feed(bytes);
+  while (is_open() && !reader_.empty()) {
+    if (is_idle() && !subscriber_)
+      return close({Errc::bad_reply, fmt::format("{} sent something that nobody asked for", server_)});
+    switch (reader_.next()) {
+      case ReplyReader::State::needs_more: return;
+      case ReplyReader::State::ready: on_reply(reader_.reply()); break;
+      case ReplyReader::State::broken:
+        return close({Errc::bad_reply,
+                      fmt::format("{} answered something that is no reply ({}). Is it a Redis or Valkey server?",
+                                  server_, reader_.last_error())});
+    }
+  }
+}
+
+// False: the reply is not the one that is due.
+bool Connection::verify(Reply& reply) noexcept {
+  const std::uint64_t command = next_reply_++;
+  if (state_.script_ids.empty() || state_.script_ids.front() != command) return true;
+  state_.script_ids.pop_front();
+  if (!reply.is_error()) state_.cached_scripts |= in_flight_.front().scripts;
+  return strip_request_id(reply, command);
+}
+
+void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
+  if (login_ && is_logged_out(text)) {
+    login_.refuse();
+    bytes_sent_ = 0;  // the server refuses all later requests too, so none is in doubt
+    return close({Errc::connection_closed,
+                  fmt::format("the login of a connection to {} has expired ({})", server_, quotable(text))});
+  }
+  if (classify(text).proof != Proof::needs_eval) return;
+  // A whole window of requests may get NOSCRIPT, and one text serves them all.
+  const std::uint32_t missing = entry.scripts & ~texts_in_flight_;
+  state_.missing_scripts |= missing;
+  state_.cached_scripts &= ~missing;
+}
+
+void Connection::on_reply(Reply& reply) {
+  if (subscriber_ && is_message(reply)) return handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
+  if (is_idle()) return;
+  if (!verify(reply)) {
+    return close({Errc::bad_reply,
+                  fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "
+                              "closed. Does a proxy mix up replies, or does other code write to the socket?",
+                              server_)});
+  }
+  InFlight& entry = in_flight_.all().front();
+  Request* const request = entry.request;
+  if (reply.is_error()) on_error_reply(entry, reply.text);
+  if (!is_open()) return;
+  progress_at_ = replied_at_ = read_at_;
+  if (request != nullptr && request->on_reply) request->on_reply(reply);
+  if (--entry.replies > 0) return;
+
+  latency_.on_reply(read_at_ - entry.sent_at, entry.depth);
+  texts_in_flight_ &= ~entry.texts;
+  in_flight_.pop_front();
+  ++completed_;
+  overdue_at_ = is_idle() ? Deadline::max() : in_flight_.front().deadline;
+  if (request == nullptr) return;
+  Response& response = request->response_;
+  round_trip_.record(read_at_ - response.sent_at);
+  response.delivery = Delivery::replied;
+  response.received_at = read_at_;
+  response.reply = std::move(reply);
+  request->connection_ = nullptr;
+  request->done_.set();
+}
+
+void Connection::on_broken(const Transfer& transfer) noexcept {
+  const Errc code = is_tls_error(transfer.error) ? Errc::tls_failed : Errc::connection_closed;
+  if (transfer.status == Transfer::Status::closed)
+    return close({code, fmt::format("{} closed the connection", server_)});
+  close({code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())});
+}
+
+void Connection::close(Error error) noexcept {
+  if (!is_open()) return;
+  error_ = std::move(error);
+  unwatch();
+  shutdowns_.clear();
+  stream_.reset();
+  for (const InFlight& entry : in_flight_.all()) {
+    if (entry.request != nullptr)
+      entry.request->fail(entry.end <= bytes_sent_ ? Delivery::in_doubt : Delivery::not_executed, error_);
+  }
+  in_flight_.clear();
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,64 @@
+#pragma once
+#include <functional>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <string_view>
+
+#include "redlease/detail/base/server_config.hpp"
+#include "redlease/detail/resp/connection.hpp"
+
+namespace redlease::inline v0::detail {
+
+using Opened = Result<std::unique_ptr<Connection>>;
+
+// Opens connections to one server on one loop. A topology overrides open() to find the server, or to verify it.
+class Dialer {
+ public:
+  Dialer(Loop&, ServerConfig);
+  virtual ~Dialer() = default;
+
+  Loop& loop() const noexcept { return loop_; }
+  const ServerConfig& endpoint() const noexcept { return endpoint_; }
+  // The server's name for messages, without user and password.
+  const std::string& server() const noexcept { return endpoint_.display; }
+
+  // What the latest attempt waits for, in words, for a request that times out before the attempt ends.
+  std::string_view step() const noexcept { return step_; }
+
+  virtual Task<Opened> open(const Limits& limits) { return dial(endpoint_, limits); }
+  // Whether a new connection may reach another server after this one has become a replica.
+  virtual bool follows_failover() const noexcept { return false; }
+
+ protected:
+  // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
+  // SETNAME or TIME is not. If a proxy closes the connection on SETNAME or TIME, connects again without them.
+  Task<Opened> dial(const ServerConfig&, const Limits&);
+  // `text`: a literal.
+  void begin_step(std::string_view text) noexcept { step_ = text; }
+
+ private:
+  Task<Opened> dial_with_login(const ServerConfig&, const Limits&);
+
+  Loop& loop_;
+  const ServerConfig endpoint_;
+  std::string_view step_;
+  Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
+};
+
+// Limits that also end when a server is replaced, so that no attempt goes on waiting for a hung one.
+class UntilReplaced {
+ public:
+  UntilReplaced(const Limits& limits, const std::stop_source& primary)
+      : limits_{limits.deadline, end_.get_token()},
+        by_caller_(limits.stop, [this] { end_.request_stop(); }),
+        by_failover_(primary.get_token(), [this] { end_.request_stop(); }) {}
+  const Limits& limits() const noexcept { return limits_; }
+
+ private:
+  std::stop_source end_;
+  const Limits limits_;
+  const std::stop_callback<std::function<void()>> by_caller_, by_failover_;
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,95 @@
+#include "redlease/detail/resp/dialer.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <utility>
+
+#include "redlease/detail/resp/connect.hpp"
+#include "redlease/detail/resp/credential_cache.hpp"
+#include "redlease/detail/resp/handshake.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// How long the optional commands are left out after a connection seemed to be closed because of them. A network that
+// breaks connections at the wrong moment looks the same. Without TIME each new connection costs one more round trip, so
+// this time is short. A proxy then closes at most one connection every ten seconds.
+constexpr std::chrono::seconds minimal_handshake_for{10};
+
+Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Limits& limits) {
+  Loop& loop = connection.loop();
+  for (;;) {
+    std::string commands;
+    const std::size_t count = handshake.append_next(commands);
+    if (count == 0) co_return handshake.refusal();
+    const auto encode = [&](Encoder& out) {
+      out.output += commands;
+      out.replies = static_cast<std::uint32_t>(count);
+    };
+    Response response;
+    const auto on_reply = [&](const Reply& reply) {
+      if (handshake.on_reply(reply)) connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
+    };
+    Request request(loop, encode, limits.deadline, response);
+    request.on_reply = on_reply;
+    connection.send(request);
+    const bool done = co_await request.wait(limits);
+    if (!done) connection.give_up(request, limits.stop.stop_requested());
+    if (!response.has_reply()) co_return handshake.on_closed(std::move(response.error));
+  }
+}
+
+}  // namespace
+
+Dialer::Dialer(Loop& loop, ServerConfig endpoint) : loop_(loop), endpoint_(std::move(endpoint)) {}
+
+Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Limits& limits) {
+  if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, limits);
+  CredentialCache& cache = *endpoint.credential_cache;
+  for (bool retry = false;; retry = true) {
+    begin_step("ClientOptions::credentials has given no login");
+    const auto login = co_await cache.get(loop_, endpoint, limits, retry);
+    if (!login.has_value()) co_return login.error();
+    const Credentials& credentials = login.value().credentials;
+    const LoginTicket& ticket = login.value().ticket;
+    ServerConfig target = endpoint;
+    if (!credentials.user.empty()) target.user = credentials.user;
+    target.password = credentials.password.empty() ? std::nullopt : std::optional(credentials.password);
+
+    Opened opened = co_await dial_with_login(target, limits);
+    if (opened.has_value()) {
+      cache.on_accepted(endpoint, ticket);
+      opened.value()->set_login(ticket);
+    }
+    if (opened.has_value() || opened.error().code != Errc::denied) co_return std::move(opened);
+    // Server and provider never change at the same instant. `denied` would end every wait in between.
+    const bool rotating = cache.on_refused(endpoint, ticket);
+    if (retry) co_return Error{rotating ? Errc::not_ready : Errc::denied, opened.error().detail};
+  }
+}
+
+Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Limits& limits) {
+  bool minimal = loop_.now() < minimal_until_;
+  for (int attempt = 1;; ++attempt) {
+    Opened opened = co_await connect(loop_, endpoint, limits, &step_);
+    if (!opened.has_value()) co_return std::move(opened);
+    Connection& connection = *opened.value();
+    begin_step("the server did not answer. Does it hang, is it overloaded, or is the limit too short?");
+    // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
+    // retry a closed connection with one command at a time. That tells such a proxy from a failing server.
+    Handshake handshake(endpoint, minimal, attempt == 2 ? Handshake::Pace::one_by_one : Handshake::Pace::together);
+    std::optional<Error> error = co_await shake_hands(connection, handshake, limits);
+    if (!error && !connection.is_open()) co_return connection.error();
+    if (!error) co_return std::move(opened);
+    if (handshake.closed_on_optional()) {
+      minimal = true;
+      minimal_until_ = loop_.now() + minimal_handshake_for;
+    } else if (attempt > 1 || error->code != Errc::connection_closed) {
+      co_return *std::move(error);
+    }
+  }
+}
+
+}  // namespace redlease::inline v0::detail

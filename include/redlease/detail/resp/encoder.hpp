@@ -1,0 +1,55 @@
+#pragma once
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "redlease/detail/base/fifo.hpp"
+#include "redlease/detail/resp/resp.hpp"
+#include "redlease/detail/resp/script.hpp"
+#include "redlease/detail/resp/server_clock.hpp"
+#include "redlease/error.hpp"
+
+namespace redlease::inline v0::detail {
+
+// What the bytes of a request may depend on.
+struct ConnectionState {
+  std::uint64_t id{0};  // unique in the process. Requests are executed in order only if they have the same
+  Deadline opened_at{};
+  ServerClock clock{};
+  // Script::bit() of those that the server has asked for, and of those that it has run or been sent.
+  std::uint32_t missing_scripts{0}, cached_scripts{0};
+  // Commands are numbered as they are sent, and a script's number is its request ID: see request_id.hpp.
+  std::uint64_t next_command{0};
+  Fifo<std::uint64_t> script_ids{};  // of those that have no reply yet
+};
+
+// Writes the commands of one request straight into a connection's output buffer.
+struct REDLEASE_EXPORT Encoder {
+  void command(std::initializer_list<std::string_view> words);
+  // EVALSHA, or EVAL if the server may lack the script. The first `keys` words are keys.
+  void script(const Script&, std::size_t keys, std::span<const std::string_view> words);
+  void script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
+    script(which, keys, std::span(words.begin(), words.size()));
+  }
+  // The server time after which a script must refuse this request; 0 if it is unknown. Sets `refused_after`.
+  Decimal not_after(Deadline deadline) noexcept;
+
+  std::string& output;
+  ConnectionState& connection;
+
+  bool by_text{false};     // use EVAL in any case
+  bool must_run{false};    // NOSCRIPT would do harm, so use EVAL unless this connection has sent the script before
+  bool asking{false};      // put ASKING before each script, for a slot that is moving to this node
+  bool single_key{false};  // a moving slot's nodes refuse scripts with several keys
+
+  std::uint32_t replies{0};
+  std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
+  Deadline refused_after{Deadline::min()};  // see Doubt
+  std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection
+};
+
+}  // namespace redlease::inline v0::detail

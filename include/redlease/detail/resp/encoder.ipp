@@ -1,0 +1,39 @@
+#include "redlease/detail/resp/encoder.hpp"
+
+#include <array>
+
+namespace redlease::inline v0::detail {
+
+void Encoder::command(std::initializer_list<std::string_view> words) {
+  append_command(output, words);
+  ++replies;
+}
+
+void Encoder::script(const Script& which, std::size_t keys, std::span<const std::string_view> words) {
+  if (asking) command({"ASKING"});
+  const Decimal count(static_cast<std::int64_t>(keys));
+  std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
+  const std::uint32_t missing = must_run ? ~connection.cached_scripts : connection.missing_scripts;
+  if (by_text || (missing & which.bit()) != 0) {
+    head = {"EVAL", which.source(), count};
+    texts |= which.bit();
+  }
+  const std::uint64_t id = connection.next_command + replies;
+  const Decimal id_text(static_cast<std::int64_t>(id));
+  const std::string_view last = id_text;
+  append_command_parts(output, {head, words, {&last, 1}});
+  connection.script_ids.push_back(id);
+  ++replies;
+  scripts |= which.bit();
+  connection.missing_scripts &= ~texts;
+  connection.cached_scripts |= texts;
+}
+
+Decimal Encoder::not_after(Deadline deadline) noexcept {
+  constexpr Millis clock_tolerance{50};
+  const Deadline end = deadline_after(deadline, clock_tolerance);
+  refused_after = deadline_after(end, connection.clock.error(end));
+  return Decimal(connection.clock.upper_bound(end).value_or(0));
+}
+
+}  // namespace redlease::inline v0::detail

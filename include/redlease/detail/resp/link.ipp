@@ -1,0 +1,138 @@
+#include "redlease/detail/resp/link.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace redlease::inline v0::detail {
+
+Connection* Link::find(std::uint64_t id) const noexcept {
+  const auto matches = [id](const auto& each) { return each && each->state().id == id && each->is_open(); };
+  if (matches(current_)) return current_.get();
+  const auto found = std::ranges::find_if(draining_, matches);
+  return found != draining_.end() ? found->get() : nullptr;
+}
+
+Connection* Link::connection() noexcept {
+  if (current_) current_->catch_up();
+  on_progress();
+  return is_usable() ? current_.get() : nullptr;
+}
+
+void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
+  if (Connection* const earlier = behind != 0 ? find(behind) : nullptr) {
+    earlier->catch_up();
+    if (earlier->is_open()) return earlier->send(request);
+  }
+  // connection() has sent all of the backlog that may be sent, so this request overtakes only what is held back.
+  Connection* const usable = connection();
+  if (usable != nullptr && (priority == Priority::acquire ? usable->admits(request.time_, true) : !usable->is_full()))
+    return usable->send(request);
+
+  Backlog& backlog = backlogs_[static_cast<std::size_t>(priority)];
+  if (backlog.size == max_backlog) {
+    return request.fail(Delivery::not_executed,
+                        {Errc::overloaded, fmt::format("{} is overloaded or cannot be reached: {} requests are waiting "
+                                                       "for it already; nothing was sent",
+                                                       server(), max_backlog)});
+  }
+  backlog.requests.push_back(request);
+  request.backlog_size_ = &++backlog.size;
+  if (usable == nullptr) reconnect(request.time_.deadline);
+}
+
+void Link::give_up(Request& request, bool stopped) {
+  if (request.in_flight()) {
+    request.connection_->give_up(request, stopped);
+  } else {
+    request.fail(Delivery::not_executed, why_not_sent(stopped));
+    on_not_admitted(request.time_.deadline);
+  }
+  on_progress();
+}
+
+Error Link::why_not_sent(bool stopped) const {
+  if (stopped) return {Errc::cancelled, fmt::format("{}; nothing was sent", no_reply(server(), true).detail)};
+  if (is_usable()) return overload();
+  if (last_error_.code && !current_) return last_error_;
+  std::string_view step = dialer_.step();
+  if (!is_connecting()) {
+    step = "the server did not answer earlier requests";
+  } else if (loop().cached_now() <= attempt_starts_at_) {
+    step = "the last one has just ended, and the next attempt waits for its backoff";
+  }
+  return {Errc::timed_out, fmt::format("no connection to {} within the limit; nothing was sent: {}", server(), step)};
+}
+
+Task<Response> Link::call(Request::Encode encode, Priority priority, const Limits& limits,
+                          FunctionRef<void(const Reply&)> on_reply) {
+  Response response{.server = server()};
+  Request request(loop(), encode, limits.deadline, response);
+  request.on_reply = on_reply;
+  submit(request, priority);
+  const bool done = co_await request.wait(limits);
+  if (!done) give_up(request, limits.stop.stop_requested());
+  co_return std::move(response);
+}
+
+bool Link::has_backlog() const noexcept {
+  return std::ranges::any_of(backlogs_, [](const Backlog& backlog) { return backlog.size > 0; });
+}
+
+// Null: the backlog is empty, or all of it is held back.
+Request* Link::next_request() const noexcept {
+  const auto& [renewals, releases, acquires] = backlogs_;
+  if (renewals.size > 0) return renewals.requests.front();
+  if (releases.size > 0) return releases.requests.front();
+  return next_admitted(acquires.requests,
+                       [this](const Request& request, bool may_probe) { return admits(request.time_, may_probe); });
+}
+
+Deadline Link::latest_deadline() const noexcept {
+  Deadline latest = Deadline::min();
+  for (const Backlog& backlog : backlogs_) {
+    backlog.requests.for_each([&](const Request& request) { latest = std::max(latest, request.time_.deadline); });
+  }
+  return latest;
+}
+
+void Link::fail_backlog(Deadline up_to, const Error& error) noexcept {
+  for (const Backlog& backlog : backlogs_) {
+    backlog.requests.for_each([&](Request& request) {
+      if (request.time_.deadline <= up_to) request.fail(Delivery::not_executed, error);
+    });
+  }
+}
+
+void Link::send_backlog() noexcept {
+  while (!current_->is_full()) {
+    Request* const request = next_request();
+    if (request == nullptr) return;
+    // An expired request's task may not have run yet. Sending the request would only leave it in doubt.
+    if (loop().cached_now() < request->time_.deadline) {
+      current_->send(*request);
+    } else {
+      request->fail(Delivery::not_executed, overload());
+    }
+  }
+}
+
+void Link::on_progress() noexcept {
+  if (current_ && current_->is_retired()) retire();
+  if (!draining_.empty()) std::erase_if(draining_, [](const auto& each) { return each->is_idle(); });
+  if (is_usable()) {
+    if (last_error_.code) last_error_ = {};
+    if (has_backlog()) send_backlog();
+  } else {
+    if (current_ && !last_error_.code) last_error_ = no_reply(server());
+    if (has_backlog() && !is_connecting()) start_attempt(Deadline::min());
+  }
+  if (options_.on_progress) options_.on_progress();
+}
+
+void Link::on_message(const Connection& from, std::string_view channel, std::string_view message) {
+  if (&from == current_.get()) options_.on_message(channel, message);
+}
+
+}  // namespace redlease::inline v0::detail

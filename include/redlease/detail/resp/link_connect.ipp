@@ -1,0 +1,125 @@
+// How a Link opens and replaces its connections.
+#include <algorithm>
+#include <utility>
+
+#include "redlease/detail/resp/link.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// An attempt outlasts a request with a short timeout, and serves the next one. The minimum is just below the default
+// op_timeout, so that a request with that timeout gets the attempt's own error.
+constexpr Millis min_connect_timeout{900}, max_connect_timeout{60'000};
+constexpr Millis relogin_interval{1'000};
+
+}  // namespace
+
+Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::move(options)) {}
+
+// An attempt may hang, for example on a lost SYN, and have a much longer timeout than this request. A second one then
+// runs beside it.
+void Link::reconnect(Deadline deadline) noexcept {
+  const Deadline now = loop().cached_now();
+  if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
+}
+
+void Link::replace(std::uint64_t id) noexcept {
+  if (!current_ || current_->state().id != id) return;
+  is_outdated_ = true;
+  if (!is_connecting()) start_attempt(Deadline::min());
+}
+
+void Link::disconnect() noexcept {
+  for (TaskGroup& each : attempts_) each.cancel();
+  if (current_) retire();
+  draining_.clear();
+  on_progress();
+}
+
+// Another connection would push out one that a caller still waits for, and leave its request in doubt.
+bool Link::at_connection_limit() const noexcept {
+  if (options_.repeats_requests || is_usable()) return false;
+  const auto awaited =
+      std::ranges::count_if(draining_, &Connection::is_awaited) + (current_ && current_->is_awaited() ? 1 : 0);
+  return std::cmp_greater(awaited, options_.max_draining);
+}
+
+void Link::start_attempt(Deadline deadline) noexcept {
+  const std::size_t free = attempts_[0].empty() ? 0 : 1;
+  if (!attempts_[free].empty() || at_connection_limit()) return;
+  attempts_[free].spawn(connect(attempts_[1 - free], deadline));
+}
+
+Task<void> Link::connect(TaskGroup& rival, Deadline deadline) {
+  do {
+    const Deadline start = attempt_starts_at_ = backoff_.schedule(loop());
+    if (start > loop().cached_now()) co_await loop().sleep_until(start);
+    if (!needs_connection()) break;
+    co_await attempt(rival, deadline);
+  } while (has_backlog() && !is_usable() && rival.empty());
+}
+
+// A failure ends only the requests that allowed no more time. The others get an attempt of their own.
+Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
+  const Deadline begun = loop().now();
+  deadline = std::max(deadline, begun + min_connect_timeout);
+  // The timeout doubles until a slow server can meet it. A second attempt stays short, since it is made to get around a
+  // first one that hangs.
+  if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * connect_time_});
+  // The attempt ends just before its request does, which then gets the precise error.
+  const Limits limits{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
+  Opened opened = co_await dialer_.open(limits);
+
+  const LeaseClock::duration elapsed = loop().now() - begun;
+  const Error* const error = opened.has_value() ? nullptr : &opened.error();
+  loop().report({.kind = error == nullptr ? Event::Kind::connected : Event::Kind::connect_failed,
+                 .server = server(),
+                 .elapsed = elapsed,
+                 .error = error});
+  if (error == nullptr) {
+    connect_time_ = elapsed;
+    rival.cancel();
+    co_return install(std::move(opened).value());
+  }
+  if (error->code == Errc::timed_out) connect_time_ = std::max(connect_time_, elapsed);
+  if (is_usable()) co_return;
+  last_error_ = *error;
+  fail_backlog(deadline, last_error_);
+}
+
+void Link::install(std::unique_ptr<Connection> connection) {
+  if (!needs_connection()) return;  // the old one has recovered, and keeps the requests in order
+  // A connection that still works is about to get its replies, so it may exceed the bound for that long.
+  const std::size_t room = std::max<std::size_t>(options_.max_draining, is_usable() ? 1 : 0);
+  if (current_) retire();
+  while (draining_.size() > room) {
+    const auto unused = std::ranges::find_if_not(draining_, &Connection::is_awaited);
+    draining_.erase(unused != draining_.end() ? unused : draining_.begin());
+  }
+  current_ = std::move(connection);
+  current_->state().opened_at = loop().cached_now();
+  if (options_.large_replies) current_->reader().raise_limits();
+  current_->set_handler(*this, options_.on_message != nullptr);
+  on_progress();
+  if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));
+}
+
+void Link::retire() noexcept {
+  login_watch_.cancel();
+  is_outdated_ = false;
+  if (!current_->is_open() && current_->replied_at() > current_->state().opened_at) backoff_.reset(loop());
+  draining_.push_back(std::move(current_));
+  if (options_.on_disconnect) options_.on_disconnect();
+}
+
+// A subscribed connection accepts no AUTH, so every connection is replaced instead.
+Task<void> Link::replace_before_expiry(LoginTicket ticket) {
+  Broadcast::Listener changed(loop(), ticket.status->changed);
+  while (!ticket.is_outdated()) co_await changed.wait();
+  for (;;) {
+    replace(current_->state().id);
+    co_await changed.wait(loop().now() + relogin_interval);
+  }
+}
+
+}  // namespace redlease::inline v0::detail

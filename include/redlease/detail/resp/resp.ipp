@@ -1,0 +1,199 @@
+#include "redlease/detail/resp/resp.hpp"
+
+#include <fmt/format.h>
+#include <hiredis/hiredis.h>
+
+#include <algorithm>
+#include <charconv>
+#include <new>
+#include <stdexcept>
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+constexpr std::size_t header_room = 24;
+
+char* put_line_end(char* to) noexcept {
+  *to++ = '\r';
+  *to++ = '\n';
+  return to;
+}
+
+char* put_header(char* to, char sign, std::size_t n) noexcept {
+  *to++ = sign;
+  if (n < 100) {  // nearly always
+    if (n >= 10) *to++ = static_cast<char>('0' + n / 10);
+    *to++ = static_cast<char>('0' + n % 10);
+    return put_line_end(to);
+  }
+  return put_line_end(std::to_chars(to, to + header_room, n).ptr);
+}
+
+}  // namespace
+
+void append_command_parts(std::string& frame, std::initializer_list<std::span<const std::string_view>> parts) {
+  const std::size_t before = frame.size();
+  std::size_t room = header_room, count = 0;
+  for (const auto part : parts) {
+    count += part.size();
+    for (const std::string_view word : part) room += header_room + word.size() + 2;
+  }
+  frame.resize(before + room);
+  char* to = put_header(frame.data() + before, '*', count);
+  for (const auto part : parts) {
+    for (const std::string_view word : part) {
+      to = put_header(to, '$', word.size());
+      to = put_line_end(std::copy(word.begin(), word.end(), to));
+    }
+  }
+  frame.resize(static_cast<std::size_t>(to - frame.data()));
+}
+
+// hiredis calls these functions while it parses. They fill the reader's Reply in place. If they return null, hiredis
+// stops with an error. This enforces the size limits: hiredis passes the element count to createArray before anything
+// is allocated.
+struct ReplyBuilder {
+  // Returns the Reply to fill, below the task's parent. Null refuses the reply.
+  static Reply* place(const redisReadTask* task) noexcept {
+    auto* reader = static_cast<ReplyReader*>(task->privdata);
+    if (task->parent == nullptr) {
+      reader->elements_ = 0;
+      return clean(&reader->root_);
+    }
+    auto* parent = static_cast<Reply*>(task->parent->obj);
+    const auto index = static_cast<std::size_t>(task->idx);
+    return index < parent->items.size() ? clean(&parent->items[index]) : nullptr;
+  }
+
+  static Reply* clean(Reply* reply) noexcept {
+    reply->kind = Reply::Kind::nil;
+    reply->integer = 0;
+    reply->text.clear();
+    reply->elements = 0;
+    return reply;
+  }
+
+  static void* string(const redisReadTask* task, char* bytes, std::size_t size) noexcept {
+    Reply* reply = place(task);
+    if (reply == nullptr) return nullptr;
+    switch (task->type) {
+      case REDIS_REPLY_ERROR: reply->kind = Reply::Kind::error; break;
+      case REDIS_REPLY_STATUS: reply->kind = Reply::Kind::status; break;
+      case REDIS_REPLY_STRING: reply->kind = Reply::Kind::text; break;
+      default: return nullptr;
+    }
+    reply->text.assign(bytes, size);
+    return reply;
+  }
+
+  // Called with an int by hiredis 0.14 and with a size_t by 1.x.
+  template <class Count>
+  static void* array(const redisReadTask* task, Count count) noexcept {
+    auto* reader = static_cast<ReplyReader*>(task->privdata);
+    Reply* reply = place(task);
+    if (reply == nullptr || task->type != REDIS_REPLY_ARRAY) return nullptr;
+    std::size_t depth = 1;
+    for (const redisReadTask* t = task->parent; t != nullptr; t = t->parent) ++depth;
+    const auto elements = static_cast<std::size_t>(count);
+    if (depth > ReplyReader::max_depth || elements > reader->element_limit_ - reader->elements_) return nullptr;
+    reader->elements_ += elements;
+    reply->kind = Reply::Kind::array;
+    reply->elements = elements;
+    if (depth == 1 && reply->items.empty() && !reader->spare_items_.empty()) {
+      reply->items.swap(reader->spare_items_.back());
+      reader->spare_items_.pop_back();
+    }
+    if (reply->items.size() < elements) reply->items.resize(elements);
+    return reply;
+  }
+
+  static void* integer(const redisReadTask* task, long long value) noexcept {
+    Reply* reply = place(task);
+    if (reply == nullptr) return nullptr;
+    reply->kind = Reply::Kind::integer;
+    reply->integer = value;
+    return reply;
+  }
+
+  // RESP2 has nil strings and nil arrays. A separate nil type is RESP3 and is refused.
+  static void* nil(const redisReadTask* task) noexcept { return task->type == REDIS_REPLY_NIL ? nullptr : place(task); }
+
+  static void free(void*) noexcept {}  // all replies belong to the ReplyReader
+
+  // From hiredis 1.0 on the table has more members, and all of them must refuse. For a missing member hiredis stores a
+  // small number as the object, which we would use as a pointer.
+  template <class Functions>
+  static constexpr Functions table() noexcept {
+    Functions f{};
+    f.createString = &string;
+    f.createArray = &array;
+    f.createInteger = &integer;
+    f.createNil = &nil;
+    f.freeObject = &free;
+    if constexpr (requires { f.createDouble; }) {
+      f.createDouble = [](const redisReadTask*, double, char*, std::size_t) -> void* { return nullptr; };
+      f.createBool = [](const redisReadTask*, int) -> void* { return nullptr; };
+    }
+    return f;
+  }
+};
+
+void ReplyReader::Free::operator()(redisReader* reader) const noexcept { redisReaderFree(reader); }
+
+ReplyReader::ReplyReader() {
+  // constinit: otherwise this variable has a guard, which a fork could leave locked.
+  static constinit auto functions = ReplyBuilder::table<redisReplyObjectFunctions>();
+  reader_.reset(redisReaderCreateWithFunctions(&functions));
+  if (!reader_) throw std::bad_alloc();
+  // redisReader has another layout in 0.14 than in 1.x, and so have the tasks that it passes to our functions.
+  if (reader_->fn != &functions) {
+    throw std::runtime_error(
+        "redlease was compiled with the headers of another hiredis than the one that is linked. Remove one of the two "
+        "(one is often in /usr/local), and build redlease and this program again");
+  }
+  reader_->privdata = this;
+  // hiredis' buffer grows with its input and does not shrink below 16 KiB. One large reply now makes it big enough for
+  // all later small ones: see "allocates nothing" at Lease::renew.
+  feed("$2048\r\n" + std::string(2048, ' ') + "\r\n");
+  next();
+}
+
+ReplyReader::~ReplyReader() = default;
+
+void ReplyReader::recycle(Reply& reply) noexcept {
+  reply.elements = 0;
+  spare_items_.emplace_back().swap(reply.items);
+}
+
+void ReplyReader::restore_limits() noexcept {
+  element_limit_ = max_elements, byte_limit_ = max_bytes;
+  root_.elements = 0;
+  if (root_.items.size() > 16) root_.items = std::vector<Reply>();
+}
+
+void ReplyReader::feed(std::string_view bytes) {
+  if (!last_error_.empty()) return;
+  bytes_ += bytes.size();
+  if (bytes_ > byte_limit_) {
+    last_error_ = fmt::format("a reply of more than {} MiB", byte_limit_ >> 20);
+    return;
+  }
+  if (redisReaderFeed(reader_.get(), bytes.data(), bytes.size()) == REDIS_OK) return;
+  if (reader_->err == REDIS_ERR_OOM) throw std::bad_alloc();
+  last_error_ = reader_->errstr;
+}
+
+ReplyReader::State ReplyReader::next() {
+  if (!last_error_.empty()) return State::broken;
+  void* reply = nullptr;
+  if (redisReaderGetReply(reader_.get(), &reply) != REDIS_OK) {
+    last_error_ = reader_->err == REDIS_ERR_OOM ? "a reply that is too large or of an unknown type" : reader_->errstr;
+    return State::broken;
+  }
+  if (reply == nullptr) return State::needs_more;
+  bytes_ = reader_->len - reader_->pos;
+  return State::ready;
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,160 @@
+#include "redlease/detail/resp/server_errors.hpp"
+
+#include <array>
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+struct Row {
+  std::string_view word;
+  ErrorReply meaning;
+  std::string_view advice;
+};
+
+// Sources: the servers' own error lists (Redis 6.0 to 8, Valkey 7.2 to 9).
+constexpr std::array<Row, 20> error_table{{
+    {"NOSCRIPT", {Errc::server_error, Proof::needs_eval}, ""},
+    {"NOAUTH", {Errc::denied, Proof::not_executed}, "Put the password into the URL"},
+    {"WRONGPASS", {Errc::denied, Proof::not_executed}, "Check user and password of the URL"},
+    {"NOPERM", {Errc::denied, Proof::not_executed}, ""},
+    {"DENIED",
+     {Errc::denied, Proof::not_executed},
+     "The server runs in protected mode: set a password or bind it to loopback"},
+    {"LOADING", {Errc::not_ready, Proof::not_executed}, "The server is loading its data: try again"},
+    {"READONLY", {Errc::not_ready, Proof::not_executed}, "This is a replica: use the URL of its primary"},
+    {"OOM", {Errc::not_ready, Proof::not_executed}, "The server's memory is used up: raise maxmemory"},
+    {"NOREPLICAS",
+     {Errc::not_ready, Proof::not_executed},
+     "The server has fewer replicas than it must have: start them, or lower min-replicas-to-write"},
+    {"UNBLOCKED", {Errc::not_ready, Proof::may_have_run}, "The server has just become a replica: try again"},
+    {"MASTERDOWN",
+     {Errc::not_ready, Proof::not_executed},
+     "This is a replica that has lost its primary: use the URL of the primary"},
+    {"CLUSTERDOWN",
+     {Errc::not_ready, Proof::not_executed},
+     "The cluster does not serve all slots: CLUSTER INFO and CLUSTER NODES say which node is missing"},
+    {"MISCONF",
+     {Errc::not_ready, Proof::not_executed},
+     "The server can not save its data and refuses writes until it can: its log says why; is the disk full?"},
+    {"BUSY",
+     {Errc::not_ready, Proof::not_executed},
+     "A script or function has occupied the server for long. Wait until it ends, or end it with SCRIPT KILL (a "
+     "function with FUNCTION KILL), which the server refuses once it has written"},
+    {"TRYAGAIN", {Errc::not_ready, Proof::not_executed}, "The key is on its way to another node: try again"},
+    {"MOVED", {Errc::unsupported, Proof::not_executed}, "This is a cluster node: it needs a redis+cluster:// URL"},
+    {"ASK", {Errc::unsupported, Proof::not_executed}, "This is a cluster node: it needs a redis+cluster:// URL"},
+    {"CROSSSLOT", {Errc::unsupported, Proof::not_executed}, "Names with these braces can not be leased on a cluster"},
+    {"WRONGTYPE", {Errc::not_a_lease, Proof::not_executed}, "Choose another name, or remove what is there"},
+    {"NOPROTO", {Errc::unsupported, Proof::not_executed}, ""},
+}};
+
+const Row* find(std::string_view text) noexcept {
+  const std::string_view word = text.substr(0, text.find(' '));
+  for (const Row& row : error_table) {
+    if (row.word == word) return &row;
+  }
+  return nullptr;
+}
+
+// Removes what servers up to Redis 6.2 put in front: "@user_script: 12: -OOM command…" becomes "OOM command…".
+std::string_view bare(std::string_view text) noexcept {
+  if (text.starts_with('@')) {
+    for (int colons = 0; colons < 2; ++colons) {
+      if (const auto at = text.find(": "); at != std::string_view::npos) text.remove_prefix(at + 2);
+    }
+  }
+  if (text.starts_with('-')) text.remove_prefix(1);
+  return text;
+}
+
+// A command that is renamed, disabled or unknown to a proxy has no first word of its own in the error. Outside of
+// scripts servers say "ERR unknown command 'TIME'". Inside they say "Unknown Redis command called from Lua script"
+// (6.0), "ERR Unknown Redis command called from script" (7 and 8) or "ERR Unknown command called from script" (Valkey).
+constexpr std::string_view unknown_outside = "ERR unknown command";
+
+bool unknown_inside(std::string_view text) noexcept {
+  return text.find("nknown command") != text.npos || text.find("nknown Redis command") != text.npos;
+}
+
+// The command that such an error names, without its quotes. Empty if it names none, as some proxies do.
+std::string_view unknown_command(std::string_view text) noexcept {
+  text.remove_prefix(unknown_outside.size());
+  if (!text.starts_with(" '") && !text.starts_with(" `")) return {};
+  return text.substr(2, text.find(text[1], 2) - 2);
+}
+
+// A cluster checks the key of each command in a script again. It refuses one that the script has just deleted from a
+// migrating slot. Source: scriptVerifyClusterState() in Redis 7.0.
+bool refused_by_cluster(std::string_view text) noexcept {
+  return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
+}
+
+}  // namespace
+
+std::string_view quotable(std::string_view error_text) noexcept {
+  return error_text.substr(0, error_text.find(", with args"));
+}
+
+ErrorReply classify(std::string_view error_text) noexcept {
+  if (const Row* row = find(error_text)) return row->meaning;
+  if (error_text.starts_with(unknown_outside)) return {Errc::unsupported, Proof::not_executed};
+  if (is_server_full(error_text)) return {Errc::not_ready, Proof::not_executed};
+  return {Errc::server_error, Proof::may_have_run};
+}
+
+bool may_answer_script(std::string_view error_text) noexcept {
+  if (!error_text.starts_with(unknown_outside)) return true;
+  const std::string_view command = unknown_command(error_text);
+  return command.empty() || command.starts_with("EVAL") || command.starts_with("eval");
+}
+
+bool is_server_full(std::string_view error_text) noexcept {
+  return error_text.starts_with("ERR max number of clients");
+}
+
+Errc classify_refusal(std::string_view error_text) noexcept {
+  if (const Row* row = find(bare(error_text))) return row->meaning.code;
+  if (refused_by_cluster(error_text)) return Errc::not_ready;
+  return unknown_inside(error_text) ? Errc::unsupported : Errc::denied;
+}
+
+bool is_from_replica(std::string_view error_text) noexcept {
+  const std::string_view text = bare(error_text);
+  return text.starts_with("READONLY ") || text.starts_with("MASTERDOWN ");
+}
+
+bool is_logged_out(std::string_view error_text) noexcept {
+  // Without a login, a server does not even parse a command of more than ten words, such as an acquire.
+  return error_text.starts_with("NOAUTH") || error_text.starts_with("WRONGPASS") ||
+         error_text.starts_with("ERR Protocol error: unauthenticated");
+}
+
+std::string_view advice(Errc code, std::string_view error_text) noexcept {
+  const Row* row = find(bare(error_text));
+  if (row != nullptr && !row->advice.empty()) return row->advice;
+  if (is_server_full(error_text)) return "Raise the server's maxclients, or close connections that nobody uses";
+  if (code == Errc::unsupported && unknown_inside(error_text)) {
+    return "The server has this command renamed or disabled (rename-command), or it is a proxy or a sentinel that does "
+           "not know it. Leases need it under its own name";
+  }
+  if (code == Errc::denied && error_text.find("'eval") != std::string_view::npos) {
+    return "Leases need Lua scripts. Allow them with `ACL SETUSER <user> +eval +evalsha`";
+  }
+  return code == Errc::denied
+             ? "The user needs +eval +evalsha +get +set +del +pttl +pexpire +time on keys that begin with the lease's "
+               "name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) +zadd +zcard "
+               "+zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
+               "+ping; "
+               "+hget +hset +exists for fenced_set, +ping for ping"
+             : "";
+}
+
+Error advised(Error error, std::string_view error_text) {
+  if (const auto what_to_do = advice(static_cast<Errc>(error.code.value()), error_text); !what_to_do.empty()) {
+    error.detail.append(". ").append(what_to_do);
+  }
+  return error;
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,168 @@
+#include "redlease/detail/resp/tls.hpp"
+
+#include <fmt/format.h>
+#include "redlease/detail/base/tls_support.hpp"
+#ifndef REDLEASE_NO_TLS
+#include <arpa/inet.h>
+#include <netinet/in.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <sys/socket.h>
+
+#include <string>
+#include <utility>
+
+#include "redlease/detail/io/future.hpp"
+#include "redlease/detail/io/helper_pool.hpp"
+#include "redlease/detail/resp/tls_context.hpp"
+#include "redlease/detail/resp/tls_stream.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+Error failure(Errc code, const ServerConfig& endpoint, const std::string& why) {
+  return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
+}
+
+Error setup_failed(const ServerConfig& endpoint) {
+  return failure(Errc::tls_failed, endpoint,
+                 fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message()));
+}
+
+std::string expected_name(const ServerConfig& endpoint) {
+  std::string name = endpoint.tls.server_name.empty() ? endpoint.host : endpoint.tls.server_name;
+  // Certificates and SNI have no final dot. An empty name would switch the check off.
+  if (name.size() > 1 && name.back() == '.') name.pop_back();
+  return name;
+}
+
+Result<TlsSession> make_session(SSL_CTX* context, const ServerConfig& endpoint) {
+  ::ERR_clear_error();
+  TlsSession session(::SSL_new(context));
+  std::unique_ptr<BIO, OpensslFree> in(::BIO_new(::BIO_s_mem()));
+  std::unique_ptr<BIO, OpensslFree> out(::BIO_new(::BIO_s_mem()));
+  if (session == nullptr || in == nullptr || out == nullptr) return setup_failed(endpoint);
+  SSL* raw = session.get();
+  ::SSL_set_bio(raw, in.release(), out.release());
+  ::SSL_set_connect_state(raw);
+
+  const std::string name = expected_name(endpoint);
+  const std::string literal = name.substr(0, name.find('%'));  // certificates have no IPv6 zone
+  unsigned char ignored[sizeof(in6_addr)];
+  const bool address =
+      ::inet_pton(AF_INET, name.c_str(), ignored) == 1 || ::inet_pton(AF_INET6, literal.c_str(), ignored) == 1;
+  if (!address && ::SSL_set_tlsext_host_name(raw, name.c_str()) != 1) return setup_failed(endpoint);
+  if (!endpoint.tls.verify) return session;
+  ::SSL_set_hostflags(raw, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(raw), literal.c_str())
+                          : ::SSL_set1_host(raw, name.c_str());
+  if (set != 1) return setup_failed(endpoint);
+  return session;
+}
+
+Error exiting(const ServerConfig& endpoint) {
+  return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
+}
+
+// Reads files, and may parse hundreds of certificates, so it does not run on a loop.
+Result<TlsSession> load_session(const ServerConfig& endpoint) {
+  const OpensslUse use;
+  if (!use) return exiting(endpoint);
+  const auto context = tls_context(endpoint.tls);
+  if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
+  return make_session(context.value().get(), endpoint);
+}
+
+// `end`: would_block if the limits were reached.
+Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
+  const OpensslUse use;
+  if (!use) return exiting(endpoint);
+  const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
+    return failure(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
+  };
+  if (stopped) return error(Errc::cancelled, "stopped in the handshake");
+  if (end.status == Transfer::Status::would_block) {
+    if (stream.has_received()) return error(Errc::timed_out, "the handshake did not end within the limit");
+    return error(Errc::timed_out, "no answer to the handshake within the limit",
+                 ". Does the server speak TLS on this port? If it does not, the URL must begin with redis://");
+  }
+  if (const long verdict = stream.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
+    std::string why = fmt::format("the server's certificate was refused: {}", ::X509_verify_cert_error_string(verdict));
+    if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
+      why +=
+          fmt::format(", it does not name '{}' (TlsOptions::server_name says what to expect)", expected_name(endpoint));
+    } else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
+      why += " (the server needs another, unless the clock of this machine is wrong)";
+    } else {
+      why +=
+          fmt::format(" (trusted is {}; TlsOptions::ca_file says what to trust)",
+                      endpoint.tls.ca_file.empty() ? "the system's store" : fmt::format("'{}'", endpoint.tls.ca_file));
+    }
+    return error(Errc::tls_failed, why);
+  }
+  const int reason = is_tls_error(end.error)
+                         ? ERR_GET_REASON(static_cast<unsigned long>(static_cast<unsigned>(end.error.value())))
+                         : 0;
+  if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST || reason == SSL_R_UNEXPECTED_MESSAGE) {
+    return error(Errc::tls_failed, "the server does not seem to speak TLS on this port",
+                 ". If it does not, the URL must begin with redis://");
+  }
+  if (end.status == Transfer::Status::closed || end.error == std::errc::connection_reset ||
+      end.error == std::errc::broken_pipe) {
+    if (stream.has_received()) return error(Errc::connection_closed, "the server closed it in the handshake");
+    return error(Errc::connection_closed,
+                 "the server closed it before the handshake, as one does that has reached maxclients",
+                 ". If it has not, does it speak TLS on this port? If it does not, the URL must begin with redis://");
+  }
+  const bool by_tls = is_tls_error(end.error);  // otherwise the network failed, and a retry may help
+  return error(by_tls ? Errc::tls_failed : Errc::connection_closed,
+               fmt::format("the handshake failed: {}", end.error.message()));
+}
+
+}  // namespace
+
+bool is_tls_error(const std::error_code& error) noexcept { return error.category() == tls_category(); }
+
+Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const ServerConfig& endpoint,
+                                     const Limits& limits) {
+  const auto loaded = std::make_shared<Future<Result<TlsSession>>>();
+  try {
+    ServerConfig target = endpoint;
+    target.credential_cache.reset();  // the thread may outlive the Client, and the provider must not
+    HelperPool::get().submit([loaded, target] { loaded->fulfil([&] { return load_session(target); }); });
+  } catch (const std::system_error&) {
+    loaded->fulfil([&] { return load_session(endpoint); });  // a delay is better than no connection
+  }
+  auto session = co_await loaded->get(loop, limits);
+  if (!session) {
+    co_return failure(limits.stop.stop_requested() ? Errc::cancelled : Errc::timed_out, endpoint,
+                      "the certificates were still being loaded; nothing was sent");
+  }
+  if (!session->has_value()) co_return session->error();
+
+  auto encrypted = std::make_unique<TlsStream>(std::move(stream), std::move(*session).value());
+  for (short events = 0;;) {
+    const Transfer step = encrypted->handshake(events);
+    if (step.status == Transfer::Status::ok) break;
+    if (step.status != Transfer::Status::would_block || loop.expired(limits))
+      co_return explained(step, *encrypted, endpoint, limits.stop.stop_requested());
+    co_await loop.wait_ready(*encrypted, events, limits);
+  }
+  stream = std::move(encrypted);
+  co_return std::nullopt;
+}
+
+}  // namespace redlease::inline v0::detail
+#else
+
+namespace redlease::inline v0::detail {
+
+bool is_tls_error(const std::error_code&) noexcept { return false; }
+
+// parse_server refuses a URL with TLS in such a build, so no call comes here.
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint, const Limits&) {
+  co_return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
+}
+
+}  // namespace redlease::inline v0::detail
+#endif

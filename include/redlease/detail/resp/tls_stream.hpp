@@ -1,0 +1,75 @@
+#pragma once
+#include <openssl/ssl.h>
+
+#include <memory>
+
+#include "redlease/detail/io/system.hpp"
+
+namespace redlease::inline v0::detail {
+
+// OpenSSL frees its state at exit, while our threads and the program's static objects may still run. Hold one of these
+// around calls into OpenSSL: exit() waits for it. If it is false, the process is exiting and a call would crash.
+class OpensslUse {
+ public:
+  OpensslUse() noexcept;
+  OpensslUse(const OpensslUse&) = delete;
+  OpensslUse& operator=(const OpensslUse&) = delete;
+  ~OpensslUse();
+  explicit operator bool() const noexcept { return usable_; }
+
+ private:
+  bool usable_{false};
+};
+
+// The category of OpenSSL's errors. Their values are packed as ERR_get_error returns them.
+const std::error_category& tls_category();
+
+// Returns the oldest error and clears the thread's error queue, since other users of OpenSSL expect it to be empty.
+std::error_code take_openssl_error();
+
+struct OpensslFree {
+  void operator()(SSL* p) const;
+  void operator()(SSL_CTX* p) const;
+  void operator()(BIO* p) const;
+};
+using TlsSession = std::unique_ptr<SSL, OpensslFree>;
+
+// TLS over another stream. OpenSSL reads and writes only memory buffers.
+class TlsStream final : public Stream {
+ public:
+  TlsStream(std::unique_ptr<Stream> socket, TlsSession session) noexcept
+      : socket_(std::move(socket)),
+        ssl_(std::move(session)),
+        in_(::SSL_get_rbio(ssl_.get())),
+        out_(::SSL_get_wbio(ssl_.get())) {}
+
+  // Continues the handshake. After would_block, wait for `events` and call it again.
+  Transfer handshake(short& events) noexcept;
+  // Whether the server has sent anything at all.
+  bool has_received() const noexcept { return received_; }
+  // X509_V_OK, or why the server's certificate was refused.
+  long verdict() const noexcept { return ::SSL_get_verify_result(ssl_.get()); }
+
+  int descriptor() const noexcept override { return socket_->descriptor(); }
+  // Bytes count as sent only when their whole record is, since the server can read none of them before.
+  Transfer send(std::string_view bytes) noexcept override;
+  Transfer receive(std::span<char> buffer) noexcept override;
+  bool has_buffered_input() const noexcept override { return buffered_; }
+  void shutdown() const noexcept override { socket_->shutdown(); }
+
+ private:
+  Transfer flush() noexcept;
+  Transfer fill() noexcept;
+  Transfer outcome(int result) noexcept;
+
+  const std::unique_ptr<Stream> socket_;
+  TlsSession ssl_;
+  BIO* in_;                    // received from the socket, encrypted
+  BIO* out_;                   // to be sent to the socket, encrypted
+  std::size_t flushed_{0};     // how many bytes of out_ the kernel has taken
+  std::size_t pending_{0};     // how many plain bytes out_ stands for
+  std::size_t record_end_{0};  // where they end in out_; receive() may append an alert
+  bool received_{false}, buffered_{false};
+};
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,154 @@
+#include "redlease/detail/route/cluster/slot_refresher.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// How long one node may take at first, and at last if none replies and no caller allows more.
+constexpr Millis min_fetch_timeout{300}, max_fetch_timeout{2'400};
+
+Error not_in_a_cluster(const Connection& connection, std::string_view command, std::string_view reply) {
+  return {Errc::unsupported,
+          fmt::format(
+              "{} answered {} with {}; nothing was executed. If it is no cluster node, its URL begins with redis://",
+              connection.server(), command, reply)};
+}
+
+// HELLO needs no permission. It tells whether the server is in a cluster, but not in which.
+Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Limits& limits) {
+  const auto encode = [](Encoder& out) { out.command({"HELLO", "2"}); };
+  const auto replies = co_await connection.call(encode, limits);
+  if (!replies.has_value()) co_return replies.error();
+  const std::string_view mode = replies.value().front().field("mode");
+  if (mode == "cluster") co_return SlotMap{};
+  if (!mode.empty()) co_return not_in_a_cluster(connection, "HELLO", "a mode other than cluster");
+  co_return Error{Errc::denied,
+                  fmt::format("{} refuses CLUSTER SLOTS and HELLO; nothing was executed. Allow +cluster|slots",
+                              connection.server())};
+}
+
+Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline deadline) {
+  const Limits limits{deadline, {}};
+  Dialer dialer(loop, node);
+  const Opened opened = co_await dialer.open(limits);
+  if (!opened.has_value()) co_return opened.error();
+  Result<SlotMap> map = co_await read_slot_map(*opened.value(), limits);
+  if (!map.has_value()) co_return std::move(map);
+  for (auto& listed : map.value().nodes) {
+    if (listed.second.host.empty()) listed.second.host = node.host;
+  }
+  co_return std::move(map);
+}
+
+}  // namespace
+
+Task<Result<SlotMap>> read_slot_map(Connection& connection, const Limits& limits) {
+  const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
+  connection.reader().raise_limits();
+  const auto replies = co_await connection.call(encode, limits);
+  if (!replies.has_value()) co_return replies.error();
+  connection.reader().restore_limits();
+
+  const Reply& reply = replies.value().front();
+  const std::string& server = connection.server();
+  std::optional<SlotMap> map = slot_map(reply);
+  if (map && !map->ranges.empty()) co_return *std::move(map);
+  // It has left the cluster, or not joined it yet.
+  if (map)
+    co_return Error{Errc::not_ready, fmt::format("{} knows no node that has slots; nothing was executed", server)};
+  if (!reply.is_error())
+    co_return Error{Errc::bad_reply, fmt::format("{} did not answer CLUSTER SLOTS with slots", server)};
+
+  const std::string_view refusal = quotable(reply.text);
+  const Errc code = classify(refusal).code;
+  if (code == Errc::not_ready)
+    co_return Error{code, fmt::format("{} answered {}; nothing was executed", server, refusal)};
+  if (code != Errc::denied) co_return not_in_a_cluster(connection, "CLUSTER SLOTS", refusal);
+  co_return co_await check_cluster_mode(connection, limits);
+}
+
+SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept
+    : loop_(loop), topology_(topology), first_timeout_(min_fetch_timeout) {}
+
+void SlotRefresher::start() {
+  if (task_.empty()) task_.spawn(run());
+}
+
+Task<std::optional<Error>> SlotRefresher::refresh(const Limits& limits) {
+  allow(limits);
+  Broadcast::Listener finished(loop_, finished_);
+  start();
+  const bool done = co_await finished.wait(limits);
+  const std::string& cluster = topology_.seeds().display;
+  if (limits.stop.stop_requested()) {
+    co_return Error{
+        Errc::cancelled,
+        fmt::format("a stop was requested while {} was asked which node has the key; nothing was executed", cluster)};
+  }
+  if (error_.code) co_return error_;
+  if (done) co_return std::nullopt;
+  co_return Error{
+      Errc::timed_out,
+      fmt::format("no node of {} told within the limit which node has the key; nothing was executed", cluster)};
+}
+
+Task<void> SlotRefresher::run() {
+  const Deadline start = backoff_.schedule(loop_);
+  co_await loop_.sleep_until(start);
+  std::optional<Error> error = co_await fetch_from_any();
+  error_ = std::move(error).value_or(Error{});
+  finished_.notify_all();
+}
+
+Task<std::optional<Error>> SlotRefresher::fetch_from_any() {
+  const std::vector<ServerConfig> nodes = topology_.sources();
+  const bool first_map = !topology_.is_known();
+  const auto max_timeout = [this] { return std::max(max_fetch_timeout, max_timeout_.get()); };
+  // Callers wait for the first map, so their time is not spent on more than one short pass.
+  for (Millis timeout = first_timeout_;; timeout = std::max(timeout * 2, first_map ? max_timeout_.get() : timeout)) {
+    SeedVote vote(topology_.seeds().cluster);
+    std::optional<Error> all;
+    bool slow = false;
+    for (const ServerConfig& node : nodes) {
+      const Deadline begun = loop_.now();
+      Result<SlotMap> map = co_await fetch_map(loop_, node, begun + timeout);
+      std::optional<Error> error = map.has_value() ? topology_.on_map(node, std::move(map).value(), vote) : map.error();
+      if (!error) {
+        first_timeout_ =
+            std::clamp(std::chrono::ceil<Millis>(2 * (loop_.now() - begun)), min_fetch_timeout, max_timeout());
+        co_return std::nullopt;
+      }
+      slow = slow || error->code == Errc::timed_out;
+      if (all) {
+        all->detail += fmt::format("; {}", error->detail);
+        // One node that may come back is reason enough to go on waiting.
+        if (!is_final(error->code)) all->code = error->code;
+      } else {
+        all = std::move(error);
+      }
+      if (timeout == first_timeout_) error_ = *all;  // a later pass reports less until it is over
+    }
+
+    const bool last = !slow || timeout >= max_timeout();
+    // If no known node is left and most seeds agree on other nodes, the cluster was rebuilt. New processes use it too.
+    const SeedVote::Ballot* const winner = first_map ? vote.unopposed(!last) : last ? vote.majority() : nullptr;
+    if (winner != nullptr) {
+      topology_.adopt(winner->seed, winner->map);
+      co_return std::nullopt;
+    }
+    if (last) co_return all.value_or(Error{Errc::connect_failed, "no node of the cluster has a usable address"});
+  }
+}
+
+}  // namespace redlease::inline v0::detail

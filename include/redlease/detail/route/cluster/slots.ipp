@@ -1,0 +1,115 @@
+#include "redlease/detail/route/cluster/slots.hpp"
+
+#include <array>
+
+#include <fmt/format.h>
+#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/number.hpp"
+
+namespace redlease::inline v0::detail {
+
+namespace {
+
+// CRC-16/XMODEM, as the servers use it.
+constexpr std::array<std::uint16_t, 256> crc_table = [] {
+  std::array<std::uint16_t, 256> table{};
+  for (unsigned i = 0; i < table.size(); ++i) {
+    unsigned crc = i << 8;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc & 0x8000U) != 0 ? crc << 1 ^ 0x1021U : crc << 1;
+    table[i] = static_cast<std::uint16_t>(crc);
+  }
+  return table;
+}();
+
+std::optional<std::uint16_t> number_up_to(long long value, long long maximum) noexcept {
+  if (value < 0 || value > maximum) return std::nullopt;
+  return static_cast<std::uint16_t>(value);
+}
+
+// The same for a text that is nothing but this number.
+std::optional<std::uint16_t> number_up_to(std::string_view digits, std::uint16_t maximum) noexcept {
+  const auto value = number_in<std::uint16_t>(digits);
+  if (!value || *value > maximum || (digits.size() > 1 && digits.starts_with('0'))) return std::nullopt;
+  return value;
+}
+
+// "host:port". The host may be an IPv6 address, and empty.
+std::optional<NodeAddress> address_in(std::string_view text) {
+  const auto colon = text.rfind(':');
+  if (colon == text.npos) return std::nullopt;
+  const auto port = number_up_to(text.substr(colon + 1), 65'535);
+  if (!port) return std::nullopt;
+  return NodeAddress{std::string(text.substr(0, colon)), *port};
+}
+
+// A node in CLUSTER SLOTS is its host, its port, its ID and more. A malformed one has no usable address.
+NodeAddress listed_address(const Reply& node) {
+  if (node.elements < 2) return {};
+  return {node.items[0].text, number_up_to(node.items[1].integer, 65'535).value_or(0)};
+}
+
+std::string listed_id(const Reply& node) { return node.elements < 3 ? std::string() : node.items[2].text; }
+
+}  // namespace
+
+std::string_view hashed_part(std::string_view key) noexcept {
+  if (!has_hash_tag(key)) return key;
+  const auto open = key.find('{');
+  return key.substr(open + 1, key.find('}', open) - open - 1);
+}
+
+std::uint16_t slot_of(std::string_view key) noexcept {
+  unsigned crc = 0;
+  for (const char c : hashed_part(key))
+    crc = (crc << 8 & 0xffffU) ^ crc_table[(crc >> 8 ^ static_cast<unsigned char>(c)) & 0xffU];
+  return static_cast<std::uint16_t>(crc % slot_count);
+}
+
+bool fits_one_slot(std::string_view lease_key) {
+  // Without braces in the key, the helper keys have the key itself as their hash tag.
+  if (lease_key.find_first_of("{}") == lease_key.npos) return true;
+  return hashed_part(helper_name(lease_key, meta_suffix)) == hashed_part(lease_key);
+}
+
+Error no_address(std::string_view node_id) {
+  return {
+      Errc::connect_failed,
+      fmt::format("the cluster lists no address for its primary {}; nothing was sent. If that node restarted without "
+                  "its cluster-config-file (nodes.conf), run CLUSTER FAILOVER FORCE at its replica, and keep the file "
+                  "on a persistent disk. Otherwise check its cluster-announce-port and cluster-announce-hostname",
+                  node_id)};
+}
+
+std::optional<SlotMap> slot_map(const Reply& reply) {
+  if (reply.kind != Reply::Kind::array) return std::nullopt;
+  SlotMap map;
+  for (std::size_t i = 0; i < reply.elements; ++i) {
+    // First slot, last slot, the primary, its replicas.
+    const Reply& range = reply.items[i];
+    if (range.kind != Reply::Kind::array || range.elements < 3) return std::nullopt;
+    const auto first = number_up_to(range.items[0].integer, slot_count - 1);
+    const auto last = number_up_to(range.items[1].integer, slot_count - 1);
+    if (!first || !last || *first > *last) return std::nullopt;
+    map.ranges.push_back({*first, *last, listed_address(range.items[2]), listed_id(range.items[2])});
+    for (std::size_t k = 2; k < range.elements; ++k) {
+      std::string id = listed_id(range.items[k]);
+      if (!id.empty()) map.nodes.try_emplace(std::move(id), listed_address(range.items[k]));
+    }
+  }
+  return map;
+}
+
+std::optional<Redirection> redirection_in(std::string_view error_text) {
+  using Kind = Redirection::Kind;
+  const std::string_view word = take_word(error_text);
+  if (word == "TRYAGAIN") return Redirection{Kind::try_again};
+  if (word == "CLUSTERDOWN") return Redirection{Kind::down};
+  if (word != "MOVED" && word != "ASK") return std::nullopt;
+  const auto slot = number_up_to(take_word(error_text), slot_count - 1);
+  auto to = address_in(take_word(error_text));
+  if (!slot || !to) return std::nullopt;
+  if (!to->usable()) return Redirection{Kind::down};
+  return Redirection{word == "MOVED" ? Kind::moved : Kind::ask, *slot, *std::move(to)};
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,99 @@
+#include "redlease/detail/route/sentinel/sentinel_query.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+#include "redlease/detail/base/number.hpp"
+#include "redlease/detail/resp/decimal.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Reads the reply to SENTINEL MASTER: names and values in turn, or an error if the user may not ask.
+void read_primary_state(const Reply& reply, SentinelReport& report) {
+  report.epoch = to_number(reply.field("config-epoch"));
+  report.group_size = std::size_t{1} + number_in<std::uint16_t>(reply.field("num-other-sentinels")).value_or(0);
+  // Towards the end of a failover its leader names the new primary, but still describes the former one.
+  if (reply.field("ip") != report.host || number_in<std::uint16_t>(reply.field("port")) != report.port) return;
+  const auto flagged = [&](std::string_view flag) { return reply.field("flags").find(flag) != std::string_view::npos; };
+  report.run_id = reply.field("runid");
+  report.reachable = !flagged("_down") && !flagged("disconnected");
+  report.failing_over = flagged("failover_in_progress");
+}
+
+}  // namespace
+
+Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const ServerConfig& name, const Limits& limits) {
+  if (name.kind == ServerConfig::Kind::unix_socket) co_return std::vector(1, name);
+  const auto resolved = co_await loop.system().resolve(loop, name.host, name.port, limits);
+  if (!resolved.has_value()) co_return resolved.error();
+  std::vector<ServerConfig> sentinels;
+  for (const SocketAddress& address : resolved.value().addresses) {
+    ServerConfig one = name;
+    one.host = numeric_host(address);
+    if (one.tls.server_name.empty()) one.tls.server_name = name.host;
+    if (resolved.value().addresses.size() > 1) one.display = fmt::format("{} ({})", name.display, one.host);
+    if (std::ranges::count(sentinels, one.host, &ServerConfig::host) == 0) sentinels.push_back(std::move(one));
+  }
+  co_return sentinels;
+}
+
+// Sends everything at once: a failover between the reply and the subscription would be missed.
+Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary, const Limits& limits) {
+  const auto encode = [&](Encoder& out) {
+    out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
+    out.command({"SENTINEL", "MASTER", primary});
+    out.command({"SENTINEL", "MYID"});
+    out.command({"SUBSCRIBE", "+switch-master"});
+  };
+  const Deadline requested_at = connection.loop().now();
+  const auto replies = co_await connection.call(encode, limits);
+  if (!replies.has_value()) co_return replies.error();
+
+  const Reply &address = replies.value()[0], &state = replies.value()[1], &id = replies.value()[2];
+  if (address.is_error()) {
+    const std::string text(quotable(address.text));
+    const Errc code = classify(text).code;
+    co_return Error{code, fmt::format("{} answered {}{}", connection.server(), text,
+                                      code == Errc::denied ? "" : ". Is it a sentinel?")};
+  }
+  if (address.kind == Reply::Kind::nil) {
+    co_return Error{Errc::resolve_failed, fmt::format("{} watches no primary of that name", connection.server())};
+  }
+  if (address.kind != Reply::Kind::array || address.elements != 2) {
+    co_return Error{Errc::bad_reply, fmt::format("{} gave no address. Is it a sentinel?", connection.server())};
+  }
+  const std::string &host = address.items[0].text, &port_text = address.items[1].text;
+  const auto port = number_in<std::uint16_t>(port_text);
+  if (host.empty() || port.value_or(0) == 0) {
+    co_return Error{
+        Errc::bad_reply,
+        fmt::format("{} says that the primary is at '{}', port '{}'. See replica-announce-ip and replica-announce-port",
+                    connection.server(), host, port_text)};
+  }
+  SentinelReport report{.host = host, .port = *port, .requested_at = requested_at};
+  read_primary_state(state, report);
+  if (id.kind == Reply::Kind::text) report.sentinel_id = id.text;
+  co_return report;
+}
+
+Task<Result<std::string>> query_primary(Connection& connection, const Limits& limits) {
+  const auto encode = [](Encoder& out) {
+    out.command({"ROLE"});
+    out.command({"INFO", "server"});
+  };
+  const auto replies = co_await connection.call(encode, limits);
+  if (!replies.has_value()) co_return replies.error();
+
+  const Reply &role = replies.value()[0], &info = replies.value()[1];
+  if (role.kind == Reply::Kind::array && role.elements > 0 && role.items[0].text != "master") {
+    co_return Error{Errc::not_ready,
+                    fmt::format("{} is a replica, though the sentinels name it as the primary", connection.server())};
+  }
+  if (info.kind != Reply::Kind::text) co_return std::string();
+  co_return std::string(info_field(info.text, "run_id"));
+}
+
+}  // namespace redlease::inline v0::detail

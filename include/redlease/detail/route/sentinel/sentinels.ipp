@@ -1,0 +1,262 @@
+#include "redlease/detail/route/sentinel/sentinels.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <mutex>
+#include <string_view>
+#include <system_error>
+
+#include "redlease/detail/base/address_text.hpp"
+#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/sentinel/sentinel_query.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Between two queries to one sentinel. It grows while the sentinel does not answer.
+constexpr Millis min_query_backoff{50}, max_query_backoff{1'000};
+// A hung sentinel reports no failover, and no error either, so it is asked again after this time.
+constexpr std::chrono::seconds query_interval{30};
+// The least time that a new process gives the other sentinels after the first report.
+constexpr Millis min_settle_time{50};
+// A silent name server must not delay the news of a failover: the last addresses serve instead.
+constexpr Millis dns_refresh_timeout{1'000};
+constexpr std::size_t max_watchers = 64;
+
+// Sets the signal when the sentinel reports a failover of this primary, or closes the connection.
+class FailoverListener final : public Connection::Handler {
+ public:
+  FailoverListener(Connection& connection, std::string_view primary, Signal& signal)
+      : connection_(connection), primary_(primary), signal_(signal) {
+    connection.set_handler(*this, true);
+  }
+  void on_progress() noexcept override {
+    if (!connection_.is_open()) signal_.set();
+  }
+  void on_message(const Connection&, std::string_view, std::string_view message) override {
+    // The name, the former address, the new one.
+    if (message.starts_with(primary_) && message.substr(primary_.size()).starts_with(' ')) signal_.set();
+  }
+
+ private:
+  const Connection& connection_;
+  const std::string_view primary_;
+  Signal& signal_;
+};
+
+}  // namespace
+
+Sentinels::Sentinels(Loop& home, ServerConfig group)
+    : home_(home), group_(std::move(group)), tracker_(group_.sentinels.size()) {
+  for (const ServerConfig& name : group_.sentinels) watchers_.emplace_back().name = &name;
+}
+
+// Needs the lock of `home_`. A task takes the mutex, so it is started without.
+void Sentinels::start_watchers() {
+  const auto next = [this]() -> Watcher* {
+    const MutexLock lock(mutex_);
+    const auto found = std::ranges::find(watchers_, false, &Watcher::started);
+    return found != watchers_.end() ? &*found : nullptr;
+  };
+  while (Watcher* const watcher = next()) {
+    Task<void> task = watch(*watcher, std::make_unique<Broadcast::Listener>(home_, requery_));
+    watcher->started = true;
+    tasks_.spawn(std::move(task));
+  }
+}
+
+Task<Result<Primary>> Sentinels::primary(Loop& loop, const Limits& limits) {
+  timeout_.extend_to(time_left(limits.deadline, loop.now()));
+  Broadcast::Listener changed(loop, changed_);
+  try {
+    std::unique_lock lock(home_, std::defer_lock);
+    if (&loop != &home_) {
+      lock.lock();
+      home_.ensure_thread();
+    }
+    start_watchers();
+  } catch (const std::system_error& error) {
+    co_return Error{Errc::connect_failed, fmt::format("no thread to ask the sentinels with: {}", error.what())};
+  }
+  for (;;) {
+    Deadline until{};
+    if (auto result = settled_primary(loop.now(), limits, until)) co_return *std::move(result);
+    co_await changed.wait(until, limits.stop);
+  }
+}
+
+// Empty: wait for more reports. A sentinel that is cut off from the others may be near, and be the first to reply. It
+// names the former primary.
+std::optional<Result<Primary>> Sentinels::settled_primary(Deadline now, const Limits& limits, Deadline& wait_until) {
+  const MutexLock lock(mutex_);
+  const bool all_tried = std::ranges::all_of(watchers_, &Watcher::tried);
+  if (primary_) {
+    settled_ = settled_ || all_tried || now >= settle_at_ || tracker_.has_majority(reports());
+    if (settled_ || now >= limits.deadline) {
+      // It was given up because it has become a replica, but no sentinel has named another server yet.
+      if (primary_->given_up.stop_requested()) primary_->given_up = std::stop_source();
+      return *primary_;
+    }
+    if (settle_at_ == Deadline::max()) {
+      settle_at_ = deadline_after(now, std::max<LeaseClock::duration>((limits.deadline - now) / 4, min_settle_time));
+    }
+  } else if (all_tried) {
+    // A query that has timed out may have had less time than this caller allows.
+    const auto timed_out = [](const Watcher& each) { return each.error.code == Errc::timed_out; };
+    if (now >= limits.deadline || std::ranges::none_of(watchers_, timed_out)) return why_unknown();
+  }
+  if (limits.stop.stop_requested()) {
+    return Error{Errc::cancelled,
+                 fmt::format("a stop was requested while {} was asked for the primary", group_.display)};
+  }
+  if (now >= limits.deadline) {
+    return Error{Errc::timed_out, fmt::format("no sentinel of {} named the primary within the limit", group_.display)};
+  }
+  wait_until = std::min(limits.deadline, settle_at_);
+  return std::nullopt;
+}
+
+Task<std::optional<Error>> Sentinels::verify(const Primary& primary, Connection& connection, const Limits& limits) {
+  const Result<std::string> run_id = co_await query_primary(connection, limits);
+  const Deadline now = connection.loop().now();
+  const MutexLock lock(mutex_);
+  if (!run_id.has_value()) {
+    if (run_id.error().code == Errc::not_ready && is_current(primary)) tracker_.on_failure(now);
+    co_return run_id.error();
+  }
+  if (is_current(primary) && tracker_.on_connected(run_id.value(), reports(), now)) co_return std::nullopt;
+  co_return Error{
+      Errc::not_ready,
+      fmt::format("the sentinels have not confirmed that the server now at {} is the primary; nothing was executed. "
+                  "If no failover is going on, check that they run and reach it",
+                  connection.server())};
+}
+
+void Sentinels::on_failure(const Primary& primary, const Error& error, Deadline now) noexcept {
+  const MutexLock lock(mutex_);
+  // A server that is loading, is full or refuses our login may still be the primary.
+  if (is_unreachable(error.code) && is_current(primary)) tracker_.on_failure(now);
+  requery_.notify_all();
+}
+
+bool Sentinels::is_current(const Primary& primary) const noexcept {
+  return primary.endpoint.host == tracker_.current()->host && primary.endpoint.port == tracker_.current()->port;
+}
+
+std::vector<SentinelReport> Sentinels::reports() const {
+  std::vector<SentinelReport> all;
+  for (const Watcher& each : watchers_) {
+    if (each.report) all.push_back(*each.report);
+  }
+  return all;
+}
+
+Error Sentinels::why_unknown() const {
+  std::string reasons;
+  std::error_code code = watchers_.front().error.code;
+  for (const Watcher& each : watchers_) {
+    if (!reasons.empty()) reasons += "; ";
+    reasons += each.error.detail;
+    // One sentinel that may come back is reason enough to go on waiting.
+    if (!is_final(each.error.code)) code = each.error.code;
+  }
+  return {code, fmt::format("no sentinel names the primary {}: {}", in_quotes(group_.primary), reasons)};
+}
+
+Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listener> requery) {
+  for (Backoff backoff(min_query_backoff, max_query_backoff);;) {
+    const Deadline begun = home_.now();
+    // Resolved before each query: an address that has left the name may be another group's now.
+    const Limits lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
+    Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
+    if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
+    if (addresses.has_value()) {
+      if (!assign(watcher, std::move(addresses).value())) co_return;
+      start_watchers();
+      const bool reported = co_await query(watcher, *requery);
+      if (reported) backoff.reset();
+    } else {
+      on_error(watcher, addresses.error());
+    }
+    for (const Deadline next = begun + backoff.next(); home_.now() < next;) co_await requery->wait(next);
+  }
+}
+
+// Gives one of the addresses to this watcher, and adds watchers for those that have none. False: it was removed.
+bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
+  const MutexLock lock(mutex_);
+  for (const Watcher& other : watchers_) {
+    if (&other == &watcher || other.name != watcher.name || !other.address) continue;
+    std::erase_if(addresses, [&](const ServerConfig& each) { return each.host == other.address->host; });
+  }
+  if (addresses.empty()) {
+    watchers_.remove_if([&](const Watcher& each) { return &each == &watcher; });
+    return false;
+  }
+  watcher.address = std::move(addresses.front());
+  for (std::size_t i = 1; i < addresses.size() && watchers_.size() < max_watchers; ++i) {
+    watchers_.push_back({.name = watcher.name, .address = std::move(addresses[i])});
+  }
+  return true;
+}
+
+// Asks for the primary, and returns when it is time to ask again. False: there was no report.
+Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
+  const Limits limits{home_.now() + timeout_.get(), {}};
+  Dialer dialer(home_, *watcher.address);
+  const Opened opened = co_await dialer.open(limits);
+  if (!opened.has_value()) {
+    on_error(watcher, opened.error());
+    co_return false;
+  }
+  FailoverListener listener(*opened.value(), group_.primary, requery);
+  Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, limits);
+  if (!report.has_value()) {
+    on_error(watcher, report.error());
+    co_return false;
+  }
+  on_report(watcher, std::move(report).value());
+  co_await requery.wait(home_.now() + query_interval);
+  co_return true;
+}
+
+void Sentinels::on_error(Watcher& watcher, Error error) {
+  if (error.code == Errc::denied && !watcher.name->credential_cache) {
+    error.detail += watcher.name->password ? ". Sentinels have users of their own: see sentinel_password in the URL"
+                                           : ". A sentinel has a login of its own: add ?sentinel_password=… to the URL";
+  }
+  const MutexLock lock(mutex_);
+  watcher.report.reset();
+  watcher.error = std::move(error);
+  watcher.tried = true;
+  changed_.notify_all();
+}
+
+void Sentinels::on_report(Watcher& watcher, SentinelReport report) {
+  // Without ids, all addresses of a name may be one sentinel's.
+  if (report.sentinel_id.empty()) report.sentinel_id = watcher.name->display;
+  const MutexLock lock(mutex_);
+  SentinelReport& latest = watcher.report.emplace(std::move(report));
+  if (watcher.sentinel_id.empty() || tracker_.majority_agrees(latest, reports())) {
+    watcher.sentinel_id = latest.sentinel_id;
+  }
+  latest.newcomer = latest.sentinel_id != watcher.sentinel_id;
+  tracker_.on_reports(reports(), home_.now());
+  if (tracker_.current() && !(primary_ && is_current(*primary_))) {
+    Primary next{group_};
+    next.endpoint.sentinels.clear();
+    next.endpoint.host = tracker_.current()->host;
+    next.endpoint.port = tracker_.current()->port;
+    next.endpoint.display = display_of(next.endpoint);
+    if (primary_) primary_->given_up.request_stop();
+    primary_ = std::move(next);
+  }
+  watcher.tried = true;
+  changed_.notify_all();
+}
+
+}  // namespace redlease::inline v0::detail

@@ -1,0 +1,224 @@
+// What a call proves, and until when an unanswered one may still be executed. The server says what the test wants.
+#include <string>
+#include <thread>
+#include <variant>
+
+#include "redlease/detail/resp/encoder.hpp"
+#include "scripted_store.hpp"
+#include "support/blocking_waiter.hpp"
+
+namespace redlease {
+using namespace detail;
+namespace {
+
+using namespace testing_support;
+
+class NodeAcquireRules : public ScriptedStore {};
+
+TEST_F(NodeAcquireRules, LateAcquireIsResentOnce) {
+  set_replies({"*2\r\n:-1\r\n" + bulk(server_time), granted});
+  EXPECT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  EXPECT_EQ(scripts(), 2);
+}
+
+TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
+  proxy.delay(150ms);
+  set_replies({granted, closed});
+  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  const Limits limits = within(5s);
+  Doubt doubt;
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, limits, &doubt)));
+  EXPECT_GE(doubt.refused_after, limits.deadline + 300ms);
+}
+
+// The server's clock may run slower than ours until the end.
+TEST(PendingRequestRules, PendingRequestCutoffAllowsForSlowServerClock) {
+  std::string output;
+  ConnectionState connection;
+  const Deadline now = LeaseClock::now();
+  connection.clock.on_sample(now, now, 1'000'000);
+  Encoder encoder{output, connection};
+  EXPECT_EQ(std::string_view(encoder.not_after(now + 99'950ms)), "101000000");
+  EXPECT_EQ(encoder.refused_after, now + 101s);
+}
+
+class Retry : public ScriptedStore {};
+
+TEST_F(Retry, RenewalTriesThreeConnectionsAtMost) {
+  set_replies({closed});
+  EXPECT_EQ(store.renew("key", "token", 30s, within(20s)).outcome, RenewOutcome::unknown);
+  EXPECT_EQ(scripts(), 3);
+}
+
+TEST_F(Retry, AcquireAndBreakInDoubtAreNotResent) {
+  set_replies({closed});
+  EXPECT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(10s))));
+  EXPECT_EQ(store.break_lease("key", within(10s)).error().code, Errc::unknown_outcome);
+  EXPECT_EQ(scripts(), 2);
+}
+
+TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
+  set_replies({closed, "-LOADING wait\r\n"});
+  EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
+}
+
+// Behind a proxy, the text that another request has sent may have reached another server.
+TEST_F(Retry, SecondNoscriptIsAnsweredWithTheText) {
+  const std::string noscript = "-NOSCRIPT none\r\n";
+  set_replies({silence, noscript + noscript, silence, one + noscript, one});
+  const auto renew = [&] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); };
+  { const std::jthread first(renew), second(renew); }
+  EXPECT_EQ(server.commands().back().at(0), "EVAL");
+}
+
+TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
+  set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", one});
+  EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(server.commands().back().at(0), "EVAL");
+}
+
+class InDoubtAcquireRules : public ScriptedStore {
+ protected:
+  Acquisition acquire(const Limits& limits) { return store.acquire(request, limits, &doubt); }
+  ReleaseOutcome withdraw(const Limits& limits) { return store.withdraw(request, doubt, limits).outcome; }
+  // On the proxy's second connection.
+  void try_without_reply() {
+    EXPECT_TRUE(reachable(client));
+    unknown_of(client.try_acquire("key", limited(300ms)));
+  }
+
+  Doubt doubt;
+  Client client{proxy.url()};
+};
+
+TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
+  const Deadline later = doubt.refused_after = deadline_in(1h);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(300ms))));
+  EXPECT_EQ(doubt.refused_after, later);
+}
+
+// Some servers drop the commands of a closed connection.
+TEST_F(InDoubtAcquireRules, InDoubtAcquireLeavesConnectionOpen) {
+  try_without_reply();
+  ASSERT_TRUE(reachable(client));
+  EXPECT_TRUE(proxy.stats(1).open);
+}
+
+TEST_F(InDoubtAcquireRules, InDoubtAcquireIsWithdrawnBehindItsRequest) {
+  try_without_reply();
+  EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
+  EXPECT_EQ(proxy.connections(), 2U);
+}
+
+// The connection is closed, so the first withdrawal may overtake the acquire.
+TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
+  set_replies({closed, zero});
+  const Deadline refused_after = deadline_in(300ms);
+  try_without_reply();
+  EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
+  EXPECT_LT(LeaseClock::now(), refused_after);
+  EXPECT_TRUE(eventually([&] { return scripts() == 3; }));
+  EXPECT_GE(LeaseClock::now(), refused_after);
+}
+
+TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
+  set_replies({one});
+  proxy.withhold_requests();
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(500ms))));
+  EXPECT_EQ(withdraw(within(500ms)), ReleaseOutcome::unknown);
+  EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
+}
+
+TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
+  set_replies({closed, granted, one});
+  const Limits first = within(1h);
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(first)));
+  ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
+  EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
+  EXPECT_GE(doubt.refused_after, first.deadline);
+}
+
+class NodeWaiterRules : public ScriptedStore {
+ protected:
+  template <class Outcome>
+  bool gets(const Limits& limits) {
+    return std::holds_alternative<Outcome>(waiter.request(QueueMode::once, 10s, limits).outcome);
+  }
+  Notification notification() {
+    EXPECT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
+    return waiter.listen(within(10s)).value();
+  }
+  BlockingWaiter waiter{store, request};
+};
+
+TEST_F(NodeWaiterRules, WaiterUsesNewConnectionAfterClose) {
+  set_replies({silence, granted});
+  ASSERT_TRUE(gets<InDoubt>(within(300ms)));
+  ASSERT_TRUE(eventually([&] { return scripts() == 1; }));
+  proxy.cut_all();
+  std::this_thread::sleep_for(50ms);
+  EXPECT_TRUE(gets<Granted>(within(10s)));
+}
+
+TEST_F(NodeWaiterRules, WaiterFollowsPendingRequestOncePerConnection) {
+  for (const std::size_t connections : {1U, 1U, 2U, 2U}) {
+    ASSERT_TRUE(gets<InDoubt>(within(700ms)));
+    EXPECT_EQ(proxy.connections(), connections);
+  }
+}
+
+TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
+  set_replies({closed});
+  const Limits longer = within(1h);
+  ASSERT_TRUE(gets<InDoubt>(longer));
+  ASSERT_TRUE(gets<InDoubt>(within(10s)));
+  EXPECT_GE(waiter.doubt().refused_after, longer.deadline);
+}
+
+TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
+  set_replies({closed, silence, granted + granted});
+  const Limits lost = within(1h);
+  ASSERT_TRUE(gets<InDoubt>(lost));
+  ASSERT_TRUE(store.ping(within(20s)).has_value());
+  ASSERT_TRUE(gets<InDoubt>(within(700ms)));
+  ASSERT_TRUE(gets<Granted>(within(10s)));
+  EXPECT_GE(waiter.doubt().refused_after, lost.deadline);
+}
+
+TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {
+  ASSERT_TRUE(gets<InDoubt>(within(300ms)));
+  (void)waiter.leave(within(300ms));
+  EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
+  EXPECT_EQ(proxy.connections(), 1U) << "on another connection it could overtake the request";
+}
+
+TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
+  set_replies({"*7\r\n:0\r\n:1000\r\n" + bulk("") + bulk(server_time) + zero + bulk(server_time) + one});
+  {
+    BlockingWaiter gone(store, request);
+    ASSERT_EQ(gone.subscribe(within(10s)), Subscribed::yes);
+    ASSERT_TRUE(gone.request(QueueMode::queue, 10s, within(10s)).position);
+  }
+  const BlockingWaiter next(store, request);
+  EXPECT_FALSE(next.subscribed_at_once()) << "the former waiter may still be granted the lease there";
+}
+
+TEST_F(NodeWaiterRules, WaiterTreatsGrantForOtherKeyAsHint) {
+  push({waiter.token().str() + " 17 1700000000000000 another"});
+  EXPECT_EQ(notification().kind, Notification::Kind::hint);
+}
+
+TEST_F(NodeWaiterRules, WaiterIgnoresMessageForAnotherWaiter) {
+  push({"another 17 1700000000000000 key"});
+  ASSERT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
+  EXPECT_FALSE(waiter.listen(within(200ms)));
+}
+
+TEST_F(NodeWaiterRules, MessageForFormerWaiterHidesNoGrant) {
+  const std::string stale = "another 17 1700000000000000 key";
+  push({stale, waiter.token().str() + " 18 1700000000000000 key"});
+  EXPECT_EQ(notification().fence, FencingToken{18});
+}
+
+}  // namespace
+}  // namespace redlease

@@ -1,0 +1,68 @@
+// What is said when a URL and a port do not go together, or the server wants a client certificate: what to try.
+#include "lease/promise_support.hpp"
+#include "resp/certificates.hpp"
+#include "support/temp_dir.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+class TlsAdvice : public ::testing::Test {
+ protected:
+  // A server that wants certificates signed by ours.
+  RedisServer strict(const std::string& protocols) const {
+    return RedisServer({"tls-port " + std::to_string(port_), "tls-cert-file " + server_.cert_file,
+                        "tls-key-file " + server_.key_file, "tls-ca-cert-file " + ca_.cert_file, "tls-auth-clients yes",
+                        "tls-protocols " + protocols});
+  }
+  std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+
+  const TempDir dir_;
+  const Identity ca_{dir_.path() + "/ca", {.name = "test authority", .san = "", .authority = true}};
+  const Identity server_{dir_.path() + "/server", {.name = "localhost", .san = "IP:127.0.0.1"}, &ca_};
+  const std::uint16_t port_{free_port()};
+  const std::string key{fresh_key()};
+};
+
+TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
+  const RedisServer server = strict("TLSv1.3");
+  Client client("redis://" + address());
+  for (int i = 0; i < 10; ++i) {
+    const Error error = error_of(client.try_acquire(key, limited(10s)));
+    EXPECT_TRUE(contains(error.detail, "rediss://")) << error.detail;
+    expect_for_people(error, key, address());
+  }
+}
+
+TEST_F(TlsAdvice, TlsUrlToPlainPortSuggestsRedis) {
+  const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
+  Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
+  const Error error = error_of(client.try_acquire(key, limited(3s)));
+  EXPECT_TRUE(contains(error.detail, " redis://")) << error.detail;
+  expect_for_people(error, key, plain);
+}
+
+// With TLS 1.3 the server looks at the certificate when our side of the handshake is over: it may have closed the
+// connection before the first command leaves.
+TEST_F(TlsAdvice, ClientCertificateErrorNamesOptions) {
+  const Identity stranger(dir_.path() + "/stranger", {.name = "stranger", .san = ""});
+  for (const std::string protocols : {"TLSv1.2", "TLSv1.3"}) {
+    const RedisServer server = strict(protocols);
+    ClientOptions options;
+    options.tls.ca_file = ca_.cert_file;
+    for (int i = 0; i < 20; ++i) {
+      options.tls.cert_file = i % 2 == 0 ? "" : stranger.cert_file;
+      options.tls.key_file = i % 2 == 0 ? "" : stranger.key_file;
+      Client client("rediss://" + address(), options);
+      const Error error = error_of(client.try_acquire(key, limited(10s)));
+      EXPECT_EQ(error.code, Errc::tls_failed) << error.detail;
+      EXPECT_TRUE(contains(error.detail, "client certificate")) << error.detail;
+      EXPECT_TRUE(contains(error.detail, "TlsOptions::cert_file")) << error.detail;
+      expect_for_people(error, key, address());
+    }
+  }
+}
+
+}  // namespace
+}  // namespace redlease

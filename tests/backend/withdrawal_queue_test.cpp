@@ -1,0 +1,106 @@
+#include "redlease/detail/backend/withdrawal_queue.hpp"
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "io/fake_system.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+class WithdrawalQueueTest : public SimulatedLoop, WithdrawalQueue::Handler {
+ protected:
+  void add(const std::string& token, Doubt doubt = {}, Millis ttl = 1h) {
+    locked([&] { queue.add({"key", token, 1s, std::move(doubt), system_.time + ttl}); });
+  }
+  void add_many(int count) {
+    for (int i = 0; i < count; ++i) add(std::to_string(i));
+  }
+
+  ReleaseOutcome outcome{ReleaseOutcome::released};
+  std::vector<std::string> sent;
+  std::map<std::string, std::error_code> ended;
+  WithdrawalQueue queue{loop_, *this};
+
+ private:
+  Task<Released> withdraw(Orphan& orphan, const Limits&) override {
+    sent.push_back(orphan.token);
+    co_await loop_.sleep_until(system_.time + 10ms);
+    co_return Released{outcome};
+  }
+  void on_end(const Orphan& orphan, const Error& why_not) noexcept override { ended[orphan.token] = why_not.code; }
+};
+
+TEST_F(WithdrawalQueueTest, OrphanCostsOneRequestAndFewAreInFlight) {
+  add_many(1'000);
+  EXPECT_EQ(sent.size(), WithdrawalQueue::max_in_flight);
+  advance(1s);
+  EXPECT_EQ(sent.size(), 1'000U);
+  EXPECT_EQ(ended.size(), 1'000U);
+  EXPECT_TRUE(queue.empty());
+}
+
+TEST_F(WithdrawalQueueTest, WithdrawalFollowsItsRequestsAtOnce) {
+  add_many(100);
+  add("in doubt", {.connection = 1});
+  EXPECT_EQ(sent.back(), "in doubt");
+}
+
+TEST_F(WithdrawalQueueTest, RetriesGoOneAtATimeUntilOneSucceeds) {
+  outcome = ReleaseOutcome::unavailable;
+  add_many(1'000);
+  advance(1s);
+  sent.clear();
+  advance(10s);
+  EXPECT_GE(sent.size(), 7U);
+  EXPECT_LE(sent.size(), 12U);
+  add("new");
+  EXPECT_EQ(std::ranges::count(sent, "new"), 1) << "a first try does not wait for the backoff";
+  advance(20ms);
+  outcome = ReleaseOutcome::not_held;
+  advance(2s);
+  EXPECT_EQ(ended.size(), 1'001U);
+}
+
+TEST_F(WithdrawalQueueTest, WithdrawalThatMayHaveOvertakenIsRepeatedOnce) {
+  add("token", {.refused_after = system_.time + 3s});
+  advance(2'990ms);
+  EXPECT_EQ(sent.size(), 1U);
+  EXPECT_TRUE(ended.empty());
+  advance(1s);
+  EXPECT_EQ(sent.size(), 2U);
+  EXPECT_TRUE(queue.empty());
+}
+
+TEST_F(WithdrawalQueueTest, OnlyFindingTheLeaseIsFinalIfTheServerRefusesNothing) {
+  outcome = ReleaseOutcome::not_held;
+  add("token", {.refused_after = Deadline::max()});
+  advance(1min);
+  EXPECT_GE(sent.size(), 10U);
+  EXPECT_LE(sent.size(), 20U);
+  outcome = ReleaseOutcome::released;
+  advance(7s);
+  EXPECT_EQ(ended.at("token"), std::error_code());
+}
+
+TEST_F(WithdrawalQueueTest, OrphanIsGivenUpOnlyAfterItsTtl) {
+  outcome = ReleaseOutcome::unknown;
+  add("token", {}, 20s);
+  advance(19'900ms);
+  EXPECT_TRUE(ended.empty());
+  advance(200ms);
+  EXPECT_EQ(ended.at("token"), Errc::timed_out);
+}
+
+TEST_F(WithdrawalQueueTest, HurryMakesAllDueAndTheFirstReplyFinal) {
+  add("token", {.refused_after = system_.time + 1min});
+  advance(1s);
+  locked([&] { queue.hurry(); });
+  advance(20ms);
+  EXPECT_EQ(sent.size(), 2U);
+  EXPECT_TRUE(queue.empty());
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

@@ -1,0 +1,123 @@
+// Renewing and releasing a healthy lease allocate nothing, by whichever way memory is asked for.
+#include <gtest/gtest.h>
+#include <openssl/crypto.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <memory>
+#include <new>
+#include <string>
+
+#include "backend/tls_redis_server.hpp"
+#include "redlease/redlease.hpp"
+#include "redlease/testing/redis_server.hpp"
+#include "short_memory.hpp"
+
+extern "C" {
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming): glibc's own names, which are not counted
+void* __libc_malloc(std::size_t) noexcept;
+void* __libc_realloc(void*, std::size_t) noexcept;
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+}
+
+// OpenSSL allocates for each record that it writes, which is not ours to change: not counted. Before its first use.
+const int openssl_is_not_counted = ::CRYPTO_set_mem_functions(
+    [](std::size_t size, const char*, int) { return __libc_malloc(size); },
+    [](void* memory, std::size_t size, const char*, int) { return __libc_realloc(memory, size); },
+    [](void* memory, const char*, int) { std::free(memory); });
+
+namespace redlease::inline v0 {
+namespace {
+
+template <class Call>
+std::uint64_t allocations_of(Call call) {
+  const std::uint64_t before = testing_support::allocations();
+  call();
+  return testing_support::allocations() - before;
+}
+
+const LeaseOptions lasting{.ttl = Millis(600'000), .op_timeout = Millis(20'000)};
+
+// The longest of names and tokens' worth, so that no buffer is merely large enough for short ones.
+const LeaseKey key(std::string(LeaseKey::max_size, 'k'));
+
+void expect_none(Client& client, const std::string& when, const LeaseOptions& options = lasting) {
+  auto lease = client.try_acquire(key, options).lease();
+  ASSERT_TRUE(lease) << when;
+  for (int i = 0; i < 3; ++i) {
+    RenewOutcome renewed{};
+    EXPECT_EQ(allocations_of([&] { renewed = lease->renew(); }), 0U) << "renewal " << i << ' ' << when;
+    EXPECT_EQ(renewed, RenewOutcome::renewed) << lease->last_error().detail;
+  }
+  bool held = false;
+  EXPECT_EQ(allocations_of([&] { held = lease->held() && lease->remaining() > Millis(0) && !lease->loss(); }), 0U);
+  EXPECT_TRUE(held);
+  ReleaseOutcome released{};
+  EXPECT_EQ(allocations_of([&] { released = lease->release(); }), 0U) << "release " << when;
+  EXPECT_EQ(released, ReleaseOutcome::released) << lease->last_error().detail;
+}
+
+// The first cycle loads the scripts and fills the pool of coroutine frames.
+void warm_up(Client& client, const LeaseOptions& options = lasting) {
+  auto lease = client.try_acquire("first", options).lease();
+  ASSERT_TRUE(lease);
+  ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
+  ASSERT_EQ(lease->release(), ReleaseOutcome::released);
+}
+
+void expect_none_ever(const std::string& url, const ClientOptions& options = {}) {
+  Client client(url, options);
+  warm_up(client);
+  expect_none(client, "in the second cycle");
+  for (int i = 0; i < 1'000; ++i) {
+    auto lease = client.try_acquire(key, lasting).lease();
+    ASSERT_TRUE(lease);
+  }
+  expect_none(client, "after a thousand cycles");
+}
+
+TEST(Allocation, AllocationsAreCounted) {
+  EXPECT_EQ(allocations_of([] { std::make_unique<std::string>(100, 'x'); }), 2U);
+  EXPECT_EQ(allocations_of([] {
+              void* volatile memory = std::malloc(1);
+              memory = std::realloc(memory, 1'000);
+              std::free(memory);
+            }),
+            2U);
+  EXPECT_EQ(allocations_of([] {}), 0U);
+}
+
+TEST(Allocation, RenewAndReleaseDoNotAllocateOverUnixSocket) {
+  const RedisServer server;
+  expect_none_ever(server.unix_url());
+}
+
+TEST(Allocation, RenewAndReleaseDoNotAllocateOverTcp) {
+  const RedisServer server;
+  expect_none_ever(server.url());
+}
+
+TEST(Allocation, RenewAndReleaseDoNotAllocateInMemory) { expect_none_ever("memory:allocations"); }
+
+TEST(Allocation, RenewAndReleaseDoNotAllocateWithMinHold) {
+  const RedisServer server;
+  LeaseOptions options = lasting;
+  options.min_hold = Millis(60'000);
+  Client client(server.unix_url());
+  warm_up(client, options);
+  expect_none(client, "before the minimum is over", options);
+}
+
+TEST(Allocation, MetricsDoNotAllocate) {
+  expect_none_ever("memory:counted", {.observer = std::make_shared<Metrics>()});
+}
+
+TEST(Allocation, RenewAndReleaseOverTlsAllocateOnlyInOpenSsl) {
+  ASSERT_EQ(openssl_is_not_counted, 1);
+  const testing_support::TlsRedisServer server;
+  expect_none_ever(server.url(), server.options());
+}
+
+}  // namespace
+}  // namespace redlease::inline v0

@@ -1,0 +1,159 @@
+// Loss is an event of a timer: it comes on time whatever the server and the network do.
+
+#include "backend/tls_redis_server.hpp"
+#include "process/in_child.hpp"
+#include "redlease/testing/manual_clock.hpp"
+#include "renewer_support.hpp"
+#include "support/monitor.hpp"
+
+namespace redlease {
+namespace {
+
+using namespace testing_support;
+
+enum class Outage { withheld, refused, black_hole };
+
+class SignalOfLoss : public OnItsOwnServer {
+ protected:
+  static constexpr Millis ttl = 600ms;
+
+  // The network fails before the first renewal, or after one.
+  void expect_loss_at_deadline(Outage outage) {
+    FaultProxy proxy(server.url());
+    LossRecorder loss;
+    LeaseOptions options = with_ttl(ttl);
+    options.on_lost = loss.recorder();
+    Client client(proxy.url(), {.observer = events});
+    const LeaseGuard guard = guarded(client, key, options);
+    const StopTime stop(guard.stop_token());
+    if (outage == Outage::black_hole) {
+      proxy.on_new(black_hole());  // the renewer has no connection yet
+      proxy.withhold_replies();
+    } else {
+      ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
+    }
+    if (outage == Outage::withheld) {
+      proxy.on_new(black_hole());
+      proxy.withhold_replies();
+    } else if (outage == Outage::refused) {
+      proxy.refuse();
+      proxy.cut_all();
+    }
+    ASSERT_TRUE(eventually([&] { return loss.times > 0; }));
+    EXPECT_FALSE(guard.held());
+    EXPECT_EQ(guard.loss(), LossCause::deadline);
+    EXPECT_EQ(loss.cause, LossCause::deadline);
+    pause_for(100ms);
+    EXPECT_EQ(loss.times, 1);
+    EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
+    EXPECT_EQ(fault_of("on_lost", loss.at, guard.deadline()), "");
+  }
+};
+
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineWithoutReplies) { expect_loss_at_deadline(Outage::withheld); }
+
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectsAreRefused) { expect_loss_at_deadline(Outage::refused); }
+
+TEST_F(SignalOfLoss, LossIsSignalledAtDeadlineIfConnectionsHang) { expect_loss_at_deadline(Outage::black_hole); }
+
+// A handshake or a renewal is pending, and far from its timeout.
+TEST(SignalOfLossOverTls, LossIsSignalledAtDeadlineOverTls) {
+  const TlsRedisServer server;
+  for (const bool connected : {false, true}) {
+    FaultProxy proxy(server.url());
+    ManualClock clock;
+    ClientOptions options = server.options();
+    options.clock = &clock;
+    Client client(proxy.url(), options);
+    const LeaseGuard guard(client, fresh_key(), lasting);
+    const StopTime stop(guard.stop_token());
+    if (connected) {
+      const Deadline first = guard.deadline();
+      clock.advance(lasting_renewal);
+      ASSERT_TRUE(eventually([&] { return guard.deadline() > first; }));
+    }
+    proxy.on_new(black_hole());
+    proxy.withhold_requests();
+    clock.advance(lasting_renewal);
+    ASSERT_TRUE(eventually([&] { return proxy.newest().up_received > proxy.newest().up; }));
+    EXPECT_FALSE(stop.stopped());
+    clock.advance(guard.deadline() - clock.now());
+    EXPECT_TRUE(eventually([&] { return stop.stopped(); }));
+    proxy.heal();
+  }
+}
+
+TEST_F(SignalOfLoss, StopIsRequestedDuringPendingRenewalWithoutSpinning) {
+  FaultProxy proxy(server.url());
+  Client client(proxy.url(), {.observer = events});
+  LeaseGuard guard(client, key, {.ttl = 2s, .op_timeout = 660ms, .stop_before = 900ms});
+  const StopTime stop(guard.stop_token());
+  ASSERT_TRUE(eventually([&] { return events->renewals > 0; }));
+  proxy.on_new(black_hole());
+  proxy.withhold_replies();
+  const auto cpu = process_cpu_time();
+  ASSERT_TRUE(eventually([&] { return stop.stopped(); }));
+  EXPECT_TRUE(guard.held());
+  ASSERT_TRUE(eventually([&] { return guard.loss().has_value(); }));
+  EXPECT_LT(process_cpu_time() - cpu, 10ms);
+  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline() - 900ms), "");
+}
+
+TEST_F(SignalOfLoss, MaxHoldSignalsLossAndFreesLeaseSoon) {
+  LossRecorder loss;
+  LeaseOptions options = with_ttl(600ms);
+  options.max_hold = 1'500ms;
+  options.on_lost = loss.recorder();
+  Client client(server.url(), {.observer = events});
+  const Deadline earliest = LeaseClock::now() + 1'500ms;
+  LeaseGuard guard = guarded(client, key, options);
+  const Deadline latest = LeaseClock::now() + 1'500ms;
+  const StopTime stop(guard.stop_token());
+  Contender next(server.unix_url(), key);
+  ASSERT_TRUE(eventually([&] { return next.has_it() && loss.times > 0; }));
+  EXPECT_GT(events->renewals, 1);
+  EXPECT_EQ(loss.cause, LossCause::max_hold);
+  EXPECT_EQ(guard.loss(), LossCause::max_hold);
+  EXPECT_GE(guard.deadline(), earliest);
+  EXPECT_LE(guard.deadline(), latest);
+  EXPECT_GT(next.at(), guard.deadline());
+  EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
+  EXPECT_TRUE(truth.exists(key)) << "taken from the next";
+  EXPECT_LT(next.at(), guard.deadline() + 1s);
+  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
+}
+
+TEST_F(SignalOfLoss, MaxHoldLeavesNoKeyDespiteLongTtl) {
+  LeaseOptions options = with_ttl(30s);
+  options.max_hold = 300ms;
+  Client client(server.url(), {.observer = events});
+  const LeaseGuard guard = guarded(client, key, options);
+  EXPECT_TRUE(eventually([&] { return !truth.exists(key); }));
+  EXPECT_EQ(guard.loss(), LossCause::max_hold);
+  EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
+  EXPECT_EQ(events->renewals, 0) << "it could gain nothing";
+}
+
+TEST_F(SignalOfLoss, WatchOnlyGuardSignalsLossAndNeverRenews) {
+  Client client(server.url());
+  Monitor monitor(server.unix_url());
+  LossRecorder loss;
+  LeaseOptions options = watched(500ms);
+  options.on_lost = loss.recorder();
+  const LeaseGuard guard = guarded(client, key, options);
+  const StopTime stop(guard.stop_token());
+  while (guard.held()) {
+    EXPECT_LE(truth.pttl(key), 500);
+    pause_for(10ms);
+  }
+  ASSERT_TRUE(eventually([&] { return loss.times > 0; }));
+  ASSERT_TRUE(eventually([&] { return !truth.exists(key); }, 200ms));
+  for (const MonitorLine& line : monitor.lines()) {
+    EXPECT_FALSE(line.name() == "PEXPIRE" && !contains(line.line, "lease:meta")) << line.line;
+  }
+  EXPECT_EQ(loss.cause, LossCause::deadline);
+  EXPECT_EQ(fault_of("the stop", stop.at(), guard.deadline()), "");
+}
+
+}  // namespace
+}  // namespace redlease

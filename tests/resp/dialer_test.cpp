@@ -1,0 +1,105 @@
+#include "redlease/detail/resp/dialer.hpp"
+
+#include <string>
+
+#include "background/listener.hpp"
+#include "io/fake_system.hpp"
+#include "redlease/detail/resp/connect.hpp"
+
+namespace redlease::inline v0 {
+namespace {
+
+class DialerTest : public SimulatedLoop {
+ protected:
+  // The server sends `replies` on every connection.
+  Opened open(const std::string& url, const std::string& replies, bool hangs_up = false) {
+    system_.upcoming.assign(2, {.replies = {replies}, .hung_up = hangs_up});
+    ServerConfig endpoint = parse_server(url);
+    endpoint.client_name = "jobs";
+    Dialer dialer(loop_, endpoint);
+    const Limits limits = timeout(1s);
+    return loop_.run([&] { return dialer.open(limits); });
+  }
+
+  // The host has an address for each peer.
+  Opened connect_to_any(const std::deque<FakePeer>& peers) {
+    system_.upcoming = peers;
+    system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", 0));
+    system_.resolved.addresses.front() = ip_address("::1", 0);
+    const ServerConfig endpoint = parse_server("redis://example.org");
+    const Limits limits = timeout(300ms);
+    return loop_.run([&] { return connect(loop_, endpoint, limits); });
+  }
+
+  static void expect_error(const Opened& opened, Errc code, const std::string& part) {
+    ASSERT_FALSE(opened.has_value());
+    const std::string& detail = opened.error().detail;
+    EXPECT_EQ(opened.error().code, code) << detail;
+    EXPECT_NE(detail.find(part), detail.npos) << detail;
+    EXPECT_EQ(detail.find("s3cret"), detail.npos) << detail;
+  }
+
+  const std::string name_and_time_ = "+OK\r\n*2\r\n$10\r\n1700000000\r\n$6\r\n500000\r\n";
+  const FakePeer silent_{.room = 0}, refusing_{.connect_error = make_error_code(std::errc::connection_refused)};
+};
+
+TEST_F(DialerTest, HandshakeTakesOneRoundTrip) {
+  const Opened opened = open("redis://app:s3cret@h/7", "+OK\r\n+OK\r\n" + name_and_time_);
+  ASSERT_TRUE(opened.has_value());
+  std::string expected;
+  append_command(expected, {"AUTH", "app", "s3cret"});
+  append_command(expected, {"SELECT", "7"});
+  append_command(expected, {"CLIENT", "SETNAME", "jobs"});
+  append_command(expected, {"TIME"});
+  EXPECT_EQ(system_.peers.at(0).received, expected);
+  EXPECT_GT(opened.value()->state().clock.upper_bound(system_.time), 1'700'000'000'500'000);
+}
+
+TEST_F(DialerTest, ARefusedNameOrTimeIsNotFatal) {
+  const Opened opened = open("redis://h", "-NOPERM no\r\n-NOPERM no\r\n");
+  ASSERT_TRUE(opened.has_value());
+  EXPECT_EQ(opened.value()->state().clock.upper_bound(system_.time), std::nullopt);
+}
+
+TEST_F(DialerTest, ARefusedAuthIsDeniedAndDoesNotShowThePassword) {
+  expect_error(open("redis://:s3cret@h", "-WRONGPASS invalid\r\n" + name_and_time_), Errc::denied, "WRONGPASS");
+}
+
+TEST_F(DialerTest, ADeniedPasswordStaysDeniedWhenTheServerCloses) {
+  expect_error(open("redis://:s3cret@h", "-WRONGPASS invalid\r\n", true), Errc::denied, "WRONGPASS");
+}
+
+TEST_F(DialerTest, ARefusedSelectHasItsOwnError) {
+  expect_error(open("redis://h/99", "-ERR out of range\r\n" + name_and_time_), Errc::unsupported, "SELECT 99");
+}
+
+TEST_F(DialerTest, MissingPasswordIsReportedDuringHandshake) {
+  expect_error(open("redis://h", "-NOAUTH log in\r\n-NOAUTH log in\r\n"), Errc::denied, "NOAUTH");
+}
+
+TEST_F(DialerTest, ArgumentsThatAServerRepeatsAreNotPassedOn) {
+  const std::string unknown = "-ERR unknown command 'AUTH', with args beginning with: 's3cret' \r\n";
+  expect_error(open("redis://:s3cret@h", unknown + name_and_time_), Errc::unsupported, "AUTH");
+}
+
+TEST_F(DialerTest, AFullServerIsNotADeniedPassword) {
+  for (const char* url : {"redis://h", "redis://:s3cret@h/1"}) {
+    expect_error(open(url, "-ERR max number of clients reached\r\n", true), Errc::not_ready, "max number");
+  }
+}
+
+TEST_F(DialerTest, DialerTriesNextAddressAndSplitsTimeoutFairly) {
+  const Deadline begun = system_.time;
+  EXPECT_TRUE(connect_to_any({silent_, refusing_, FakePeer{}}).has_value());
+  EXPECT_EQ(std::chrono::floor<Millis>(system_.time - begun), 100ms);
+}
+
+TEST_F(DialerTest, DialErrorListsEachAddressFailure) {
+  expect_error(connect_to_any({refusing_, refusing_}), Errc::connect_failed,
+               "cannot connect to redis://example.org:6379/0: ::1: Connection refused; 127.0.0.1: Connection refused; "
+               "nothing was sent. Is the server running there?");
+  expect_error(connect_to_any({refusing_, silent_}), Errc::timed_out, "::1: Connection refused; 127.0.0.1: no answer");
+}
+
+}  // namespace
+}  // namespace redlease::inline v0
