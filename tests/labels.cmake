@@ -5,7 +5,7 @@ set(label_dashboard "^Promtool\\.")
 set(label_terminal "^ToolProgress\\.|^Completion\\.ZshCompletionIsValidAndMatchesTool")  # tmux and zsh
 string(JOIN "|" label_long
   "^Safety(AmongProcesses|OnABadNetwork)\\." "^(Quorum|Sentinel)Contention\\."
-  "SurviveOneFailedAllocation$|^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
+  "^QuorumAcl\\.EachCommand" "^EventQueueDelivery\\.FullQueue"
   "^ClusterAddress\\.|^ClusterResharding\\.|^SentinelLimits\\.|/Multiplexing\\..*/(sentinel|cluster)$"
   "^Doctor(Deployments|Products|Replication|Quorum|Sentinel)\\.|/DoctorDeployment\\.|/DoctorHealthyServer|^Doctor\\.Unresponsive"
   "^ToolRun\\.KilledToolsCommand|^ToolQuorum\\.RunSurvives|^ToolQuorum\\.LsSkips"

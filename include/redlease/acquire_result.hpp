@@ -13,6 +13,11 @@ namespace redlease::inline v0 {
 
 class Lease;
 
+#define REDLEASE_NEEDS_A_VARIABLE                                                                     \
+  [[deprecated(                                                                                       \
+      "this is a temporary, so its lease is released before the work begins. Keep it in a variable: " \
+      "if (auto result = client.try_acquire(name)) work();")]]
+
 /// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. The Client
 /// withdraws the request in the background, until the server has replied or the ttl has passed.
 struct Unknown {
@@ -36,12 +41,25 @@ struct Refusal {
 // Selects the constructors that give a Guard the type of its kind. The caller has checked the kind.
 struct OfKind {};
 
+// A std::optional that warns if a temporary one is asked whether it has a lease.
+template <class Holder>
+class [[nodiscard]] OptionalHolder : public std::optional<Holder> {
+ public:
+  using std::optional<Holder>::optional;
+  using std::optional<Holder>::operator=;
+
+  bool has_value() const& noexcept { return std::optional<Holder>::has_value(); }
+  explicit operator bool() const& noexcept { return has_value(); }
+  REDLEASE_NEEDS_A_VARIABLE bool has_value() const&& noexcept { return has_value(); }
+  REDLEASE_NEEDS_A_VARIABLE explicit operator bool() const&& noexcept { return has_value(); }
+};
+
 }  // namespace detail
 
 /// The result of every acquire, blocking or asynchronous: exactly one of four outcomes. `Holder` is Lease or a guard.
 /// The result owns the holder, so destroying the result releases the lease:
 ///
-///     if (auto result = client.try_acquire("invoices")) send_invoices(*result);
+///     if (auto result = client.try_acquire<LeaseGuard>("invoices")) send_invoices(*result);
 ///
 /// Move-only, and not thread-safe.
 template <class Holder>
@@ -65,12 +83,7 @@ class [[nodiscard]] BasicAcquireResult {
     return refusal() != nullptr ? refusal()->outcome : AcquireOutcome::acquired;
   }
   /// The same for a temporary, with a warning.
-  [[deprecated(
-      "this result is a temporary, so its lease is released before the work begins. Keep it in a variable: "
-      "if (auto result = client.try_acquire(name)) work();")]] AcquireOutcome
-  outcome() const&& noexcept {
-    return outcome();
-  }
+  REDLEASE_NEEDS_A_VARIABLE AcquireOutcome outcome() const&& noexcept { return outcome(); }
   /// Whether the outcome is acquired.
   explicit operator bool() const& noexcept { return refusal() == nullptr; }
   explicit operator bool() const&& = delete;  // a temporary releases its lease before the work begins
@@ -83,13 +96,17 @@ class [[nodiscard]] BasicAcquireResult {
   const Holder* operator->() const& { return &**this; }                           ///< the same
   void operator->() const&& = delete;  // a temporary releases its lease before the work begins
 
-  /// Moves the lease or guard out. Returns nothing if the outcome is not acquired.
-  std::optional<Holder> lease() && noexcept {
+  /// Moves the lease or guard out, into a std::optional that is empty if the outcome is not acquired. Keep that in a
+  /// variable, since the lease ends with it. Testing a temporary one gives a warning.
+  detail::OptionalHolder<Holder> lease() && noexcept {
     Holder* const holder = std::get_if<Holder>(&value_);
-    return holder != nullptr ? std::optional<Holder>(std::move(*holder)) : std::nullopt;
+    if (holder == nullptr) return std::nullopt;
+    return std::move(*holder);
   }
   /// The same under the name that suits a guard.
-  std::optional<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) { return std::move(*this).lease(); }
+  detail::OptionalHolder<Holder> guard() && noexcept requires(!std::same_as<Holder, Lease>) {
+    return std::move(*this).lease();
+  }
 
   /// Calls the one handler that fits, with the holder, Busy, Unknown or Unavailable moved in, and returns its result.
   /// It does not compile if a handler is missing, or if their results have different types.
@@ -113,11 +130,15 @@ class [[nodiscard]] BasicAcquireResult {
   }
 
   /// Who holds the lease if the outcome is busy, else null. The pointer lives as long as this result.
-  const Busy* busy() const noexcept { return outcome() == AcquireOutcome::busy ? &refusal()->busy : nullptr; }
+  const Busy* busy() const& noexcept { return outcome() == AcquireOutcome::busy ? &refusal()->busy : nullptr; }
+  /// The same for a temporary, with a warning.
+  REDLEASE_NEEDS_A_VARIABLE const Busy* busy() const&& noexcept { return busy(); }
   /// Why the lease is unavailable if that is the outcome, else null. The pointer lives as long as this result.
-  const Unavailable* unavailable() const noexcept {
+  const Unavailable* unavailable() const& noexcept {
     return outcome() == AcquireOutcome::unavailable ? &refusal()->reason : nullptr;
   }
+  /// The same for a temporary, with a warning.
+  REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
   const Error& error() const noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
 
@@ -143,5 +164,7 @@ class [[nodiscard]] BasicAcquireResult {
 
 /// The result of Client::acquire and Client::try_acquire for a name.
 using AcquireResult = BasicAcquireResult<Lease>;
+
+#undef REDLEASE_NEEDS_A_VARIABLE
 
 }  // namespace redlease::inline v0

@@ -25,7 +25,8 @@ namespace redlease::inline v0 {
 ///
 /// Thread-safe. Copies share their operations. Destroying the last copy cancels the pending ones and posts their
 /// completions at once, as unknown. `post` is never called after that, so destroy it before the loop. Guards are not
-/// affected. An AsyncClient keeps its Client alive.
+/// affected. An AsyncClient keeps its Client alive, and as the last owner its destructor waits as that of a Client
+/// does.
 class REDLEASE_EXPORT AsyncClient {
  public:
   /// Queues a function on the program's loop. It is called from any thread, and must not wait for the loop.

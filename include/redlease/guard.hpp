@@ -73,14 +73,15 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   bool owns() const&& = delete;
   explicit operator bool() const&& = delete;
   bool held() const&& = delete;
+  const Busy* busy() const&& = delete;
 
-  /// Throws LeaseLost unless held(). The message names the lease, the server, the ttl and the last renewal's error.
+  /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
   void ensure_held() const;
 
-  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. It never stops if the guard never
-  /// owned a lease, or released it in time. In a forked child this returns a token that has stopped; a token that was
-  /// taken before the fork never stops there.
+  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. A release in time does not stop
+  /// it. It has stopped already after a failed try, after a move, and in a forked child. A token that was taken before
+  /// the fork never stops in the child.
   std::stop_token stop_token() const noexcept;
 
   /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard
@@ -95,7 +96,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// releases the lease at its end. To hand a lease on, use a Lease and abandon() it.
   const OwnerToken& token() const noexcept;
   /// Who holds the lease if the try of the constructor has failed, else null. The pointer lives as long as this guard.
-  const Busy* busy() const noexcept;
+  const Busy* busy() const& noexcept;
 
   /// The state of one name at one moment.
   struct Grant {

@@ -34,7 +34,8 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// after Client::adopt from the first renewal. If that time is over already, the guard is lost from the start.
   ///
   /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
-  /// for the lease of another Client, and for a share. After any exception the lease is released.
+  /// for the lease of another Client, and for a share. After any exception the Lease is destroyed, which releases it
+  /// unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions& = {});
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease.

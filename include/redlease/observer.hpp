@@ -66,6 +66,7 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 /// **Threads.** on_event is called from several threads at once, with no lock held.
 /// - The events of a blocking call are reported on its thread before it returns, so a slow observer delays the call.
 /// - Those of asynchronous calls are reported on the one thread that serves them all, and not on the program's loop.
+///   Only `wait_started` is reported by the call that starts the wait.
 /// - Those of the background (renewals, losses, withdrawals) are reported in order by one further thread. Up to 2^16
 ///   renewals and 2^20 events in all may wait for it, and `dropped` counts the others. The end of the Client waits for
 ///   them for up to one op_timeout.

@@ -133,6 +133,7 @@ class REDLEASE_EXPORT OnceRun {
   [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {});
   /// Records the start. Throws std::invalid_argument if the guard does not have the lease of `key`.
   [[nodiscard]] bool begin(const Guard&);
+  bool begin(const Guard&&) = delete;  // a temporary releases its lease before the work begins
   /// Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
   /// not confirmed that. It does nothing before begin() and after finish().
   bool cancel();

@@ -1,5 +1,5 @@
 #pragma once
-// Leases on Redis and Valkey: all that users include.
+// Leases on Redis and Valkey: the whole blocking API. For event loops, include async.hpp, asio.hpp or boost_asio.hpp.
 #include "redlease/acquire_result.hpp"
 #include "redlease/client.hpp"
 #include "redlease/clock.hpp"

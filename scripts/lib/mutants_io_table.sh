@@ -430,7 +430,7 @@ mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscribe
 mutant 'the renewals of an ended lease are cancelled' background/renewer.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' background/renewer_requests.ipp \
-  '/>= near_the_end/s/clock_.now()/renewal.counted_from/' \
+  '/>= near_the_end/s/config_.clock.now()/renewal.counted_from/' \
   renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
 mutant 'a queued renewal is not sent once its lease is lost' background/renewer_step.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled
@@ -439,7 +439,7 @@ mutant 'a queued renewal is not sent once its lease is lost' background/renewer_
 mutant 'a renewal that is answered after the deadline does not count' lease/lease_state.ipp \
   's/on_renewed(number, renewal.counted_from, answered)/on_renewed(number, renewal.counted_from, begun)/' \
   lease_test LateLeaseReply.LateRenewalReplyDoesNotReviveExpiredLease
-mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp 's/if (answered >= deadline) {/if (false) {/' \
+mutant 'a renewal that is answered after its own deadline does not count' lease/lease_state.ipp '/if (answered >= deadline) return/d' \
   lease_test LateLeaseReply.AdoptionReplyAfterDeadlineYieldsNoLease
 mutant 'a release that is answered after the deadline is a loss by time' lease/lease_state.ipp \
   's/cause = was_held && now() >= deadline ? LossCause::deadline : released.cause/cause = released.cause/' \
@@ -578,9 +578,9 @@ script 'kinds: nobody passes a waiter' lib/request_turn 's/fits = is_next and/fi
 script 'kinds: a renewal extends the share' lib/extend_share "/must('SET'/d" simulate single
 script 'kinds: a released share is removed' lib/shrink_key '/write_holders(lease/d' simulate single
 script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
-mutant 'kinds: names are sorted' lease/guard_sequence.cpp '/ranges::sort(wanted.keys)/d' simulate single
-mutant 'kinds: a leader is told of its loss' lease/leader.ipp 's/, on_loss(guard.stop_token(), end_term)//' simulate single
-mutant 'kinds: a leader stands again' lease/leader.ipp 's/return guard.stop_token().stop_requested() .*/return false;/' simulate single
+mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
+mutant 'kinds: a leader is told of its loss' lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single
+mutant 'kinds: a leader stands again' lease/leader.ipp 's/return term.stop_requested() .*/return false;/' simulate single
 mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
   simulate single
 mutant 'kinds: a success ends the period' lease/once_rules.ipp '/return OnceOutcome::succeeded_earlier/d' simulate single
@@ -601,7 +601,7 @@ mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/asked_ 
 mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
   simulate quorum
 mutant 'a reply proves which request it answers' resp/request_id.hpp \
-  's/ || found != id//; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
+  's/take_digits(rest) != .*(id))/!take_digits(rest))/; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
 mutant 'a withdrawal does not carry the text of its script' backend/redis/commands.ipp '/withdraw/s/out.must_run = true/out.by_text = true/' \
   simulate single
 mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single

@@ -198,7 +198,7 @@ waits 'a subscription that the server cannot reach is replaced' 's/subscription_
   UnreachableSubscriptionIsReplacedOnlyOnce
 waits 'a waiter goes on without a subscription if the server cannot reach two in a row' 's/++no_subscriber_count_ < 2/true/' \
   UnreachableSubscriptionIsReplacedOnlyOnce
-waits 'a subscription is replaced again if the server could reach it meanwhile' 's/  no_subscriber_count_ = 0;//' \
+waits 'a subscription is replaced again if the server could reach it meanwhile' '/^  no_subscriber_count_ = 0;$/d' \
   SubscriptionIsReplacedAgainIfReachableInBetween
 waits 'the loss of a subscription does not matter to a waiter that goes on without one' \
   's/polling = subscription_ == SubscriptionState::refused;/polling = (subscription_ = SubscriptionState::none, false);/' \

@@ -1,4 +1,4 @@
-redlease_test(memory_store_test memory_leave_test.cpp memory_queue_test.cpp memory_store_test.cpp)
+redlease_test(memory_backend_test memory_leave_test.cpp memory_queue_test.cpp memory_backend_test.cpp)
 redlease_test(command_test command_test.cpp withdrawal_queue_test.cpp)
 redlease_test(redis_store_test redis_store_test.cpp)
 redlease_test(script_rules_test grant_rules_test.cpp script_rules_test.cpp share_rules_test.cpp)

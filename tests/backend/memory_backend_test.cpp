@@ -51,7 +51,7 @@ std::uint64_t fence_of(const Acquisition& acquisition) {
   return static_cast<std::uint64_t>(std::get<Granted>(acquisition).fence);
 }
 
-TEST(MemoryStore, ALeaseEndsExactlyWithItsTtl) {
+TEST(MemoryBackend, ALeaseEndsExactlyWithItsTtl) {
   ManualClock clock;
   BlockingStore store("memory:", {.clock = &clock});
   const auto granted = take(store, "k", "a", 10s);
@@ -66,7 +66,7 @@ TEST(MemoryStore, ALeaseEndsExactlyWithItsTtl) {
   EXPECT_TRUE(takes(store, "k", "b"));
 }
 
-TEST(MemoryStore, ARenewalCountsFromNow) {
+TEST(MemoryBackend, ARenewalCountsFromNow) {
   ManualClock clock;
   BlockingStore store("memory:", {.clock = &clock});
   take(store, "k", "a", 10s);
@@ -76,7 +76,7 @@ TEST(MemoryStore, ARenewalCountsFromNow) {
   EXPECT_EQ(store.inspect("k", {}).value().holders.at(0).held_for, 4s) << "since the grant, not the renewal";
 }
 
-TEST(MemoryStore, InfiniteTtlDoesNotOverflow) {
+TEST(MemoryBackend, InfiniteTtlDoesNotOverflow) {
   ManualClock clock;
   BlockingStore store("memory:", {.clock = &clock});
   take(store, "k", "a", forever);
@@ -85,7 +85,7 @@ TEST(MemoryStore, InfiniteTtlDoesNotOverflow) {
   EXPECT_EQ(store.renew("k", "a", forever, {}).outcome, RenewOutcome::renewed);
 }
 
-TEST(MemoryStore, AFirstFenceIsTheWallClock) {
+TEST(MemoryBackend, AFirstFenceIsTheWallClock) {
   using std::chrono::system_clock;
   BlockingStore store("memory:");
   const auto before = std::chrono::floor<std::chrono::seconds>(system_clock::now().time_since_epoch()).count();
@@ -95,7 +95,7 @@ TEST(MemoryStore, AFirstFenceIsTheWallClock) {
   EXPECT_LE(fence >> 20, static_cast<std::uint64_t>(after));
 }
 
-TEST(MemoryStore, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
+TEST(MemoryBackend, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   ManualClock clock;
   BlockingStore store("memory:", {.clock = &clock});
   EXPECT_EQ(fence_of(take(store, "k", "a", 1min, FencingToken{highest - 1})), highest);
@@ -112,7 +112,7 @@ TEST(MemoryStore, AFenceThatCannotGrowIsRefusedAndNothingGranted) {
   }
 }
 
-TEST(MemoryStore, FreeNamesAreForgottenButFencesStillGrow) {
+TEST(MemoryBackend, FreeNamesAreForgottenButFencesStillGrow) {
   ManualClock clock;
   BlockingStore store("memory:", {.clock = &clock});
   const std::uint64_t raised = highest - 100;
@@ -135,7 +135,7 @@ TEST(MemoryStore, FreeNamesAreForgottenButFencesStillGrow) {
   EXPECT_FALSE(store.fenced_set("resource", "v", FencingToken{6}, {}).value().accepted);
 }
 
-TEST(MemoryStore, ErrorsNameTheKeyTheStoreAndWhatToDo) {
+TEST(MemoryBackend, ErrorsNameTheKeyTheStoreAndWhatToDo) {
   BlockingStore store("memory:");
   ASSERT_TRUE(store.fenced_set("k\n", "v", FencingToken{1}, {}).value().accepted);
   EXPECT_EQ(
@@ -145,14 +145,14 @@ TEST(MemoryStore, ErrorsNameTheKeyTheStoreAndWhatToDo) {
   EXPECT_EQ(std::get<Error>(late).detail, "the limit had passed before anything was sent to memory:");
 }
 
-TEST(MemoryStore, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
+TEST(MemoryBackend, AForkedChildStartsEmptyAndLeavesTheParentAlone) {
   BlockingStore store("memory:");
   ASSERT_TRUE(takes(store, "k", "a"));
   expect_well_in_child([&] { require(takes(store, "k", "b"), "the parent holds it"); });
   EXPECT_EQ(store.renew("k", "a", 1min, {}).outcome, RenewOutcome::renewed);
 }
 
-TEST(SharedMemoryStore, OneNameIsOneStore) {
+TEST(NamedMemoryBackend, OneNameIsOneStore) {
   const BlockingStore one("memory:jobs");
   const BlockingStore same("memory:jobs");
   const BlockingStore other("memory:mail");
@@ -163,7 +163,7 @@ TEST(SharedMemoryStore, OneNameIsOneStore) {
   EXPECT_TRUE(takes(own, "k", "b"));
 }
 
-TEST(SharedMemoryStore, SharedStoreLivesWhileReferenced) {
+TEST(NamedMemoryBackend, SharedStoreLivesWhileReferenced) {
   std::optional<BlockingStore> first("memory:passing"), second("memory:passing");
   ASSERT_TRUE(takes(*first, "k", "a"));
   first.reset();
@@ -172,7 +172,7 @@ TEST(SharedMemoryStore, SharedStoreLivesWhileReferenced) {
   EXPECT_TRUE(takes(BlockingStore("memory:passing"), "k", "b"));
 }
 
-TEST(SharedMemoryStore, InAForkedChildOneNameIsStillOneStore) {
+TEST(NamedMemoryBackend, InAForkedChildOneNameIsStillOneStore) {
   const BlockingStore inherited("memory:forked");
   ASSERT_TRUE(takes(inherited, "k", "a"));
   expect_well_in_child([&] {
@@ -181,7 +181,7 @@ TEST(SharedMemoryStore, InAForkedChildOneNameIsStillOneStore) {
   });
 }
 
-TEST(SharedMemoryStore, ClientsOfOneNameShareOneClock) {
+TEST(NamedMemoryBackend, ClientsOfOneNameShareOneClock) {
   ManualClock clock;
   const Client one("memory:timed", {.clock = &clock}), other("memory:timed", {.clock = &clock});
   const auto lease = one.try_acquire("k", {.ttl = 1h});
@@ -194,7 +194,7 @@ TEST(SharedMemoryStore, ClientsOfOneNameShareOneClock) {
   EXPECT_EQ(outcome_of(other.try_acquire("k")), AcquireOutcome::acquired);
 }
 
-TEST(SharedMemoryStore, AnotherClockIsRefusedWhileTheNameIsInUse) {
+TEST(NamedMemoryBackend, AnotherClockIsRefusedWhileTheNameIsInUse) {
   ManualClock clock, another;
   {
     const Client first("memory:timed", {.clock = &clock});
@@ -213,7 +213,7 @@ TEST(MemoryUrl, MemoryUrlWithMoreThanANameIsRejected) {
   EXPECT_NO_THROW(Client{"memory:jobs"});
 }
 
-TEST(MemoryStore, StoreReportsItsLocation) {
+TEST(MemoryBackend, StoreReportsItsLocation) {
   EXPECT_EQ(Client("memory:").server(), "memory:");
   EXPECT_EQ(Client("memory:jobs").server(), "memory:jobs");
 }

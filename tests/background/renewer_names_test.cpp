@@ -51,7 +51,7 @@ TEST_F(DnsOutage, LongDnsOutageLosesLeaseOnTimeAndClientRecovers) {
   EXPECT_LE(watch.elapsed_ms(), 100ms);
 
   record = healthy;
-  EXPECT_TRUE(eventually([&] { return client.try_acquire("another").lease().has_value(); }));
+  EXPECT_TRUE(eventually([&] { return outcome_of(client.try_acquire("another")) == AcquireOutcome::acquired; }));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; })) << "the lost lease was never released";
 }
 

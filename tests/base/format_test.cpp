@@ -8,6 +8,7 @@
 #include <sstream>
 #include <string>
 
+#include "redlease/endpoint.hpp"
 #include "redlease/observer.hpp"
 #include "redlease/once.hpp"
 

@@ -31,7 +31,7 @@ class MetricsEndToEnd : public ::testing::Test {
   const std::shared_ptr<Metrics> metrics{std::make_shared<Metrics>()};
 };
 
-TEST_F(MetricsEndToEnd, MemoryStoreMetricsAreExactToTheNanosecond) {
+TEST_F(MetricsEndToEnd, MemoryBackendMetricsAreExactToTheNanosecond) {
   ManualClock clock;
   Client client("memory:", {.drift = 0, .observer = metrics, .clock = &clock});
   std::vector<Lease> five;

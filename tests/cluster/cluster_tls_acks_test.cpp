@@ -47,7 +47,8 @@ TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
     EXPECT_EQ(taken(client, cluster.key_at(i), limited(10s)).release(), ReleaseOutcome::released);
   LeaseGuard guard(client, key, limited(3s, 9s));
   std::atomic<bool> had_turn{false};
-  std::jthread waiter([&] { had_turn = client.acquire(key, {.ttl = 15s, .wait = 60s}).lease().has_value(); });
+  std::jthread waiter(
+      [&] { had_turn = outcome_of(client.acquire(key, {.ttl = 15s, .wait = 60s})) == AcquireOutcome::acquired; });
   ASSERT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   cluster.move(key, 1);
   const Deadline deadline = guard.deadline();
@@ -94,7 +95,8 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
 
 TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   Client client(cluster.url(), trusting(1));
-  ASSERT_TRUE(eventually([&] { return client.try_acquire(key, limited(4s)).lease().has_value(); }, 20s))
+  ASSERT_TRUE(
+      eventually([&] { return outcome_of(client.try_acquire(key, limited(4s))) == AcquireOutcome::acquired; }, 20s))
       << "the replica does not come back";
   LeaseGuard guard(client, key, limited(10s, 60s));
   Lease lease = taken(client, "{" + key + "}:other", limited(10s, 60s));

@@ -16,6 +16,7 @@
 #include "cli/terminal/shell_word.hpp"
 #include "cli/terminal/text.hpp"
 #include "fuzz/fuzz.hpp"
+#include "redlease/detail/base/server_config.hpp"
 
 using namespace redlease;
 using namespace redlease::cli;
@@ -67,7 +68,7 @@ void read_url(const std::string& url) {
     return;
   }
   const std::string open = without_password(url);
-  const Endpoint without = parse_endpoint(open);
+  const detail::ServerConfig without = detail::parse_server(open);
   check(!without.password.has_value() && without.display == endpoint.display, "a password can be left out", url);
   check(std::ranges::none_of(without.sentinels, [](const Endpoint& each) { return each.password.has_value(); }),
         "that of the sentinels too", url);

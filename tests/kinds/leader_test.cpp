@@ -128,6 +128,16 @@ TEST_F(ElectionAtServer, ExplicitWaitOfZeroIsOneTry) {
   EXPECT_EQ(metrics->snapshot().busy, 1U);
 }
 
+TEST_F(ElectionAtServer, TermThatEndsBeforeItsWorkCallsNoWorkAndWaivesMinHold) {
+  std::stop_source resign;
+  const auto resign_at_grant = [&](Logger::Level, std::string_view line) {
+    if (line.find("acquired") != std::string_view::npos) resign.request_stop();
+  };
+  const Client logged(url, {.observer = std::make_shared<Logger>(resign_at_grant, Logger::Level::debug)});
+  run_as_leader(logged, "leader", {.min_hold = 60s}, resign.get_token(), [](auto&&...) { ADD_FAILURE(); });
+  EXPECT_TRUE(client.inspect("leader").value().holders.empty());
+}
+
 TEST_F(ElectionAtServer, WrongPasswordIsThrown) {
   Client denied(servers.urls("nobody:wrong@").front());
   const auto never = [](auto&&...) { ADD_FAILURE(); };

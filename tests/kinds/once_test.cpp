@@ -77,7 +77,8 @@ TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
   for (int i = 0; i < 2'000; ++i) (void)client.try_acquire(std::to_string(i));  // unused names are swept
   for (const OnceOutcome outcome : {succeeded_earlier, superseded}) {
     clock.advance(1h);
-    EXPECT_FALSE(waiter.begin(LeaseGuard(client, "job", patient)));
+    const LeaseGuard guard(client, "job", patient);
+    EXPECT_FALSE(waiter.begin(guard));
     EXPECT_EQ(waiter.result().outcome, outcome);
   }
   EXPECT_FALSE(last_run(client, "job").value());
@@ -85,7 +86,10 @@ TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
 
 TEST_F(OnceRules, ResultOfWorkThatWasToldToStopIsNotRecorded) {
   const auto outlive_lease = [&](const LeaseGuard&, const RunRecord&) { return clock.advance(1h), 0; };
-  EXPECT_EQ(run_once(client, "job", today, patient, outlive_lease).outcome, lost);
+  const OnceResult result = run_once(client, "job", today, patient, outlive_lease);
+  EXPECT_EQ(result.outcome, lost);
+  EXPECT_NE(result.message.find("its deadline passed without a renewal (ttl 300000 ms)"), std::string::npos)
+      << result.message;
   EXPECT_EQ(call(client).outcome, interrupted_earlier);
 }
 
@@ -108,10 +112,11 @@ TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
   EXPECT_THROW(OnceRun(client, "job", {}, patient), std::invalid_argument);
   EXPECT_THROW(OnceRun(client, "job", today, {.min_hold = 1s}), std::invalid_argument);
   OnceRun run(client, "job", today, patient);
-  EXPECT_THROW((void)run.begin(LeaseGuard(client, "another job")), std::invalid_argument);
-  EXPECT_THROW((void)run.begin(SharedLeaseGuard(client, "job")), std::invalid_argument);
+  const auto expect_refused = [&](const Guard& wrong) { EXPECT_THROW((void)run.begin(wrong), std::invalid_argument); };
+  expect_refused(LeaseGuard(client, "another job"));
+  expect_refused(SharedLeaseGuard(client, "job"));
   const MultiLeaseGuard guard(client, {"input", "job"}, patient);
-  EXPECT_THROW((void)run.begin(LeaseGuard(client, "job", std::try_to_lock)), std::invalid_argument);
+  expect_refused(LeaseGuard(client, "job", std::try_to_lock));
   EXPECT_THROW(run.finish(guard, 0), std::logic_error);
   EXPECT_TRUE(run.cancel());
   EXPECT_FALSE(last_run(client, "job").value());

@@ -1,4 +1,4 @@
-// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in store/share_rules_test.cpp.
+// SemaphoreGuard and SharedLeaseGuard. The scripts' rules are in backend/share_rules_test.cpp.
 #include <sstream>
 #include <tuple>
 #include <type_traits>

@@ -12,7 +12,11 @@ redlease_test(lease_test
     # Real threads and signals.
     *.GuardCanBeQueriedConcurrently *.NothingIsPrintedAndNoSignalIsRaised*)
 
-add_test(NAME TemporaryResult.OutcomeWarnsWithTheReason COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
-  -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/temporary_outcome.cpp)
-set_tests_properties(TemporaryResult.OutcomeWarnsWithTheReason PROPERTIES FAIL_REGULAR_EXPRESSION "error:"
-  PASS_REGULAR_EXPRESSION "warning: [^\n]*deprecated: this result is a temporary, so its lease is released before the work")
+add_test(NAME TemporaryResult.EachQuestionWarnsWithTheReason COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
+  -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/temporary_result.cpp)
+set(warnings "")
+foreach(line RANGE 7 11)
+  string(APPEND warnings ".*cpp:${line}:[0-9]+: warning: [^\n]*deprecated: this is a temporary, so its lease is released before")
+endforeach()
+set_tests_properties(TemporaryResult.EachQuestionWarnsWithTheReason PROPERTIES FAIL_REGULAR_EXPRESSION "error:"
+  PASS_REGULAR_EXPRESSION "${warnings}")

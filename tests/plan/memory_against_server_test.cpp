@@ -282,7 +282,7 @@ class MemoryModel {
   std::int64_t now_{beginning};
 };
 
-TEST(ServerConformance, AMemoryStoreKeepsTheRulesOfAServer) {
+TEST(ServerConformance, TheMemoryBackendKeepsTheRulesOfAServer) {
   AgainstServer<MemoryModel>().run(2'000, {"broken", "busy", "granted", "lost", "not held", "nothing to break",
                                            "queued", "refused", "released", "renewed", "written"});
 }

@@ -31,7 +31,7 @@ struct Known {
   std::uint64_t granted{}, stored{}, holder{};
 };
 
-// A round and the replies that it gets, delivered one by one as QuorumRun does.
+// A round and the replies that it gets, delivered one by one.
 struct Play {
   explicit Play(std::size_t count) : nodes(count), round(count, begun) {}
 

@@ -138,7 +138,8 @@ TEST_F(ForkedLease, ChildAndGrandchildStartFreshOnSameClient) {
   expect_well_in_child([&] {
     Lease childs = acquire(client, "childs");
     require(client_id(childs) != client_id(mine), "the child goes by its parent's id");
-    require(client.try_acquire("parents", lasting).busy() != nullptr, "the child got the parent's lease");
+    require(outcome_of(client.try_acquire("parents", lasting)) == AcquireOutcome::busy,
+            "the child got the parent's lease");
     const auto statuses = run_children(1, [&](int) {
       require(!mine.held() && !childs.held(), "the grandchild holds what its elders do");
       Lease own = acquire(client, "grandchilds");
@@ -197,7 +198,7 @@ TEST_F(ForkedLease, NoDescriptorLeaksThroughExec) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_F(ForkedLease, SharedMemoryStoreIsEmptyInTheChild) {
+TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
   Client memory("memory:fork-test");
   Lease lease = acquire(memory, "parents");
   expect_well_in_child([&] {

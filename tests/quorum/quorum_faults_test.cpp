@@ -109,7 +109,10 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
     }
   }
   for (const std::size_t bad : {0U, 2U, 3U}) fault.end(servers[bad]);
-  EXPECT_TRUE(eventually([&] { return client.try_acquire("job", {.op_timeout = op_timeout}).lease().has_value(); }));
+  EXPECT_TRUE(eventually([&] {
+    return testing_support::outcome_of(client.try_acquire("job", {.op_timeout = op_timeout})) ==
+           AcquireOutcome::acquired;
+  }));
 }
 
 INSTANTIATE_TEST_SUITE_P(All, QuorumServerFaults, ::testing::ValuesIn(all_faults()),

@@ -1,4 +1,4 @@
-// Users who may do less than docs/acl.md says: each rule that is missing is named, and granting it mends the finding.
+// Users who may do less than docs/acl.md says: each rule that is missing is named, and granting it fixes the finding.
 #include <algorithm>
 
 #include "tool/doctor.hpp"

@@ -7,6 +7,7 @@
 #include "redlease/detail/resp/handshake.ipp"
 #include "redlease/detail/resp/link.ipp"
 #include "redlease/detail/resp/link_connect.ipp"
+#include "redlease/detail/resp/request.ipp"
 #include "redlease/detail/resp/resp.ipp"
 #include "redlease/detail/resp/server_errors.ipp"
 #include "redlease/detail/resp/tls.ipp"

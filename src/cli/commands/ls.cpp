@@ -38,7 +38,7 @@ int list(const Context& context, const std::string& pattern, bool all) {
     if (const auto name = glob_literal(pattern)) {
       add(look_at(client, {*name}, signals.token()));
     } else {
-      scan_leases(context, client, pattern, all ? Wanted::all : Wanted::ours, signals.token(), add);
+      scan_leases(context, client, pattern, all ? KeyFilter::all : KeyFilter::ours, signals.token(), add);
     }
   } catch (const Failure&) {
     if (signals.signal() == 0) throw;

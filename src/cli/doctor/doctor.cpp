@@ -198,7 +198,7 @@ int run(const Context& context, const DoctorOptions& options) {
 void add_doctor(CLI::App& app, Context& context) {
   auto options = std::make_shared<doctor::DoctorOptions>();
   CLI::App* command =
-      app.add_subcommand("doctor", "Tell what can go wrong with leases on this server, and what mends it");
+      app.add_subcommand("doctor", "Tell what can go wrong with leases on this server, and what fixes it");
   add_duration(*command, "--ttl", options->ttl, "The ttl of the leases that are meant; default 30s");
   add_duration(*command, "--limit", options->limit, "How long all of it may take; default 30s");
   command

@@ -26,7 +26,7 @@ enum class Status : std::uint8_t { ok, unknown, warn, fail };
 struct Verdict {
   Status status;
   std::string found;      ///< the figure
-  std::string risk, fix;  ///< what can go wrong, in plain words, and what mends it
+  std::string risk, fix;  ///< what can go wrong, in plain words, and what fixes it
   std::string rule{};     ///< unknown: the ACL rule that would let this user ask, if that is what is missing
   bool operator==(const Verdict&) const = default;
 };

@@ -27,7 +27,7 @@ Follower::Follower(const Context& context, Client& client, const std::vector<std
 void Follower::find(const std::stop_token& stop) {
   const Deadline begun = LeaseClock::now();
   for (const std::string& name : free_) followed_.erase(name);
-  scan_leases(context_, client_, *pattern_, Wanted::ours, stop, [&](const std::vector<Look>& looks) {
+  scan_leases(context_, client_, *pattern_, KeyFilter::ours, stop, [&](const std::vector<Look>& looks) {
     for (const Look& look : looks) {
       if (look.info && (is_ours(*look.info) || look.info->waiters > 0)) followed_.insert(look.key);
     }

@@ -153,13 +153,13 @@ std::optional<std::string> lease_of_helper(std::string_view key) {
 
 using Page = std::function<void(std::vector<Look>)>;
 
-void scan_server(const Context& context, const std::string& pattern, Wanted wanted, const std::stop_token& stop,
+void scan_server(const Context& context, const std::string& pattern, KeyFilter wanted, const std::stop_token& stop,
                  const Page& page) {
   const std::string& prefix = context.prefix();
   std::string match = glob_escaped(prefix + glob_head(pattern)) + "*";
   // The server then sends only helper keys, not the million others. They do not match the pattern itself, so we apply
   // it.
-  if (wanted == Wanted::ours) match += meta_suffix;
+  if (wanted == KeyFilter::ours) match += meta_suffix;
   const auto fits = [&](std::string_view key) {
     return key.size() > prefix.size() && key.size() <= LeaseKey::max_size && key.starts_with(prefix) &&
            !is_helper_name(key) && glob_matches(pattern, key.substr(prefix.size()));
@@ -174,7 +174,7 @@ void scan_server(const Context& context, const std::string& pattern, Wanted want
     for (std::string& key : keys) {
       if (const auto lease = lease_of_helper(key)) {
         if (fits(*lease)) add(*lease);
-      } else if (wanted == Wanted::all && fits(key)) {
+      } else if (wanted == KeyFilter::all && fits(key)) {
         others.push_back(std::move(key));
       }
     }
@@ -188,7 +188,7 @@ void scan_server(const Context& context, const std::string& pattern, Wanted want
 
 }  // namespace
 
-void scan_leases(const Context& context, Client& client, const std::string& pattern, Wanted wanted,
+void scan_leases(const Context& context, Client& client, const std::string& pattern, KeyFilter wanted,
                  const std::stop_token& stop, const Page& found) {
   // Only names that were answered: if one server's scan fails on a name, that of another must not skip it.
   std::unordered_set<std::string> answered;
@@ -198,7 +198,7 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     for (Look& look : looks) {
       // These keys belong to other programs, and a look at them would fail.
       if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
-      if (wanted == Wanted::ours && look.info && !look.info->held && look.info->waiters == 0) continue;
+      if (wanted == KeyFilter::ours && look.info && !look.info->held && look.info->waiters == 0) continue;
       if (look.info && !context.on_quorum()) {
         known.push_back(std::move(look));
       } else if (!answered.contains(look.key)) {

@@ -11,7 +11,7 @@
 namespace redlease::cli {
 
 /// Which names scan_leases() finds.
-enum class Wanted : bool {
+enum class KeyFilter : bool {
   ours,  ///< leases with a meta key of this library that are held or waited for
   all,   ///< also free names with a helper key, and other keys that expire
 };
@@ -31,7 +31,7 @@ std::vector<Look> look_at(Client&, const std::vector<std::string>& names, const 
 /// no prefix, and may come more than once. Reads the keys with SCAN in pages of 500, in one round trip per page. Of a
 /// cluster it leaves out names that cannot be leased there. Of a quorum it scans a majority of the servers, and asks
 /// `client` about each name found. `page` may be called on other threads, one at a time. Throws Failure.
-void scan_leases(const Context&, Client& client, const std::string& pattern, Wanted, const std::stop_token&,
+void scan_leases(const Context&, Client& client, const std::string& pattern, KeyFilter, const std::stop_token&,
                  const std::function<void(std::vector<Look>)>& page);
 
 /// Whether the holder uses this library, which records it in a helper key.

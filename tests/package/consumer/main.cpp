@@ -1,13 +1,14 @@
 #include <cstdlib>
 #include <iostream>
 #include <redlease/redlease.hpp>
-#include <redlease/store/memory_store.hpp>
 
 namespace {
 
 class Counting : public redlease::Observer {
  public:
-  void acquired(const redlease::Event&) noexcept override { ++count; }
+  void on_event(const redlease::Event& event) noexcept override {
+    count += event.kind == redlease::Event::Kind::acquired ? 1 : 0;
+  }
   int count{0};
 };
 
@@ -27,7 +28,7 @@ int main() {
   } catch (const redlease::AcquireError& error) {  // caught by type across the library's edge
     if (error.outcome() != redlease::AcquireOutcome::busy || error.code() != redlease::Errc::busy) return 3;
   }
-  redlease::Client other{std::make_shared<redlease::MemoryStore>()};
+  redlease::Client other{"memory:"};
   if (!other.ping().has_value() || seen->count != 1) return 4;
 
   std::cout << "fence " << lease.fencing_token() << '\n';

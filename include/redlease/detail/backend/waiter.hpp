@@ -13,7 +13,7 @@ namespace redlease::inline v0::detail {
 // What wakes a waiter.
 struct Notification {
   enum class Kind : std::uint8_t {
-    grant,              // the store has granted the lease to this waiter
+    grant,              // the backend has granted the lease to this waiter
     hint,               // it may be free, or reserved: send a request
     subscription_lost,  // no further notification will come
   };

@@ -93,7 +93,7 @@ class Renewer {
   void take_slot(RenewalEntry&);
   void free_slot(RenewalEntry&);
 
-  // Requests and their results: renewer_requests.cpp.
+  // Requests and their results: renewer_requests.ipp.
   bool has_room() noexcept;
   Deadline window_ends() const noexcept;
   void send(RenewalEntry&, Deadline now);
@@ -105,7 +105,7 @@ class Renewer {
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);
   Task<void> withdraw_lost(const RenewalEntry&);
 
-  // Timers and signals: renewer_step.cpp.
+  // Timers and signals: renewer_step.ipp.
   Deadline step() noexcept;
   void fire(Deadline now);
   std::span<const TimerHeap::Node> take_turn(std::span<TimerHeap::Node> room, Deadline until);

@@ -90,7 +90,7 @@ std::string Metrics::to_prometheus(std::string_view labels) const {
                {{"acquired", s.acquired}, {"busy", s.busy}, {"unknown", s.unknown}, {"unavailable", s.unavailable}});
   out.histogram("acquire_duration_seconds", "How long each try to acquire took, whatever its outcome.", s.acquire_time);
 
-  out.single("waits_in_progress", "gauge", "Calls of acquire() that go on now.", s.waiting);
+  out.single("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.", s.waiting);
   out.histogram("wait_duration_seconds", "How long each acquire() took, however it ended.", s.wait_time);
   out.single("wait_attempts_total", "counter", "Tries made by acquire() calls that are over.", s.wait_attempts);
 
@@ -108,7 +108,7 @@ std::string Metrics::to_prometheus(std::string_view labels) const {
                 {"taken", s.lost_taken},
                 {"max_hold", s.lost_by_max_hold}});
 
-  out.counters("releases_total", "Releases that gave a lease back, and those that could not.", "outcome",
+  out.counters("releases_total", "Releases, by their outcome.", "outcome",
                {{"ok", s.released}, {"failed", s.release_failed}});
 
   out.single("unknown_outcomes_total", "counter", "Acquires, renewals and releases sent and never answered.",

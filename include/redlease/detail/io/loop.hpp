@@ -162,7 +162,7 @@ class Loop {
     wake(caller);
   }
 
-  // Who drives: loop_driver.cpp.
+  // Who drives: loop_driver.ipp.
   void block(FunctionRef<Task<void>(Caller&)> root);
   void run_jobs(Caller&) noexcept;
   void deliver(EventQueue&) const noexcept;
@@ -175,7 +175,7 @@ class Loop {
   void release_mutex() noexcept;
   bool has_work() const noexcept { return suspended_ > 0 || writers_ > 0; }
 
-  // One turn: loop.cpp.
+  // One turn: loop.ipp.
   void run_ready() noexcept;
   void run_and_flush() noexcept;
   void poll() noexcept;

@@ -1,5 +1,5 @@
 #pragma once
-// The seam between a Loop and the operating system. A simulation replaces it.
+// The seam between a Loop and the operating system, which unit tests and fuzzers replace.
 #include <cstdint>
 #include <memory>
 #include <span>

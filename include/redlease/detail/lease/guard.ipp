@@ -77,8 +77,7 @@ void Guard::ensure_held() const {
 }
 
 std::stop_token Guard::stop_token() const noexcept {
-  if (!first_) return {};
-  if (!first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
+  if (first_ && !first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
   std::stop_source stopped;
   stopped.request_stop();
   return stopped.get_token();
@@ -105,7 +104,7 @@ const LeaseKey& Guard::key() const noexcept {
 
 const OwnerToken& Guard::token() const noexcept { return first_ ? first_->lease.token : no_token(); }
 
-const Busy* Guard::busy() const noexcept { return failed_try_ ? &failed_try_->busy : nullptr; }
+const Busy* Guard::busy() const& noexcept { return failed_try_ ? &failed_try_->busy : nullptr; }
 
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
   if (failed_try_) throw LeaseLost({Errc::lost, "this guard never held a lease: " + failed_try_->error.detail});

@@ -14,7 +14,8 @@ namespace redlease::inline v0::detail {
 
 using StopCallback = std::stop_callback<std::function<void()>>;
 
-// Throws std::invalid_argument if the options are invalid, or if the Client's store cannot grant the target with them.
+// Throws std::invalid_argument if the options are invalid, or if the Client's backend cannot grant the target with
+// them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
 // Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. The caller

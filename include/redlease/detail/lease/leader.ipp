@@ -26,13 +26,17 @@ void sleep_until(Deadline deadline, const std::stop_token& stop) {
   std::condition_variable_any().wait_for(lock, stop, time_left(deadline, LeaseClock::now()), [] { return false; });
 }
 
-// True: the term has ended by a loss.
+// True: the term has ended by a loss or a stop.
 bool lead(LeaseGuard& guard, const std::stop_token& stop, const std::function<void(const LeaseGuard&)>& work) {
   GuardState& state = *GuardState::of(guard);
   std::stop_source term = state.renewer().stop_source(state.entry);
   const std::stop_callback on_stop(stop, [&] { term.request_stop(); });
+  if (term.stop_requested() || !guard.held()) {
+    (void)guard.cancel();
+    return true;
+  }
   try {
-    if (!term.stop_requested()) work(guard);
+    work(guard);
   } catch (const LeaseLost&) {
     return true;
   }

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <stdexcept>
+#include <string>
 #include <utility>
 
+#include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/once_record.hpp"
 
 namespace redlease::inline v0 {
@@ -41,8 +43,9 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   if (!interrupted && guard->loss() != LossCause::gone && guard->loss() != LossCause::taken) return call.result();
   RunRecord run = *call.result().last_run;
   if (interrupted) run.state = RunState::interrupted;
-  return {OnceOutcome::lost, fmt::format("job {} lost its lease: {}", in_quotes(key.str()), run_text(run)), run.period,
-          run, Errc::lost};
+  std::string message = fmt::format("job {} lost its lease: {}", in_quotes(key.str()), run_text(run));
+  if (guard->loss()) message += fmt::format(". The {}", GuardState::of(*guard)->not_held_error().detail);
+  return {OnceOutcome::lost, std::move(message), run.period, run, Errc::lost};
 }
 
 Result<std::optional<RunRecord>> last_run(const Client& client, const LeaseKey& name) {

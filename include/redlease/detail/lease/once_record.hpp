@@ -12,7 +12,7 @@
 
 namespace redlease::inline v0::detail {
 
-// The lease's whole key. Throws if the store keeps no records.
+// The lease's whole key. Throws if the backend keeps no records.
 inline std::string job_key(Core& core, const LeaseKey& key) {
   if (const std::string_view reason = core.backend().refusal_of_records(); !reason.empty()) {
     throw std::invalid_argument(

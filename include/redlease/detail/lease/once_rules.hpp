@@ -1,5 +1,5 @@
 #pragma once
-// The rules of run_once for all stores, and the text of its record. No I/O.
+// The rules of run_once for all backends, and the text of its record. No I/O.
 #include <cstdint>
 #include <optional>
 #include <string>

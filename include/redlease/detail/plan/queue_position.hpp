@@ -15,7 +15,7 @@ enum class QueueMode : std::uint8_t {
   last,     ///< leaves the queue if another holds the lease
 };
 
-/// A waiter's position in the queue of a lease, as its store reported it.
+/// A waiter's position in the queue of a lease, as its backend reported it.
 struct QueuePosition {
   std::optional<Millis> remaining{};  ///< of the holder's ttl; none: the key never expires
   std::size_t ahead{};                ///< how many waiters come first
@@ -23,7 +23,7 @@ struct QueuePosition {
   bool subscribed{true};              ///< this waiter's channel has a subscriber
   Deadline sent{};                    ///< read before the request left
   std::int64_t server_time{};         ///< of the reply, in microseconds
-  bool must_poll{false};              ///< the store reserves this waiter's turn, but cannot announce it
+  bool must_poll{false};              ///< the backend reserves this waiter's turn, but cannot announce it
 };
 
 }  // namespace redlease::inline v0::detail

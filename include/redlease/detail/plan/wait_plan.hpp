@@ -13,8 +13,8 @@ namespace redlease::inline v0::detail {
 ///
 /// Usage: next(now) returns the next step. Report its result with an on_ function. The waiter first asks once, in case
 /// the lease is free. If another holder has it, the waiter opens a subscription and asks for a place in the queue. Then
-/// it listens. It still asks now and then, as a sign of life and in case a wake-up was lost. If the store has no queue,
-/// the waiter polls.
+/// it listens. It still asks now and then, as a sign of life and in case a wake-up was lost. If the backend has no
+/// queue, the waiter polls.
 ///
 /// The last request is sent 20 ms and two round trips before the end, so that its reply arrives in time and its outcome
 /// is known. One round trip is for the request, one for delays such as a busy connection.
@@ -29,7 +29,7 @@ class WaitPlan {
     Millis ttl{};
     LeaseClock::duration margin{};  ///< how much earlier than the ttl the holder's deadline is
     double drift{0.01};             ///< how much the clock rates of client and server may differ
-    bool queue{true};               ///< whether the store has a queue
+    bool queue{true};               ///< whether the backend has a queue
     bool subscribed{false};         ///< whether there is a subscription already
     std::uint64_t seed{};           ///< different seeds keep waiters from asking at the same time
   };
@@ -45,7 +45,7 @@ class WaitPlan {
 
   Next next(Deadline now) const noexcept;
 
-  /// How long a round trip to the store takes; zero if not known yet.
+  /// How long a round trip to the backend takes; zero if not known yet.
   void on_round_trip(LeaseClock::duration) noexcept;
 
   /// Replies to a request. Busy: another holder has the lease, and this waiter has no place in a queue. `remaining` is
@@ -78,9 +78,9 @@ class WaitPlan {
   /// arrives later than a reply may take is not trusted either: the server's clock may have been set forward.
   std::optional<Deadline> on_grant(Deadline now, std::int64_t server_time) noexcept;
 
-  /// The store drops this waiter's queue entry this long after its last request.
+  /// The backend drops this waiter's queue entry this long after its last request.
   Millis lifetime() const noexcept { return 3 * heartbeat_; }
-  /// Whether the store may have a queue entry of this waiter, so that it has to leave the queue.
+  /// Whether the backend may have a queue entry of this waiter, so that it has to leave the queue.
   bool in_queue() const noexcept { return in_queue_; }
 
  private:

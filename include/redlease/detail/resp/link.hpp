@@ -86,7 +86,7 @@ class Link final : private Connection::Handler {
     std::size_t size{0};
   };
 
-  // Requests: link.cpp.
+  // Requests: link.ipp.
   void on_progress() noexcept override;
   void on_message(const Connection&, std::string_view channel, std::string_view message) override;
   bool has_backlog() const noexcept;
@@ -96,7 +96,7 @@ class Link final : private Connection::Handler {
   void fail_backlog(Deadline up_to, const Error&) noexcept;
   Error why_not_sent(bool stopped) const;
 
-  // Connections: link_connect.cpp.
+  // Connections: link_connect.ipp.
   bool needs_connection() const noexcept { return !is_usable() || is_outdated_; }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
   bool at_connection_limit() const noexcept;

@@ -1,6 +1,6 @@
 #pragma once
 // Replies are matched to requests by their order alone, so one surplus reply would give each later request the reply to
-// another. Therefore a script's last argument is an ID, which its reply repeats: see lua/lib/frame.lua.
+// another. Therefore a script's last argument is an ID, which its reply repeats: see src/lua/lib/frame.lua.
 #include <cstdint>
 #include <string_view>
 

@@ -29,7 +29,7 @@ class QuorumServers {
   // failure of one server would end it, and a release would leave it at the server that reconnects last.
   Task<void> connect(const Limits&);
   // Begins an acquire. Waits until a majority of the servers would admit its requests: if each server
-  // chose among the waiting calls by itself, few would get a majority. In quorum_admission.cpp.
+  // chose among the waiting calls by itself, few would get a majority. In quorum_admission.ipp.
   Task<std::optional<Error>> admit(const Limits&);
   // Whether the server has failed lately, while a majority is connected. Then no call waits for it.
   bool is_skipped(std::size_t server) noexcept;

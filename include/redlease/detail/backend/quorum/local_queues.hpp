@@ -11,8 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// The waiters of one store at a quorum, whose servers keep no queue. For each name only the first competes with other
-// stores. It polls, and sends its request sooner when a server announces a release.
+// The waiters of one Client at a quorum, whose servers keep no queue. For each name only the first competes with other
+// Clients. It polls, and sends its request sooner when a server announces a release.
 class LocalQueues {
  public:
   explicit LocalQueues(QuorumServers&);
@@ -22,7 +22,7 @@ class LocalQueues {
   void attach(Waiter&);
   Deadline turn_of(const Waiter&);
 
-  // A store that has released a lease lets the waiters of other stores go first.
+  // A Client that has released a lease lets the waiters of other Clients go first.
   void on_releasing(std::string_view key) noexcept;
   void on_released_to_waiters(std::string_view key);
 

@@ -13,7 +13,7 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// For each store that is notified of a release. Two requests at the same time may both fail.
+// For each Client that is notified of a release. Two requests at the same time may both fail.
 constexpr std::chrono::microseconds spread_per_rival{300};
 constexpr std::int64_t max_rivals = 1'000;
 // For a rival's thread to be scheduled, besides the network.
@@ -27,7 +27,7 @@ struct LocalQueues::Queue {
   std::string_view key;
   Millis subscribe_timeout{};
   IntrusiveList<Ticket> tickets;
-  Deadline released_at{Deadline::min()};  // by this store
+  Deadline released_at{Deadline::min()};  // by this Client
   std::size_t subscriptions{0};
   std::array<Subscription*, max_nodes> channels{};  // by server, once there are listeners
   TaskGroup listeners;

@@ -1,5 +1,5 @@
 #pragma once
-// What a QuorumStore remembers of its leases.
+// What a Client at a quorum remembers of its leases.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -32,7 +32,7 @@ class QuorumGrants {
     // opened by then follows them. Deadline::min(): a release may overtake one.
     Deadline ordered_since{Deadline::min()};
     std::uint32_t servers{~0U};            // those that may have the lease, as a bit mask
-    Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the store's clock
+    Deadline renewed{Deadline::min()};     // when the latest renewal by a majority was sent, by the Client's clock
     Deadline granted_at{Deadline::max()};  // at the latest, by LeaseClock
     Unanswered unanswered{};
   };

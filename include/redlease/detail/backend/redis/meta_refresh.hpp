@@ -1,5 +1,5 @@
 #pragma once
-// Which renewals also keep a lease's meta key alive. It has hours to spare (lua/lib/write_meta.lua), so most do
+// Which renewals also keep a lease's meta key alive. It has hours to spare (src/lua/lib/write_meta.lua), so most do
 // not.
 #include <chrono>
 
@@ -15,7 +15,7 @@ constexpr bool refreshes_meta(Millis ttl, LeaseClock::duration uptime) noexcept 
   return std::chrono::floor<Millis>(period - uptime % period) <= ttl;
 }
 
-// Of the process, since a lease may pass from Client to Client. Another process begins with adopt, which refreshes.
+// One epoch serves all Clients of the process. Another process begins with adopt, which refreshes.
 inline const Deadline meta_refresh_epoch = LeaseClock::now();
 
 }  // namespace redlease::inline v0::detail

@@ -12,7 +12,7 @@
 
 namespace redlease::inline v0::detail {
 
-// What all servers of a store have in common. See ClientOptions.
+// What all servers of a Client have in common. See ClientOptions.
 struct NodeConfig {
   const Clock* clock{&Clock::real()};  // of leases. Limits always use the loop's
   Millis retention{};

@@ -26,10 +26,10 @@ class RedisBackend final : public Backend {
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;
 
-  // In redis_record.cpp.
+  // In redis_record.ipp.
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
 
-  // In redis_queue.cpp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
+  // In redis_queue.ipp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
   bool attach(Waiter&) override;
   Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
   Task<Subscribed> subscribe(Waiter&, const Limits&) override;

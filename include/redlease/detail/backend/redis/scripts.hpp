@@ -1,5 +1,5 @@
 #pragma once
-// The scripts that run on the server. Their sources in lua/ say what each takes and returns.
+// The scripts that run on the server. Their sources in src/lua say what each takes and returns.
 #include "redlease/detail/backend/redis/lua_text.hpp"
 #include "redlease/detail/resp/script.hpp"
 

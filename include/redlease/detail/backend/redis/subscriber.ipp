@@ -128,7 +128,7 @@ Task<void> Subscriber::check_health(Millis timeout) {
   next_check_ = link_.loop().now() + min_check_interval;
   const auto encode = [](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}probe", channel_prefix)}); };
   const Limits limits{link_.loop().cached_now() + timeout, {}};
-  co_await connection->call(encode, limits);
+  (void)co_await connection->call(encode, limits);
   if (id == connection_ && !link_.is_usable()) disconnect();
 }
 

@@ -14,7 +14,7 @@
 
 namespace redlease::inline v0::detail {
 
-// The nodes of a cluster, and which of them has a slot. Both loops of a store share it. Thread-safe. No I/O.
+// The nodes of a cluster, and which of them has a slot. Both loops of a Client share it. Thread-safe. No I/O.
 class ClusterTopology {
  public:
   // One address. It exists as long as the topology, even if its node leaves the cluster.

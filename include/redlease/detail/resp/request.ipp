@@ -1,0 +1,36 @@
+// The life of a Request outside its Connection.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "redlease/detail/resp/connection.hpp"
+
+namespace redlease::inline v0::detail {
+
+Error no_reply(std::string_view server, bool stopped) {
+  if (stopped) return {Errc::cancelled, fmt::format("a stop was requested while waiting for {}", server)};
+  return {Errc::timed_out, fmt::format("{} did not answer within the limit", server)};
+}
+
+Request::~Request() {
+  leave_backlog();
+  if (connection_ != nullptr) connection_->entry_of(*this).request = nullptr;
+}
+
+void Request::on_overdue() const noexcept { connection_->on_overdue(time_.deadline); }
+
+void Request::leave_backlog() noexcept {
+  if (backlog_size_ == nullptr) return;
+  --*std::exchange(backlog_size_, nullptr);
+  unlink();
+}
+
+void Request::fail(Delivery delivery, const Error& error) noexcept {
+  leave_backlog();
+  connection_ = nullptr;
+  response_.delivery = delivery;
+  response_.error = error;
+  done_.set();
+}
+
+}  // namespace redlease::inline v0::detail
