@@ -79,9 +79,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Call it between the steps of the work.
   void ensure_held() const;
 
-  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. A release in time does not stop
-  /// it. It has stopped already after a failed try, after a move, and in a forked child. A token that was taken before
-  /// the fork never stops in the child.
+  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. It never stops if the guard never
+  /// owned a lease, or released it in time. In a forked child this returns a token that has stopped; a token that was
+  /// taken before the fork never stops there.
   std::stop_token stop_token() const noexcept;
 
   /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard

@@ -48,7 +48,7 @@ static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> && res
 void expect_no_lease(Guard& guard) {
   EXPECT_FALSE(guard || guard.owns() || guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
-  EXPECT_TRUE(guard.stop_token().stop_requested());
+  EXPECT_FALSE(guard.stop_token().stop_possible());
   EXPECT_EQ(guard.deadline(), Deadline::min());
   EXPECT_EQ(guard.loss(), std::nullopt);
   EXPECT_EQ(guard.token().str(), "");

@@ -24,7 +24,13 @@ std::string to_bytes(const RawReply& reply) {
   return bytes;
 }
 
-// As lua/lib/frame.lua does.
+// The library's scripts take an ID. Those that doctor sends by hand do not.
+bool has_request_id(const ScriptedServer::Command& command) {
+  return command[0] == "EVALSHA" ||
+         (command[0] == "EVAL" && command[1].find("table.remove(ARGV)") != std::string::npos);
+}
+
+// As src/lua/lib/frame.lua does.
 void add_request_id(RawReply& reply, const std::string& id) {
   if (reply.kind == RawReply::Kind::array) reply.elements.push_back({RawReply::Kind::text, 0, id, {}});
   if (reply.kind == RawReply::Kind::text) reply.text.insert(0, id + " ");
@@ -105,7 +111,7 @@ void ScriptedServer::reply(Peer& peer, const Command& command) {
     peer.gone = true;
     bytes.remove_suffix(hang_up.size());
   }
-  peer.request_ids.push_back(command[0].starts_with("EVAL") ? command.back() : "");
+  peer.request_ids.push_back(has_request_id(command) ? command.back() : "");
   send_all(peer.fd, with_request_ids(bytes, peer.request_ids));
 }
 

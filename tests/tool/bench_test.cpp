@@ -76,7 +76,7 @@ TEST_F(ToolBench, BenchMeasuresAndCleansUp) {
   const auto result = run_tool({"bench", "--for", "2s", "--json"}, {.url = server_.unix_url()});
   ASSERT_EQ(result.exit, 0) << result.err;
   check(Json::parse(result.out));
-  EXPECT_EQ(raw_.keys(), std::vector<std::string>{});
+  EXPECT_TRUE(becomes([&] { return raw_.keys().empty(); }));
   const auto text = run_tool({"bench", "--for", "2s"}, {.url = server_.unix_url()});
   EXPECT_NE(text.out.find("█"), std::string::npos) << text.out;
   EXPECT_NE(text.out.find("cycles/s"), std::string::npos) << text.out;
@@ -93,7 +93,7 @@ TEST_F(ToolBench, InterruptEndsBenchCleanly) {
   ASSERT_TRUE(becomes([&] { return !raw_.keys("redlease-bench:*").empty(); }, Millis(30'000)));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait(Millis(10'000)).exit, 130);
-  EXPECT_EQ(raw_.keys(), std::vector<std::string>{});
+  EXPECT_TRUE(becomes([&] { return raw_.keys().empty(); }));
 }
 
 TEST_F(ToolBench, BenchReportsUnusableSetup) {

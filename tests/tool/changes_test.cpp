@@ -68,7 +68,7 @@ TEST(Changes, ForeignHolderCountsAsOneWhilePresent) {
   EXPECT_EQ(summarize(&foreign, foreign), "");
   const auto a = held("a:1", 7, Millis(30'000));
   EXPECT_EQ(summarize(&a, foreign), "handed_over  from a:1; ");
-  foreign.remaining.reset();
+  foreign = held_by_another(std::nullopt);
   EXPECT_EQ(summarize(&foreign, free_key, Millis(100'000'000)), "released ; ");
 }
 

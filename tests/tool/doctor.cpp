@@ -65,16 +65,16 @@ int apply_advice(const Examined& examined, const std::string& id, RawClient& ser
   return done;
 }
 
-void expect_mended(const std::string& url, const std::string& id, const Words& options) {
+void expect_fixed(const std::string& url, const std::string& id, const Words& options) {
   Json last;
-  const bool mended = becomes(
+  const bool fixed = becomes(
       [&] {
         const Examined examined = examine(url, options);
         last = examined.finding(id);
         return examined.status(id) == "ok";
       },
       Millis(60'000));
-  EXPECT_TRUE(mended) << last;
+  EXPECT_TRUE(fixed) << last;
 }
 
 Words words(const std::string& text) {

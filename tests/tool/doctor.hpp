@@ -35,7 +35,7 @@ void expect_found(const Examined&, const std::string& id, const std::string& sta
 int apply_advice(const Examined&, const std::string& id, RawClient& server, const std::string& url);
 
 /// The finding becomes "ok" in time.
-void expect_mended(const std::string& url, const std::string& id, const Words& options = {});
+void expect_fixed(const std::string& url, const std::string& id, const Words& options = {});
 
 /// "a b c" in words.
 Words words(const std::string&);

@@ -134,8 +134,8 @@ TEST_F(DoctorUsers, RenamedCommandIsNotReportedAllowed) {
     EXPECT_NE(examined.status(check), "ok") << examined.finding(check);
   }
   // What it says: the same without those lines.
-  RedisServer mended;
-  EXPECT_EQ(examine(mended.unix_url()).status("acl.lease"), "ok");
+  RedisServer fixed;
+  EXPECT_EQ(examine(fixed.unix_url()).status("acl.lease"), "ok");
 }
 
 TEST(RefusedScripts, DoctorAndAcquireNameTheAclRule) {

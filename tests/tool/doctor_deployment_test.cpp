@@ -1,4 +1,4 @@
-// Deployments that were set up badly: each is found, and mended by what the doctor says.
+// Deployments that were set up badly: each is found, and fixed by what the doctor says.
 #include <filesystem>
 #include <functional>
 
@@ -16,8 +16,8 @@ struct Bad {
   Prepare prepare;  ///< what has happened to it
   Words options;    ///< of the doctor
   std::string check, status, found;
-  Prepare half_mended{};  ///< what is told in words alone
-  int reported{1};        ///< how many commands are suggested
+  Prepare half_fixed{};  ///< what is told in words alone
+  int reported{1};       ///< how many commands are suggested
 };
 
 Prepare nothing() {
@@ -197,9 +197,9 @@ TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   if (HasFatalFailure()) return;
   // A server that refuses to write the scratch keys is not accused of keeping them.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
-  if (bad.half_mended) bad.half_mended(server, raw);
+  if (bad.half_fixed) bad.half_mended(server, raw);
   EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.reported);
-  expect_mended(url, bad.check, bad.options);
+  expect_fixed(url, bad.check, bad.options);
 }
 
 INSTANTIATE_TEST_SUITE_P(Rows, DoctorDeployment, ::testing::ValuesIn(bad_deployments()),
@@ -216,7 +216,7 @@ TEST(DoctorDeployments, LoadingServerIsReportedAndPassesOnceLoaded) {
   server.restart_with_data(RedisServer::Await::answer);
   const Examined loading = examine(server.unix_url());
   expect_found(loading, "topology.loading", "fail", "loading its data");
-  expect_mended(server.unix_url(), "topology.loading");
+  expect_fixed(server.unix_url(), "topology.loading");
 }
 
 TEST(DoctorDeployments, DurableServerIsDurableWhileItLoads) {
@@ -253,7 +253,7 @@ TEST(DoctorDeployments, SlowLinkIsReportedAndLongerTtlFixesIt) {
   EXPECT_TRUE(status == "warn" || status == "fail") << examined.json;
   expect_found(examined, "lease.latency", status, "op_timeout 100 ms");
   expect_found(examined, "lease.latency", status, "a ttl of at least");
-  expect_mended(proxy.url(), "lease.latency", {"--ttl", "1m"});
+  expect_fixed(proxy.url(), "lease.latency", {"--ttl", "1m"});
 }
 
 TEST(DoctorDeployments, LatencyIsJudgedByTheOpTimeoutThatLeasesHave) {

@@ -85,7 +85,7 @@ TEST_P(DoctorNonDurableQuorum, NonDurableQuorumWithoutQuarantineFails) {
     RawClient raw(servers[i].unix_url());
     EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, servers[i].unix_url()), 3);
   }
-  expect_mended(servers.url(), "quorum.persistence", options);
+  expect_fixed(servers.url(), "quorum.persistence", options);
 }
 
 INSTANTIATE_TEST_SUITE_P(Settings, DoctorNonDurableQuorum,
@@ -116,7 +116,7 @@ TEST(DoctorQuorum, AServerThatRefusesInfoHasNoVote) {
   expect_found(before, "quorum.info", "warn", "INFO was refused (NOPERM)");
   expect_found(before, "quorum.majority", "ok", "2 of 3 servers grant leases now");
   EXPECT_EQ(apply_advice(before, "quorum.info", raw, url), 1);
-  expect_mended(url, "quorum.info");
+  expect_fixed(url, "quorum.info");
 }
 
 TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
@@ -130,7 +130,7 @@ TEST(DoctorQuorum, HiddenServerSettingsAreUnknown) {
   const Examined before = examine(url, options);
   expect_found(before, "quorum.persistence", "unknown", "CONFIG was refused (NOPERM)");
   EXPECT_EQ(apply_advice(before, "quorum.persistence", raw, url), 1);
-  expect_mended(url, "quorum.persistence", options);
+  expect_fixed(url, "quorum.persistence", options);
 }
 
 TEST(DoctorQuorum, ServersThatRefuseLeasesAreNotCountedAsGranting) {

@@ -43,7 +43,7 @@ TEST_F(DoctorReplication, AReplicaAtTheUrlIsAFailureThatNamesItsPrimary) {
   expect_nothing_else(before, "topology.role");
   EXPECT_EQ(examine(primary_.unix_url()).status("topology.role"), "ok");
   EXPECT_EQ(apply_advice(before, "topology.role", raw, replica_.unix_url()), 1);
-  expect_mended(replica_.unix_url(), "topology.role");
+  expect_fixed(replica_.unix_url(), "topology.role");
 }
 
 TEST_F(DoctorReplication, MinReplicasCheckIsUnknownWithoutReply) {
@@ -60,7 +60,7 @@ TEST_F(DoctorReplication, APrimaryThatNeedsNoneOfItsReplicasIsWarnedOf) {
   const Examined before = examine(primary_.unix_url());
   expect_found(before, "replication.replicas", "warn", "min-replicas-to-write is 0");
   EXPECT_EQ(apply_advice(before, "replication.replicas", raw, primary_.unix_url()), 2);
-  expect_mended(primary_.unix_url(), "replication.replicas");
+  expect_fixed(primary_.unix_url(), "replication.replicas");
 }
 
 TEST_F(DoctorReplication, VotesThatAreNotIndependentAreNamed) {
@@ -206,7 +206,7 @@ TEST(DoctorProducts, ClockOffsetIsReportedUntilCorrected) {
     expect_found(examine(server.url()), "clock.offset", "warn", hours < 0 ? "1 h behind" : "1 h ahead");
   }
   server.offset = 0;
-  expect_mended(server.url(), "clock.offset");
+  expect_fixed(server.url(), "clock.offset");
 }
 
 TEST(DoctorProducts, ClockDriftIsReportedUntilCorrected) {
@@ -216,7 +216,7 @@ TEST(DoctorProducts, ClockDriftIsReportedUntilCorrected) {
     expect_found(examine(server.url()), "clock.rate", "fail", rate > 1 ? "+5." : "-5.");
   }
   server.rate = 1;
-  expect_mended(server.url(), "clock.rate");
+  expect_fixed(server.url(), "clock.rate");
 }
 
 TEST(DoctorProducts, InvalidRepliesAreUnknownAndExit3) {

@@ -18,7 +18,7 @@ namespace {
 namespace fs = std::filesystem;
 using cli::with_flags;
 
-const fs::path sources = REDLEASE_SOURCE_DIR "/src";
+const fs::path library = REDLEASE_SOURCE_DIR "/include/redlease", tool = REDLEASE_SOURCE_DIR "/src/cli";
 
 std::string text_of(const fs::path& file) {
   std::ifstream in(file);
@@ -29,20 +29,17 @@ std::string text_of(const fs::path& file) {
 template <class OnMatch>
 void each_match(const fs::path& folder, const std::regex& expression, OnMatch on_match) {
   for (const auto& entry : fs::recursive_directory_iterator(folder)) {
-    if (entry.path().extension() != ".cpp" && entry.path().extension() != ".hpp") continue;
+    if (!entry.is_regular_file()) continue;
     const std::string text = text_of(entry.path());
     for (std::sregex_iterator it(text.begin(), text.end(), expression), end; it != end; ++it)
       on_match(entry.path(), *it);
   }
 }
 
-bool is_of_the_tool(const fs::path& file) { return fs::relative(file, sources).string().starts_with("cli/"); }
-
 TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
   int found = 0;
-  each_match(sources, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
+  each_match(library, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
              [&](const fs::path& file, const std::smatch& literal) {
-               if (is_of_the_tool(file)) return;
                ++found;
                EXPECT_EQ(with_flags(literal.str()).find("Options::"), std::string::npos)
                    << file << ": " << literal.str();
@@ -51,7 +48,7 @@ TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
 }
 
 TEST(Flags, FlagsReplaceEveryValidatedLeaseOption) {
-  const std::string all = text_of(sources / "base/options.ipp");
+  const std::string all = text_of(library / "detail/base/options.ipp");
   const auto begin = all.find("validate(const LeaseOptions&"), end = all.find("validate(const ClientOptions&");
   ASSERT_LT(begin, end);
   const std::string text = all.substr(begin, end - begin);
@@ -64,7 +61,7 @@ TEST(Flags, FlagsReplaceEveryValidatedLeaseOption) {
 }
 
 TEST(Flags, ToolReadsErrorDetailOnlyThroughUserMessage) {
-  each_match(sources / "cli", std::regex(R"re((\.|->)detail\b)re"), [](const fs::path& file, const std::smatch&) {
+  each_match(tool, std::regex(R"re((\.|->)detail\b)re"), [](const fs::path& file, const std::smatch&) {
     EXPECT_EQ(file.filename(), "flags.cpp") << "user_message(error) says it in the words of the command line";
   });
 }

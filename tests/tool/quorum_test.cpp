@@ -170,7 +170,7 @@ TEST_F(ToolQuorum, BenchMeasuresAndLeavesNothingBehind) {
   const Json json = json_of({"bench", "--for", "2s", "--json"});
   for (const auto* what : {"ping", "cycle", "hand_over"}) EXPECT_GT(json.at(what).at("count"), 1) << what;
   for (std::size_t i = 0; i < servers_.size(); ++i) {
-    EXPECT_EQ(RawClient(servers_[i].unix_url()).keys(), Words{}) << i;
+    EXPECT_TRUE(becomes([&] { return RawClient(servers_[i].unix_url()).keys().empty(); })) << i;
   }
 }
 

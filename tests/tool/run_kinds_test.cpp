@@ -46,7 +46,7 @@ TEST_F(ToolKinds, BusyMessageGivesTheReason) {
       says(run({"true"}, {"--limit", "2"}), 75, "2 permits are in use, and 1 more would exceed the limit of 2"));
   EXPECT_TRUE(
       says(run({"true"}, {"--limit", "9", "--permits", "2"}), 75,
-           "(narrow) and 1 more: 2 permits are in use, and 2 more would exceed that holder's lower limit of 3"));
+           " narrow\" and 1 more: 2 permits are in use, and 2 more would exceed that holder's lower limit of 3"));
   EXPECT_TRUE(says(run({"true"}), 75, "until no holder is left"));
   const Tool writer(line({"--wait", "forever"}, {"true"}), with({}));
   ASSERT_TRUE(becomes([&] { return info().waiters == 1; }));

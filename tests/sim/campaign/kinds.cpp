@@ -114,7 +114,8 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) return turn.run_job();
 
   const bool leads = options.wait > 0ms && one_in(5);
-  if (leads && is_job && one_in(4)) {  // its lease ends during its work
+  if (leads && options.max_hold) *options.max_hold += 1s;  // or each term may end before its work, which resigns
+  if (leads && is_job && one_in(4)) {                      // its lease ends during its work
     options = {.ttl = std::chrono::ceil<Millis>(6 * world.scenario.min_timeout), .wait = options.wait, .renew = false};
     turn.hold_time = 2 * options.ttl;
   }

@@ -33,7 +33,7 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{key_, token_, request.ttl, request.adopt},
+        request_{key_, token_, request.ttl, request.adopt, request.late_until},
         limits_(std::move(limits)),
         result_(std::move(result)) {}
 

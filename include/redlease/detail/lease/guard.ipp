@@ -77,7 +77,8 @@ void Guard::ensure_held() const {
 }
 
 std::stop_token Guard::stop_token() const noexcept {
-  if (first_ && !first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
+  if (!first_) return {};
+  if (!first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
   std::stop_source stopped;
   stopped.request_stop();
   return stopped.get_token();

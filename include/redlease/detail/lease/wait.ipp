@@ -15,10 +15,13 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// How long a waiter that gives up waits for its withdrawal. A stop request must take effect within 50 ms, even on a
-// slow link.
+// A stop request must take effect within 50 ms, even on a slow link.
+constexpr Millis max_leave_after_stop{40};
+
+// How long a waiter that gives up waits for its withdrawal.
 LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped) noexcept {
-  return stopped ? std::min<LeaseClock::duration>(Millis(25) + round_trip, Millis(40)) : Millis(25) + 2 * round_trip;
+  return stopped ? std::min<LeaseClock::duration>(Millis(25) + round_trip, max_leave_after_stop)
+                 : Millis(25) + 2 * round_trip;
 }
 
 }  // namespace
@@ -239,12 +242,13 @@ Limits Wait::leave_limits(const Waiter& waiter, Leaving why, LeaseClock::duratio
   const bool stopped = stop_.stop_requested();
   const LeaseClock::duration whole = context_.op_timeout;
   const LeaseClock::duration brief = std::min(whole, leave_timeout(waiter.round_trip.known(), stopped) + grace);
-  if (attempts_ != 1 || stopped || waiter.in_queue) return {left_at_ + brief, {}};
+  const std::stop_token stop_if_long = !stopped && brief > max_leave_after_stop ? stop_ : std::stop_token();
+  if (attempts_ != 1 || stopped || waiter.in_queue) return {left_at_ + brief, stop_if_long};
   // A first attempt has a whole op_timeout, which includes releasing a grant that does not count. A try has no more
   // than that, unless the process was paused.
   const LeaseClock::duration rest = std::min(whole, whole - (now() - begun_) + grace);
   if (rest > brief) return {left_at_ + rest, stop_};
-  return {left_at_ + (may_wait() || why == Leaving::late_grant ? brief : rest), {}};
+  return {left_at_ + (may_wait() || why == Leaving::late_grant ? brief : rest), stop_if_long};
 }
 
 Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
