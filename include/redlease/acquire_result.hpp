@@ -142,7 +142,7 @@ class [[nodiscard]] BasicAcquireResult {
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
   const Error& error() const noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
 
-  // The library makes its results with these.
+  // For the library, which makes its results with these.
   BasicAcquireResult(detail::Refusal refusal) noexcept : value_(std::move(refusal)) {}
   template <class Other>
   BasicAcquireResult(detail::OfKind kind, BasicAcquireResult<Other>&& other) noexcept

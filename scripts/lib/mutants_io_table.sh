@@ -621,3 +621,7 @@ resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 
 resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3
+mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.adopt, request.late_until}/request.adopt}/' \
+  topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
+mutant 'a stop ends a slow leave' lease/wait.ipp 's/!stopped && brief > max_leave_after_stop/false/' \
+  topology_test SlowLink.StopEndsAWaiterThatIsLeavingItsQueue

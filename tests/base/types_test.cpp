@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease {
 using namespace detail;

@@ -12,7 +12,7 @@
 
 #include "arena.hpp"
 #include "kinds.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "safety/history.hpp"
 #include "support/raw_client.hpp"
 #include "support/sleepless.hpp"

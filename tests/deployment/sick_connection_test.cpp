@@ -61,6 +61,14 @@ TEST_P(FullServer, GuardIsRenewedOverTheConnectionOfTheCalls) {
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
 }
 
+TEST_P(FullServer, LateReplyOnTheConnectionOfTheCallsCounts) {
+  const LeaseGuard guard(client, "job", {.ttl = 3s, .op_timeout = 100ms});
+  set_maxclients("1");
+  const Deadline first = guard.deadline();
+  for (sim::Node& node : servers.nodes()) node.host().latency = 60ms;
+  EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }, 3s));
+}
+
 INSTANTIATE_TEST_SUITE_P(Topology, FullServer,
                          ::testing::Values(sim::Topology::single, sim::Topology::sentinel, sim::Topology::cluster,
                                            sim::Topology::quorum),
@@ -111,6 +119,20 @@ void expect_grant_despite_round_trip(Millis round_trip, Millis op_timeout) {
 
 TEST(Reconnect, AttemptOutlastsAShortTimeout) { expect_grant_despite_round_trip(100ms, 180ms); }
 TEST(Reconnect, AttemptGetsMoreTimeUntilItSucceeds) { expect_grant_despite_round_trip(800ms, 1s); }
+
+TEST(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
+  SimulatedServers servers{sim::Topology::single};
+  servers.primary().host().latency = 100ms;
+  const Client client(servers.url());
+  const LeaseGuard holder(client, "job");
+  for (Millis stop_at = 1'700ms; stop_at <= 2'200ms; stop_at += 50ms) {
+    std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
+    sleep_for(stop_at);
+    const Stopwatch watch;
+    waiter = {};
+    EXPECT_LE(watch.elapsed(), 60ms) << stop_at.count();
+  }
+}
 
 // The former primary refuses writes, since its replica has left it. It never learns that it was replaced.
 class Balancer : public ::testing::Test {

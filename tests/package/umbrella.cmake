@@ -30,7 +30,7 @@ endif()
 
 set(text "")
 foreach(header IN LISTS standard)
-  string(APPEND text "#include <${header}>\n")
+  string(APPEND text "#if __has_include(<${header}>)\n#include <${header}>\n#endif\n")
 endforeach()
 file(WRITE ${WORK}/standard.cpp "${text}")
 file(WRITE ${WORK}/umbrella.cpp "#include <redlease/redlease.hpp>\n")

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "support/blocking_waiter.hpp"
 #include "support/monitor.hpp"
 

@@ -5,7 +5,7 @@
 
 #include "process/in_child.hpp"
 #include "quorum_calls.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "support/children.hpp"
 
 namespace redlease::inline v0 {

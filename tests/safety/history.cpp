@@ -12,7 +12,7 @@
 #include <tuple>
 #include <utility>
 
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "support/raw_reply.hpp"
 
 namespace redlease::inline v0 {

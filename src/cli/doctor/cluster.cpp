@@ -12,7 +12,7 @@
 #include "cli/doctor/independence.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {
 namespace {

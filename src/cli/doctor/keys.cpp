@@ -10,7 +10,7 @@
 #include "cli/doctor/finding.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/input/quantity.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

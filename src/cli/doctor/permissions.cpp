@@ -9,7 +9,7 @@
 #include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
 #include "cli/input/glob.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

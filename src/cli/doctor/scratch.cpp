@@ -7,7 +7,7 @@
 #include "cli/doctor/exam.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/terminal/output.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::cli::doctor {
 using namespace detail;

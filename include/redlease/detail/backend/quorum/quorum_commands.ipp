@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <chrono>
 
-#include "redlease/detail/backend/redis/key_names.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
 

@@ -5,9 +5,9 @@
 #include <span>
 #include <string>
 
-#include "redlease/detail/backend/redis/key_names.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
 

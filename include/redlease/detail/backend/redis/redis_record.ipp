@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "redlease/detail/backend/redis/execute.hpp"
-#include "redlease/detail/backend/redis/key_names.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {

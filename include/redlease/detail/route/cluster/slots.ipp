@@ -3,7 +3,7 @@
 #include <array>
 
 #include <fmt/format.h>
-#include "redlease/detail/backend/redis/key_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/base/number.hpp"
 
 namespace redlease::inline v0::detail {
