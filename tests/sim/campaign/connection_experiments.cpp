@@ -1,4 +1,6 @@
 // Experiments in which one server or one connection is sick, and must not harm what does not depend on it.
+#include <atomic>
+
 #include "async/event_loop.hpp"
 #include "experiment.hpp"
 #include "fault.hpp"
@@ -77,7 +79,7 @@ void silent_subscriber(const Experiment& experiment) {
   const std::string key = experiment.new_name(experiment.shard);
   const Duration hold_time = 20ms + 10 * experiment.world.scenario.latency;  // enough for the other to queue
   int turns = 0;
-  bool done = false;
+  std::atomic<bool> done{false};
   const auto take_turns = [&](const Worker& worker) {
     const LeaseOptions options{.ttl = 6s, .wait = forever};  // with a heartbeat of 1 s
     for (; !done; ++turns) {

@@ -1,4 +1,6 @@
 // Experiments with a crowd at a slow server. They look for metastable failures, which outlast their cause.
+#include <atomic>
+
 #include "crowd.hpp"
 #include "redlease/lease_guard.hpp"
 
@@ -151,7 +153,7 @@ void overload(const Experiment& experiment) {
 // Hundreds of waiters sit out an outage behind another process's guards. Then each must get its turn.
 void outage_with_waiters(const Experiment& experiment) {
   const std::vector<std::string> keys = new_names(experiment, 5 + dice().one_of(25));
-  bool holding = false, released = false;
+  std::atomic<bool> holding{false}, released{false};
   const std::jthread holder = experiment.start_rival([&](const Worker& rival) {
     const KeptGuards guards(rival, keys, 30s);
     for (holding = true; !released;) sleep_for(100ms);
