@@ -197,7 +197,7 @@ TEST_P(DoctorDeployment, MisconfigurationIsReportedAndAdviceFixesIt) {
   if (HasFatalFailure()) return;
   // A server that refuses to write the scratch keys is not accused of keeping them.
   EXPECT_NE(before.status("lease.scratch"), "warn") << before.finding("lease.scratch");
-  if (bad.half_fixed) bad.half_mended(server, raw);
+  if (bad.half_fixed) bad.half_fixed(server, raw);
   EXPECT_EQ(apply_advice(before, bad.check, raw, url), bad.reported);
   expect_fixed(url, bad.check, bad.options);
 }
