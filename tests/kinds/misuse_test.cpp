@@ -133,7 +133,8 @@ TEST_F(WithoutALease, ResultThrowsItsErrorInsteadOfGivingAHolder) {
   EXPECT_FALSE(result);
   EXPECT_EQ(thrown_by([&] { (void)result->held(); }).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(thrown_by([&] { (void)*result; }).what(), result.error().detail);
-  EXPECT_FALSE(std::move(result).guard());
+  const std::optional<LeaseGuard> guard = std::move(result).guard();
+  EXPECT_FALSE(guard);
 }
 
 }  // namespace
