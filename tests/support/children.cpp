@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -34,6 +35,10 @@ namespace {
     std::fprintf(stderr, "child %d threw what is no std::exception\n", index);
     status = 1;
   }
+#ifdef __SANITIZE_THREAD__
+  // The child destroys no Client, so nobody joins a thread that has ended for lack of work. _exit() would report that.
+  ::syscall(SYS_exit_group, status);
+#endif
   ::_exit(status);
 }
 

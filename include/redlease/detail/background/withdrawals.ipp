@@ -25,7 +25,8 @@ void Withdrawals::add_locked(Orphan orphan) {
   // The caller's own withdrawal has got no reply, so this one has to follow the requests too.
   orphan.doubt.withdrawn = false;
   WithdrawalQueue::Handler& handler = *this;
-  queues_.try_emplace(backend_.server_of(orphan.key), backend_.loop(), handler).first->second.add(std::move(orphan));
+  WithdrawalQueue& queue = queues_.try_emplace(backend_.server_of(orphan.key), backend_.loop(), handler).first->second;
+  queue.add(std::move(orphan));
 }
 
 Task<Released> Withdrawals::withdraw(Orphan& orphan, const Limits& limits) {
