@@ -31,9 +31,10 @@ Task<Released> Backend::release_within(const ReleaseRequest& request, Millis op_
     if (loop_.now() >= silent->second.until || has_replied_since(request.key, silent->second.since)) {
       silent_servers_.erase(silent);
     } else if (may_defer) {
-      Error error{Errc::timed_out,
-                  fmt::format("{} has just not answered another release. This one is sent in the background", server_)};
-      co_return Released{.error = named("release", request.key, std::move(error))};
+      const Error error{
+          Errc::timed_out,
+          fmt::format("{} has just not answered another release. This one is sent in the background", server_)};
+      co_return Released{.error = named("release", request.key, error)};
     }
   }
   const Deadline begun = loop_.cached_now();
