@@ -26,6 +26,6 @@ struct Crowd {
   std::string host;
   std::vector<std::string> servers;
 };
-Crowd largest_host_group(const std::vector<ServerConfig>&);
+Crowd largest_host_group(const std::vector<detail::ServerConfig>&);
 
 }  // namespace redlease::cli::doctor
