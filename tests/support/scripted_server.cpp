@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cerrno>
+#include <charconv>
 #include <stdexcept>
 
 namespace redlease::inline v0 {
@@ -41,6 +42,11 @@ void add_request_id(RawReply& reply, const std::string& id) {
 // `ids`: of the commands that have no reply yet; empty for one that is no script. Bytes that are not whole replies stay
 // as they are.
 std::string with_request_ids(std::string_view bytes, std::deque<std::string>& ids) try {
+  // hiredis would spend minutes on the empty elements of an array that announces billions.
+  std::size_t elements = 0;
+  if (bytes.starts_with('*')) std::from_chars(bytes.data() + 1, bytes.data() + bytes.size(), elements);
+  if (elements > bytes.size()) return std::string(bytes);
+
   RawReader reader;
   reader.feed(bytes);
   std::string plain, with_ids;
