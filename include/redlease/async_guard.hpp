@@ -22,6 +22,7 @@ struct AsyncOptions {
   std::optional<Millis> min_hold{};           ///< see LeaseOptions::min_hold
   Millis stop_before{0};                      ///< see LeaseOptions::stop_before
   std::optional<FencingToken> fence_floor{};  ///< see LeaseOptions::fence_floor
+  bool fenced{true};                          ///< see LeaseOptions::fenced
   std::string_view label{};                   ///< see LeaseOptions::label; copied before the call returns
 };
 static_assert(std::is_trivially_destructible_v<AsyncOptions>);

@@ -102,7 +102,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   struct Grant {
     LeaseKey key;                       ///< the name
     OwnerToken token;                   ///< see token()
-    std::uint64_t fence{};              ///< a FencingToken if the lease is exclusive, else a SharedFence
+    std::uint64_t fence{};              ///< a FencingToken if the lease is exclusive, else a SharedFence; 0: none
     std::optional<std::uint32_t> slot;  ///< of a semaphore's single permit
     Deadline deadline;                  ///< see deadline()
     std::optional<LossCause> loss;      ///< see loss()
@@ -127,8 +127,8 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
  protected:
   Guard(const Client&, detail::TargetView, const LeaseOptions&, const std::stop_token&);
   Guard(const Client&, detail::TargetView, std::try_to_lock_t, const LeaseOptions&);
-  // The fence of this name, or of key() for null. Throws LeaseLost if this guard never owned a lease, and
-  // std::invalid_argument for a name that it does not have.
+  // The fence of this name, or of key() for null. Throws LeaseLost if this guard never owned a lease,
+  // std::invalid_argument for a name that it does not have, and std::logic_error if it is not fenced.
   std::uint64_t fence_of(const LeaseKey*) const;
 
  private:

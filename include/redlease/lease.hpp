@@ -47,8 +47,8 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
   const LeaseKey& key() const noexcept;      ///< as it was given, without ClientOptions::key_prefix
   const OwnerToken& token() const noexcept;  ///< to hand the lease to another process: see abandon()
 
-  /// The fence of the grant. None if this Lease was moved from, or adopted and not yet renewed. The fence of a share
-  /// has the limits of a SharedFence.
+  /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. The
+  /// fence of a share has the limits of a SharedFence.
   std::optional<FencingToken> fencing_token() const noexcept;
 
   /// How it was lost, if it was: `deadline` as soon as that has passed; `gone` or `taken` if renew() or release() found

@@ -30,15 +30,17 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
 
   /// Takes over a Lease of this Client, and renews it from now on. An adopted lease is renewed at once.
   ///
-  /// The new ttl applies from the next renewal on, and the other options at once. max_hold counts from the grant, or
-  /// after Client::adopt from the first renewal. If that time is over already, the guard is lost from the start.
+  /// The new ttl applies from the next renewal on, and the other options at once, but `fenced` stays as it was.
+  /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
+  /// guard is lost from the start.
   ///
   /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
   /// for the lease of another Client, and for a share. After any exception the Lease is destroyed, which releases it
   /// unless it was adopted and never renewed.
   [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions& = {});
 
-  /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease.
+  /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease, and
+  /// std::logic_error if it was acquired with LeaseOptions::fenced = false.
   FencingToken fencing_token() const { return FencingToken{fence_of(nullptr)}; }
 
   // For BasicAcquireResult.

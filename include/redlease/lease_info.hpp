@@ -10,17 +10,16 @@
 
 namespace redlease::inline v0 {
 
-/// How much of a name a holder has, or a waiter asks for. A request is granted if no waiter is ahead of it, and its
-/// permits and those that are held fit into the lowest limit of them all.
+/// How much of a name a holder has, or a waiter asks for. A request is granted if no waiter is ahead of it, the holders
+/// are of its kind, and its permits and theirs fit into the lowest limit of them all.
 struct Share {
-  static constexpr std::uint32_t max_holders = 256;      ///< of one name at a time; further ones wait
-  static constexpr std::uint32_t max_limit = 1'000'000;  ///< a limit above max_holders is for holders of many permits
+  static constexpr std::uint32_t max_limit = 1'000'000;  ///< of a semaphore, and of a name's readers
 
   /// Which guard it is.
   enum class Kind : std::uint8_t {
     exclusive,  ///< LeaseGuard: 1 of 1
     semaphore,  ///< SemaphoreGuard
-    reader,     ///< SharedLeaseGuard: 1 of max_holders
+    reader,     ///< SharedLeaseGuard: 1 of max_limit
   };
   Kind kind{Kind::exclusive};  ///< which guard it is
   std::uint32_t permits{1};    ///< 1 to `limit`
@@ -35,21 +34,23 @@ inline constexpr bool detail::is_named_enum<Share::Kind> = true;
 /// The reply if somebody else holds the lease.
 struct Busy {
   std::optional<Millis> remaining;  ///< until it ends if nobody renews it; none: never
-  std::string holder;               ///< "host:pid label", if it is one of ours
+  std::string holder;               ///< "host:pid label", if it is one of ours and has a fence
   bool released{false};             ///< its holder has released it, but its LeaseOptions::min_hold is not over
 
   /// How many hold shares of the name; 0 if the lease is exclusive. With shares, `holder` is the one with the lowest
-  /// limit, and `remaining` the time until enough of them have expired.
+  /// limit, and `remaining` the time until enough of them have expired. From 16 shares on, the server does not read
+  /// them all: `holder` is then empty, and `remaining` is the time until the first may expire.
   std::uint32_t shares{0};
   std::uint32_t permits_held{1};  ///< by all holders. If the request would fit beside them, waiters are ahead of it
   std::uint32_t limit{1};         ///< the lowest among the holders. The request's own limit applies too
+  Share::Kind kind{};             ///< of the holders
 };
 
 /// What the server knew about a key at one moment. It may have changed since.
 struct LeaseInfo {
   /// One who holds the lease, or a share of it.
   struct Holder {
-    std::string holder{};                 ///< "host:pid"; empty if it does not use this library
+    std::string holder{};                 ///< "host:pid"; empty if it has no fence or uses another library
     std::string label{};                  ///< LeaseOptions::label
     Share share{};                        ///< what it holds
     std::optional<std::uint32_t> slot{};  ///< of a semaphore's single permit

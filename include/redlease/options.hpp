@@ -82,6 +82,13 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// This grant gets a higher fence than this; below 2^52. If a resource refuses fence 17 because it has seen 23,
   /// acquire again with 23. After a loss of data, use a higher floor than before, or two grants may get the same fence.
   std::optional<FencingToken> fence_floor{};
+  /// With false, a free lease is taken by the plain command `SET key token NX PX ttl`, which costs the server less than
+  /// half as much, and nothing of the name is left after the release. The lease then has no fencing token, nobody is
+  /// told who holds it, the server does not refuse a request that arrives late, and the call may pass waiters when a
+  /// crashed holder's lease expires. All else works as usual, also beside fenced leases of the name. It excludes
+  /// min_hold, fence_floor, label, shares and run_once. A quorum runs its scripts all the same. See
+  /// docs/limits.md#without-a-fence.
+  bool fenced{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a

@@ -24,11 +24,11 @@ struct SemaphoreOptions {
 };
 
 /// Returns the target for permits of a semaphore. Throws std::invalid_argument for options out of bounds. An acquire
-/// throws it for a LeaseOptions::min_hold, and at a quorum.
+/// throws it for a LeaseOptions::min_hold, without `fenced`, and at a quorum.
 REDLEASE_EXPORT Target<SemaphoreGuard> semaphore(const LeaseKey&, SemaphoreOptions);
 
-/// Returns the target for a reader's lease. An acquire throws std::invalid_argument for a LeaseOptions::min_hold, and
-/// at a quorum.
+/// Returns the target for a reader's lease. An acquire throws std::invalid_argument for a LeaseOptions::min_hold,
+/// without `fenced`, and at a quorum.
 REDLEASE_EXPORT Target<SharedLeaseGuard> shared_lease(const LeaseKey&);
 
 /// Permits of a semaphore, tied to a scope. Guard describes renewal, loss and threads.
@@ -70,8 +70,8 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
 ///
 ///     const SharedLeaseGuard reader{client, "catalog", {.wait = 5s}};
 ///
-/// Up to Share::max_holders read at a time. No reader passes a waiting writer, so a reader that waits for a second
-/// guard of the name can deadlock. There is no upgrade and no downgrade.
+/// No reader passes a waiting writer, so a reader that waits for a second guard of the name can deadlock. There is no
+/// upgrade and no downgrade. Readers and the holders of a semaphore exclude each other, so give them different names.
 class [[nodiscard]] SharedLeaseGuard : public Guard {
  public:
   /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws as the constructor of Guard.

@@ -2,10 +2,9 @@
 --
 -- KEYS: lease, meta. ARGV: token, ttl in ms, retention in ms
 -- Replies: {1, fence} renewed; {0} gone; {-1} taken; {-3} there is no higher fence
-local key, meta_key, token, ttl, retention = KEYS[1], KEYS[2], ARGV[1], ARGV[2], ARGV[3]
--- import server_time, repeat_grant
-local value = must('GET', key)
-if not value then return {0} end
-local grant = repeat_grant(value, {token = token, ttl = ttl, floor = '0', who = ''}, retention, server_time())
-if grant then return {1, string.match(grant, '^%d+')} end
-return {value == token and 0 or -1}
+local key, meta_key, token, ttl, retention = keys[1], keys[2], args[1], args[2], args[3]
+-- import server_time, read_key, repeat_grant, loss_of
+local value, totals, share = read_key(token)
+if not share and value ~= token then return {loss_of(token, value, totals)} end
+local grant = repeat_grant(share, {token = token, floor = '0', who = ''}, ttl, retention, server_time())
+return grant and {1, string.match(grant, '^%d+')} or {0}

@@ -3,21 +3,27 @@
 -- KEYS: lease, meta, queue, seen. ARGV: retention in ms; for one holder also its fence
 -- Replies: 1 removed; 2 removed, and a waiter could not be notified; 0 there was no such holder; {-4, bytes} the value is
 --   no owner token
-local key, meta_key, queue_key, seen_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local retention, fence = ARGV[1], ARGV[2]
--- import read_lease, hand_over
-local value = must('GET', key)
+local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
+local retention, fence = args[1], args[2]
+-- import read_key, open_lease, hand_over
+local value, totals = read_key('')
 if not value then return 0 end
 
-local lease = read_lease(value, retention)
-if lease and fence then
-  local index = index_of(lease.holders, 'fence', fence)
-  return index and hand_over(table.remove(lease.holders, index).token, retention, lease) or 0
-elseif lease then
-  lease.holders = {}
-  return hand_over(nil, retention, lease)
+if totals then
+  -- import list_shares
+  local now, now_text = server_time()
+  for _, each in ipairs(list_shares(now)) do
+    -- Without a fence, the hash is replaced as a whole, like an exclusive lease.
+    if each.remaining >= 0 and not fence then return hand_over(nil, retention) end
+    if each.remaining >= 0 and string.match(each.grant, '^%d+') == fence then
+      return hand_over(each.token, retention, (open_lease(totals, each.token, must('HGET', key, each.token), retention, now, now_text)))
+    end
+  end
+  return 0
 end
 
+-- Another library's hash or sorted set is left alone, since it may as well be data.
+value = must('GET', key)
 if #value == 0 or #value > 256 then return {-4, #value} end
 local last = fence and parse_meta(must('GET', meta_key), value)
 if last and not (last.since and last.fence == fence) then return 0 end

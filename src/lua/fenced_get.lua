@@ -3,7 +3,7 @@
 -- KEYS: resource
 -- Replies: {1, value}; {0} the key does not exist; {-4} the key holds something else
 local FOUND, MISSING, OTHER = 1, 0, -4
-local key = KEYS[1]
+local key = keys[1]
 
 local value = must('HGET', key, 'fence') and must('HGET', key, 'value')
 if value then return {FOUND, value} end

@@ -3,7 +3,7 @@
 -- KEYS: resource. ARGV: fence, value
 -- Replies: {1, fence} written; {0, fence} refused, with the newer fence; {-4} the key holds something else
 local WRITTEN, STALE, OTHER = 1, 0, -4
-local key, fence = KEYS[1], ARGV[1]
+local key, fence = keys[1], args[1]
 
 local newest = must('HGET', key, 'fence')
 if not newest then
@@ -13,5 +13,5 @@ elseif not string.match(newest, '^%d+$') then
 elseif tonumber(newest) > fence + 0 then
   return {STALE, newest}
 end
-must('HSET', key, 'fence', fence, 'value', ARGV[2])
+must('HSET', key, 'fence', fence, 'value', args[2])
 return {WRITTEN, fence}

@@ -2,13 +2,12 @@
 --
 -- KEYS: lease. ARGV: token
 -- Replies: 1 released; 0 gone; -1 taken
-local key, token = KEYS[1], ARGV[1]
-local value = must('GET', key)
+local key, token = keys[1], args[1]
+-- import read_key, loss_of
+local value, totals, share = read_key(token)
 if value == token then return must('DEL', key) end
--- import read_lease, index_of, shrink_key
-local lease = read_lease(value)
-local index = lease and index_of(lease.holders, 'token', token)
-if not index then return value and -1 or 0 end
-table.remove(lease.holders, index)
-shrink_key(lease)
-return 1
+if not share then return loss_of(token, value, totals) end
+-- import server_time, open_lease
+local lease, was_held = open_lease(totals, token, share, nil, server_time())
+if lease.holders == 0 then must('DEL', key) end
+return was_held and 1 or 0

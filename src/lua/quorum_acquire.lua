@@ -8,7 +8,7 @@
 --   {-1, now}                            too late; nothing was done
 --   {-3}                                 there is no higher fence
 local GRANTED, BUSY, TOO_LATE = 1, 0, -1
-local key, meta_key, args = KEYS[1], KEYS[2], ARGV
+local key, meta_key = keys[1], keys[2]
 local token, ttl, not_after, floor, who, retention = args[1], args[2], args[3], args[4], args[5], args[7]
 -- import parse_meta
 local value = must('GET', key)
@@ -32,7 +32,8 @@ end
 local proposed, tolerance = args[6] + 0, 10000
 local fence_time = math.abs(proposed - now) <= tolerance and args[6] or now_text
 if proposed == 0 or proposed > now + tolerance then proposed = now - 1000000 end
-local fence, lead = next_fence(meta, floor, proposed)
+local number, lead = next_fence(last_fence(meta), floor, proposed)
+local fence = to_text(number)
 write_meta(fence, lead, token, now_text, who, ttl, retention)
 if not value and not must('SET', key, token, 'NX', 'PX', ttl) then return {BUSY, 0, '', ''} end
 return {GRANTED, fence, now_text, fence_time}

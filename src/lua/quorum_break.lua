@@ -2,7 +2,7 @@
 --
 -- KEYS: lease, meta. ARGV: retention in ms
 -- Replies: 1 removed; 0 nothing was there; {-4, bytes} the value is no owner token
-local key, meta_key, retention = KEYS[1], KEYS[2], ARGV[1]
+local key, meta_key, retention = keys[1], keys[2], args[1]
 -- import spend_token, announce_free, expire_meta
 local token = must('GET', key)
 if not token then return 0 end

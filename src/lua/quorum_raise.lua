@@ -3,7 +3,7 @@
 --
 -- KEYS: lease, meta. ARGV: token, fence
 -- Replies: {1, fence} the fence stored now; {0} gone; {-1} taken
-local key, meta_key, token, wanted = KEYS[1], KEYS[2], ARGV[1], ARGV[2]
+local key, meta_key, token, wanted = keys[1], keys[2], args[1], args[2]
 
 local value = must('GET', key)
 if value ~= token then return {value and -1 or 0} end

@@ -5,7 +5,7 @@
 --   retention in ms; min_hold in ms ("": none)
 -- Replies: 1 released; 2 released, and announced to waiters;
 --   3 released before, and stands only for its min_hold; 0 gone; -1 taken
-local key, meta_key, args = KEYS[1], KEYS[2], ARGV
+local key, meta_key = keys[1], keys[2]
 local token, may_overtake, announces, retention, min_hold = args[1], args[2] == '1', args[3] == '1', args[4], tonumber(args[5])
 -- import parse_meta, expire_meta
 local value = must('GET', key)

@@ -8,7 +8,7 @@
 --   ms since the grant, "1" if the lease may have a min_hold, retention in ms
 -- Replies: 1 renewed; 2 put back; 0 gone; -1 taken; {0, now} gone, and too late to be put back;
 --   {0, now, fence} gone, and another was granted it since, with this fence
-local key, meta_key, args = KEYS[1], KEYS[2], ARGV
+local key, meta_key = keys[1], keys[2]
 local token, ttl, fence, not_after, who = args[1], args[2], args[3], args[4], args[5]
 local age, has_min_hold, retention = args[6], args[7] == '1', args[8]
 -- import parse_meta, extend_key

@@ -2,28 +2,28 @@
 --
 -- KEYS: lease, meta, queue, seen
 -- ARGV: token, retention in ms
+--   unless the lease was taken without a fence, also: the server's millisecond at which meta may expire ("": unknown)
 --   of a waiter also: its entry in the queue (else "")
 --   with min_hold also: that in ms. 0: release at once, unless it was released with a min_hold before. Shares ignore it
 -- Replies: 1 released; 2 released, and a waiter could not be notified; 3 released before, and stands only for its
 --   min_hold; 0 gone; -1 taken
-local keys, args = KEYS, ARGV
-local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
-local token, retention, entry, min_hold = args[1], args[2], args[3], args[4]
-local value = call('GET', key)
+local key, queue_key, token = keys[1], keys[3], args[1]
 
--- The common case: a brief exclusive lease that nobody waits for. While a key has the token that meta was written for,
--- meta has just under 12 hours left only if the clock has reached its fence. Meta may be older than a token of another
--- length than ours, or than one that was adopted and never renewed; that comes with a min_hold.
-if value == token and #token == 49 and not entry and call('ZCARD', queue_key) == 0 then
-  local meta_life = call('PTTL', meta_key)
-  if type(meta_life) == 'number' and meta_life > 43100000 and meta_life <= 43200000 then
-    must('DEL', key)
-    call('PEXPIRE', meta_key, retention)
-    return 1
-  end
+-- The common case: the caller holds an exclusive lease, and nobody waits. ARGV still ends with the request's ID.
+local meta_expiry = args[4] and args[3]
+if meta_expiry ~= '' and call('GET', key) == token and call('ZCARD', queue_key) == 0 and call('DEL', key) == 1 then
+  if meta_expiry then call('PEXPIREAT', keys[2], meta_expiry) end
+  return request_id
 end
+-- frame
+local meta_key, seen_key, retention, entry, min_hold = keys[2], keys[4], args[2], args[4], args[5]
+-- import server_time, read_key, open_lease
+local is_read, value, totals, share = pcall(read_key, token, string.find(token, '+', 1, true))
+local lease, was_held
+if totals then lease, was_held = open_lease(totals, token, share, retention, server_time()) end
+if was_held and lease.holders > 0 and not entry and call('ZCARD', queue_key) == 0 then return 1 end
 
--- import hand_over
+-- import hand_over, loss_of
 
 local function release_exclusive()
   if not min_hold then return hand_over(token, retention) end
@@ -37,28 +37,20 @@ local function release_exclusive()
   return hint_waiters() and 1 or 2
 end
 
-local reply = -1
+local reply = loss_of(token, value, totals)
 if value == token then
   reply = release_exclusive()
+elseif lease then
+  -- Even if the token held nothing, those behind a waiter that leaves may fit.
+  local handed_over = hand_over(token, retention, lease)
+  reply = was_held and handed_over or lease.holders > 0 and reply or 0
 elseif not value then
-  reply = 0
   expire_meta(token, 0, retention)
-elseif type(value) == 'string' then
-  -- import read_lease
-  local lease = read_lease(value, retention)
-  local index = lease and index_of(lease.holders, 'token', token)
-  if index then
-    table.remove(lease.holders, index)
-    reply = hand_over(token, retention, lease)
-  elseif lease then
-    -- Those behind a waiter that leaves may fit.
-    admit(lease, token, false)
-  end
 end
 if entry and entry ~= '' then
   -- import leave_queue
   leave_queue(token, entry)
 end
--- A refused GET is reported only now, so that the waiter has left.
-if type(value) == 'table' then must('GET', key) end
+-- A refusal is reported only now, so that the waiter has left.
+if not is_read then error(value, 0) end
 return reply

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "lease/promise_support.hpp"
+#include "redlease/share_guard.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -25,6 +26,10 @@ class Acl : public ::testing::Test {
                                             "+del",
                                             "+pttl",
                                             "+pexpire",
+                                            "+pexpireat",
+                                            "+exists",
+                                            "+hmget",
+                                            "+hgetall",
                                             "+time",
                                             "+zadd",
                                             "+zcard",
@@ -95,6 +100,8 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   EXPECT_FALSE(user.break_lease(key).value());
+  const SemaphoreGuard permit{user, key, {.limit = 1}, limited(10s)};
+  EXPECT_EQ(outcome_of(user.try_acquire(key, limited(10s))), AcquireOutcome::busy);
   const RawReply log = truth.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }

@@ -178,17 +178,17 @@ TEST_F(ScriptRules, AdoptIssuesNewFenceIfOldWasLost) {
 
 TEST_F(ScriptRules, ReleasedLeaseCannotBeAdopted) {
   hold();
-  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "60000"}), "1");
+  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "60000"}), "1");
   ASSERT_EQ(holder(), "holder") << "until its min_hold is over";
   EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
-  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, "", "0"}), "3");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "0"}), "3");
   EXPECT_EQ(holder(), "holder");
 }
 
 TEST_F(ScriptRules, OutOfMemoryServerRemembersReleasedToken) {
   hold();
   truth.config_set("maxmemory", "1");
-  const std::string released = reply_of(Scripts::release, {"holder", retention, "", "60000"});
+  const std::string released = reply_of(Scripts::release, {"holder", retention, "", "", "60000"});
   truth.config_set("maxmemory", "0");
   EXPECT_EQ(released, "1");
   EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
@@ -197,7 +197,7 @@ TEST_F(ScriptRules, OutOfMemoryServerRemembersReleasedToken) {
 TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
   const std::string fence = std::to_string(hold());
   truth.command({"SET", meta, fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
-  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "60000"}), "1");
+  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "60000"}), "1");
   EXPECT_EQ(holder(), "holder");
   EXPECT_LE(truth.pttl(key), 20'000);
 }
@@ -230,6 +230,14 @@ TEST_F(ScriptRules, ReleaseOfAForeignTokenKeepsAFenceThatIsAhead) {
   truth.set(key, "foreign");
   ASSERT_EQ(release("foreign"), ReleaseOutcome::released);
   EXPECT_GT(Millis(truth.pttl(meta)), 11h);
+}
+
+TEST_F(ScriptRules, ReleaseLetsMetaExpireWhenTheHolderSays) {
+  hold();
+  const std::string in_a_minute = std::to_string(server_now() / 1'000 + 60'000);
+  EXPECT_EQ(reply_of(Scripts::release, {"other", retention, in_a_minute}), "-1");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, in_a_minute}), "1");
+  EXPECT_TRUE(truth.pttl(meta) > 30'000 && truth.pttl(meta) <= 60'000) << truth.pttl(meta);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderFrees) {

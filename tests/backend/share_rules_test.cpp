@@ -38,7 +38,7 @@ class ShareRules : public QueueTest {
     return run(Scripts::acquire,
                {who, "600000", "0", "0", "host:1 ", retention, how, entry_of(who), arrival, "400000", "shares"});
   }
-  long long leave(const std::string& who) { return run(Scripts::release, {who, retention, entry_of(who)}).integer; }
+  long long leave(const std::string& who) { return run(Scripts::release, {who, retention, "", entry_of(who)}).integer; }
   long long renew(const std::string& who, const std::string& ttl) { return run(Scripts::renew, {who, ttl}).integer; }
   long long remaining(const std::string& who) { return run(Scripts::touch, {who}).integer; }
   bool holds(const std::string& who) { return remaining(who) > 0; }
@@ -54,18 +54,113 @@ TEST_F(ShareRules, PermitsFitIntoTheLowestLimit) {
   ASSERT_NE(grant(token(1, "+2/9"), "300000"), "");
   EXPECT_EQ(grant(token(2, "+1/2")), "") << "its own limit";
   acquire(token(3, "+1/4"), "600000", "strict");
-  EXPECT_EQ(to_string(acquire(token(4, "+2/9"))), "[0, 300000,  host:1 strict, [2, 3, 4]]");
+  EXPECT_EQ(to_string(acquire(token(4, "+2/9"))), "[0, 300000,  host:1 strict, [2, 3, 4, semaphore]]");
   EXPECT_EQ(acquire(writer).elements.at(1).integer, 600'000);
   EXPECT_NE(grant(token(5, "+1/9")), "");
 }
 
-TEST_F(ShareRules, AtMost256Hold) {
-  ASSERT_NE(grant(writer), "");
-  for (int i = 0; i <= 256; ++i) plant(entry_of(token(i, "+1/1000")), micros());
+TEST_F(ShareRules, LimitRisesWhenItsLastHolderLeaves) {
+  grant(token(1, "+1/2"));
+  grant(token(2, "+1/2"));
+  leave(token(1, "+1/2"));
+  ASSERT_NE(grant(token(3, "+1/4")), "");
+  EXPECT_EQ(grant(token(4, "+1/4")), "");
+  leave(token(2, "+1/2"));
+  for (int i = 4; i <= 7; ++i) EXPECT_EQ(grant(token(i, "+1/4")).empty(), i == 7) << i;
+}
+
+// Each grant has a later time, as the shortcut needs.
+TEST_F(ShareRules, ShortcutKeepsTheRulesOfAdmission) {
+  const auto later_grant = [&](int number, std::string_view suffix, const std::string& ttl = "600000") {
+    ++seconds;
+    return grant(token(number, suffix), ttl);
+  };
+  later_grant(1, "+1/3", "60000");
+  const std::string second_grant = later_grant(2, "+1/3");
+  EXPECT_EQ(second_grant, fmt::format("{}/1", seconds << 20));
+  EXPECT_EQ(fence(), std::stoull(second_grant));
+  EXPECT_GT(truth.pttl(key), 500'000);
+  EXPECT_EQ(later_grant(2, "+1/3"), second_grant) << "repeated";
+  EXPECT_EQ(later_grant(3, "+1/2"), "") << "its own limit";
+  wait(writer);
+  EXPECT_EQ(later_grant(3, "+1/3"), "") << "a waiter is ahead";
   leave(writer);
-  EXPECT_EQ(queued_tokens(), Tokens{token(256, "+1/1000")});
-  EXPECT_EQ(store.inspect(key, ample()).value().waiting.at(0).share.limit, 1000U);
-  EXPECT_TRUE(grant(token(255, "+1/1000")).ends_with("/255"));
+  EXPECT_TRUE(later_grant(3, "+1/3", "10000").ends_with("/2"));
+  EXPECT_EQ(later_grant(4, "+1/3"), "") << "full";
+  seconds += 10;
+  EXPECT_TRUE(later_grant(4, "+1/3").ends_with("/2")) << "the brief one has expired";
+}
+
+TEST_F(ShareRules, ReadersAndASemaphoreExcludeEachOther) {
+  grant(reader);
+  EXPECT_EQ(to_string(acquire(token(5, "+1/9"))), "[0, 600000,  host:1 , [1, 1, 1000000, reader]]");
+  wait(token(5, "+1/9"));
+  leave(reader);
+  EXPECT_TRUE(holds(token(5, "+1/9")));
+  EXPECT_EQ(grant(second), "");
+}
+
+TEST_F(ShareRules, SlotIsTheLowestFreeOneAcrossBlocks) {
+  ASSERT_NE(grant(writer), "");
+  for (int i = 0; i < 300; ++i) plant(entry_of(token(i, "+1/1000")), micros());
+  leave(writer);
+  EXPECT_TRUE(grant(token(299, "+1/1000")).ends_with("/299"));
+  for (const int i : {200, 127, 128}) leave(token(i, "+1/1000"));
+  for (const int slot : {127, 128, 200, 300}) {
+    seconds += slot % 2;  // with and without the shortcut
+    EXPECT_TRUE(grant(token(1'000 + slot, "+1/1000")).ends_with(fmt::format("/{}", slot))) << slot;
+  }
+}
+
+TEST_F(ShareRules, WaitersBeyondOneCallAreToldToAsk) {
+  grant(writer);
+  for (int i = 0; i < 600; ++i) plant(entry_of(token(100 + i, "+r")), micros());
+  leave(writer);
+  for (int i = 0; i < 512; ++i) (void)listener.receive();
+  EXPECT_EQ(listener.receive().elements.at(2).text, token(612, "+r"));
+  wait(token(612, "+r"));
+  EXPECT_TRUE(members().empty());
+}
+
+TEST_F(ShareRules, CommandsDoNotDependOnTheNumberOfHolders) {
+  const auto commands_beside = [&](int holders) {
+    for (int i = 0; i < holders; ++i) grant(token(100 + i, "+1/9000"));
+    ++seconds;
+    Monitor monitor(server.url());
+    grant(token(1, "+1/9000"));
+    wait(writer);
+    leave(writer);
+    renew(token(1, "+1/9000"), "600000");
+    leave(token(1, "+1/9000"));
+    std::vector<std::string> names;
+    for (const MonitorLine& line : monitor.lines()) names.push_back(line.name());
+    std::erase(names, "PEXPIRE");  // it depends on the real time
+    return names;
+  };
+  const std::vector<std::string> beside_few = commands_beside(20);
+  EXPECT_EQ(commands_beside(300), beside_few);
+  EXPECT_EQ(std::ranges::count(beside_few, "HGETALL"), 0);
+}
+
+TEST_F(ShareRules, RenewalWritesNeitherLabelNorOtherHolders) {
+  grant(second);
+  acquire(reader, "600000", std::string(256, 'x'));
+  Monitor monitor(server.url());
+  ASSERT_EQ(renew(reader, "900000"), 1);
+  std::size_t written = 0;
+  for (const MonitorLine& line : monitor.lines()) {
+    if (line.name() != "HSET" && line.name() != "PEXPIRE") continue;
+    for (const std::string& each : line.argv) written += each == key ? 0 : each.size();
+  }
+  EXPECT_TRUE(written > 0 && written < 120) << written;
+}
+
+TEST_F(ShareRules, SweepOfManyHoldersWaitsALittle) {
+  for (int i = 0; i < 32; ++i) grant(token(100 + i, "+1/32"), i == 0 ? "999" : "600000");
+  ++seconds;
+  EXPECT_EQ(to_string(acquire(token(1, "+1/32"))), "[0, 1,  , [32, 32, 32, semaphore]]");
+  ++seconds;
+  EXPECT_TRUE(grant(token(1, "+1/32")).ends_with("/0"));
 }
 
 TEST_F(ShareRules, GrantKeepsItsFenceAndSlotWhileOthersComeAndGo) {
@@ -85,12 +180,32 @@ TEST_F(ShareRules, EachShareExpiresOnItsOwn) {
   grant(brief, "100000");
   EXPECT_GT(truth.pttl(key), 100'000);
   seconds += 100;
-  EXPECT_EQ(grant(second), "") << "its last millisecond";
+  EXPECT_EQ(grant(token(3, "+1/2")), "") << "its last millisecond";
   seconds += 1;
-  EXPECT_EQ(renew(brief, "600000"), -1);
-  EXPECT_EQ(leave(brief), -1);
-  EXPECT_NE(grant(second), "");
+  EXPECT_EQ(renew(brief, "600000"), 0);
+  EXPECT_NE(grant(token(3, "+1/2")), "");
+  EXPECT_EQ(leave(brief), 0);
   EXPECT_EQ(remaining(lasting), 499'000);
+}
+
+TEST_F(ShareRules, ExpiredShareIsNeitherReleasedNorCountedTwice) {
+  grant(reader);
+  grant(second, "1000");
+  grant(third, "1000");
+  seconds += 2;
+  EXPECT_EQ(leave(second), 0);
+  grant(third, "1000");
+  EXPECT_EQ(acquire(writer).elements.at(3).elements.at(0).integer, 2);
+}
+
+TEST_F(ShareRules, SweepLetsTheKeyEndWithItsLastShare) {
+  grant(reader, "86400000");
+  grant(second);
+  grant(third, "1000");
+  leave(reader);
+  seconds += 2;
+  acquire(writer);
+  EXPECT_TRUE(truth.pttl(key) > 500'000 && truth.pttl(key) < 600'000) << truth.pttl(key);
 }
 
 TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
@@ -213,9 +328,26 @@ TEST_F(ShareRules, NothingElsePassesForAShare) {
   }
   acquire(reader, "600000", "\n" + third + " 9000000000000 1 1 forged");
   EXPECT_FALSE(holds(third));
-  for (const std::string& value : {third, holder() + "junk\n", "R" + holder().substr(1)}) {
-    truth.set(key, value);
-    EXPECT_EQ(to_string(acquire(second)), "[0, -1, ]") << value;
+  truth.set(key, third + "junk");
+  EXPECT_EQ(to_string(acquire(second)), "[0, -1, ]");
+}
+
+// Redisson's locks are hashes, and those of symfony/lock sorted sets. A later format of ours has other totals.
+TEST_F(ShareRules, OtherHashesAndSortedSetsAreBusyAndLeftAlone) {
+  for (const Tokens& make :
+       {Tokens{"HSET", key, "uuid:1", "1"}, Tokens{"HSET", key, "redlease:shares:2", "x", reader, "1 1"},
+        Tokens{"ZADD", key, "1", "__write__"}}) {
+    truth.command(make);
+    truth.command({"PEXPIRE", key, "60000"});
+    const std::string before = truth.command({"DUMP", key}).text;
+    for (const std::string& each : {reader, writer, token(1, "+1/2")}) {
+      EXPECT_EQ(acquire(each).elements.at(0).integer, 0) << make[2];
+      EXPECT_EQ(renew(each, "600000"), -1);
+      EXPECT_EQ(leave(each), -1);
+    }
+    EXPECT_EQ(run(Scripts::break_lease, {retention}).elements.at(0).integer, -2);
+    EXPECT_EQ(truth.command({"DUMP", key}).text, before);
+    truth.del(key);
   }
 }
 

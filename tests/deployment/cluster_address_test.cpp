@@ -13,10 +13,12 @@ const LeaseOptions long_timeout = limited(20s, 300s);
 
 // The rules of docs/acl.md, without and with those for a cluster.
 const std::string rules =
-    "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank +zrem +zscore "
-    "+hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping +client|setname";
-const std::vector<std::string> users{"user minimal " + rules + " +hello",
-                                     "user documented " + rules + " +cluster|slots +asking"};
+    "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin +zrange "
+    "+zrank +zrem +zscore "
+    "+hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping +client|setname";
+const std::vector<std::string> users{
+    "user minimal " + rules + " +hello",
+    "user documented " + rules + " +cluster|slots +asking +spublish +ssubscribe +sunsubscribe"};
 
 std::string url_of(const std::vector<std::uint16_t>& ports, std::string_view user = "documented") {
   std::string url = fmt::format("redis+cluster://{}:pw@", user);

@@ -95,10 +95,28 @@ TEST_P(Shares, LossIsSignalledToThatHolderAlone) {
   sleep_for(1500ms);
   EXPECT_TRUE(stop.stop_requested());
   EXPECT_THROW(broken.ensure_held(), LeaseLost);
+  EXPECT_EQ(broken.loss(), LossCause::gone);
   EXPECT_EQ(broken.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(losses, 1);
   EXPECT_EQ(metrics->snapshot().held, 1U);
   EXPECT_EQ(kept.release(), ReleaseOutcome::released);
+}
+
+TEST_P(Shares, ReaderAtASemaphoreIsToldOfTheMistake) {
+  const SemaphoreGuard permit{client, "gpu", {.limit = 4}};
+  const SharedLeaseGuard reader{client, "catalog"};
+  EXPECT_TRUE(says(thrown_by([&] { (void)SharedLeaseGuard(other, "gpu"); }), "in use as a semaphore"));
+  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(other, "catalog", {.limit = 4}); }), "different names"));
+}
+
+TEST_P(Shares, HundredsHoldTogetherAndAreAllInspected) {
+  std::vector<SemaphoreGuard> guards;
+  for (unsigned i = 0; i < 300; ++i)
+    ASSERT_EQ(guards.emplace_back(client, "gpu", SemaphoreOptions{300}).slot()->index, i);
+  EXPECT_TRUE(says(thrown_by([&] { (void)SemaphoreGuard(other, "gpu", {.limit = 300}); }), "has 300 holders"));
+  const LeaseInfo all = other.inspect("gpu").value();
+  ASSERT_EQ(all.holders.size(), 300U);
+  EXPECT_EQ(all.holders.back().slot, 299U);
 }
 
 using ShareFaults = OneServer;

@@ -42,14 +42,14 @@ class Fences {
 
 class MemoryModel {
  public:
-  explicit MemoryModel(std::uint64_t seed) {
+  explicit MemoryModel(std::uint64_t seed) : has_shares_(seed % 2 == 1) {
     Dice dice(~seed);
     for (std::size_t i = 0; i < askers_.size(); ++i) {
       Asker& asker = askers_[i];
       asker.label = "asker" + std::to_string(i);
       asker.name = seed % 2 == 0 ? i / 3 : 0;
       asker.ttl = odd(dice, 30);
-      if (seed % 2 == 1 && dice.chance(80)) {
+      if (has_shares_ && dice.chance(80)) {
         asker.share = random_share(dice);
       } else if (dice.chance(30)) {
         asker.min_hold = odd(dice, 30);
@@ -101,7 +101,7 @@ class MemoryModel {
   // millisecond longer.
   static Millis odd(Dice& dice, std::uint64_t maximum) { return Millis(5 + 10 * dice.one_of(maximum)); }
   static Share random_share(Dice& dice) {
-    if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_holders};
+    if (dice.chance(25)) return {Share::Kind::reader, 1, Share::max_limit};
     return {Share::Kind::semaphore, dice.chance(25) ? 2U : 1U, static_cast<std::uint32_t>(2 + dice.one_of(3))};
   }
 
@@ -109,6 +109,7 @@ class MemoryModel {
     if (info.waiting.empty()) return false;
     Share all = info.waiting.front().share;
     for (const LeaseInfo::Holder& each : info.holders) {
+      if (each.share.kind != all.kind) return false;
       all.permits += each.share.permits;
       all.limit = std::min(all.limit, each.share.limit);
     }
@@ -196,20 +197,23 @@ class MemoryModel {
             [](StillServer& at) { return text_of(decode_release(at.response(), ReleaseKind::release)); }};
   }
 
-  static std::string text_of(const Renewal& reply) {
+  // A renewal does not look at other shares, so the server may call a name taken whose shares have all expired.
+  static std::string text_of(const Renewal& reply, bool is_vague) {
     if (reply.outcome == RenewOutcome::renewed) return "renewed";
+    if (is_vague) return "lost";
     return reply.cause == LossCause::gone ? "lost, gone" : "lost, taken";
   }
   // A lease with a min_hold is renewed by adopt, which knows what was released.
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
     adopts = adopts || asker.min_hold > Millis(0);
     const std::string_view name = names[asker.name];
+    const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
     if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl}, true);
     const Renewal reply = adopts ? store_.adopt(name, asker.token, asker.ttl, ample())
                                  : store_.renew(name, asker.token, asker.ttl, ample());
-    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply), [adopts](StillServer& at) {
-              return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()));
+    return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague), [adopts, vague](StillServer& at) {
+              return text_of(adopts ? decode_adopt(at.response()) : decode_renew(at.response()), vague);
             }};
   }
 
@@ -274,6 +278,7 @@ class MemoryModel {
     return compared;
   }
 
+  const bool has_shares_;
   std::unique_ptr<ManualClock> clock_{std::make_unique<ManualClock>()};
   BlockingStore store_{"memory:", {.clock = clock_.get()}};
   std::array<Asker, 5> askers_;

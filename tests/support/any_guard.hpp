@@ -32,7 +32,7 @@ struct GuardRequest {
     caller.leases->acquire(
         target(),
         {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
-         options.min_hold, options.stop_before, options.fence_floor, options.label},
+         options.min_hold, options.stop_before, options.fence_floor, options.fenced, options.label},
         stop, into(pending));
     work(view_of(*caller.loop.await(pending)));
   }
@@ -62,7 +62,7 @@ struct GuardRequest {
 inline GuardRequest random_request(Dice& dice, const LeaseKey& key, const LeaseKey& other, bool shares) {
   const bool async = dice.one_in(2);
   if (!shares || dice.one_in(4)) return {dice.one_in(2) ? std::vector{key, other} : std::vector{other, key}, {}, async};
-  if (dice.one_in(3)) return {{key}, {Share::Kind::reader, 1, Share::max_holders}, async};
+  if (dice.one_in(3)) return {{key}, {Share::Kind::reader, 1, Share::max_limit}, async};
   return {{key}, {Share::Kind::semaphore, dice.one_in(4) ? 2U : 1U, dice.one_in(2) ? 2U : 3U}, async};
 }
 

@@ -27,8 +27,7 @@ std::string to_bytes(const RawReply& reply) {
 
 // The library's scripts take an ID. Those that doctor sends by hand do not.
 bool has_request_id(const ScriptedServer::Command& command) {
-  return command[0] == "EVALSHA" ||
-         (command[0] == "EVAL" && command[1].find("table.remove(ARGV)") != std::string::npos);
+  return command[0] == "EVALSHA" || (command[0] == "EVAL" && command[1].find("request_id") != std::string::npos);
 }
 
 // As src/lua/lib/frame.lua does.

@@ -84,9 +84,10 @@ Words words(const std::string& text) {
 
 const Words& lease_rules() {
   static const Words rules = words(
-      "&redlease:notify:* +eval +evalsha +get +set +del +pttl +pexpire +time +zadd +zcard +zpopmin +zrange +zrank "
+      "&redlease:notify:* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin "
+      "+zrange +zrank "
       "+zrem "
-      "+zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");
+      "+zscore +hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");
   return rules;
 }
 

@@ -28,7 +28,7 @@ inline LeaseInfo read_by(const std::vector<LeaseInfo>& readers) {
   info.holders.clear();
   for (const LeaseInfo& reader : readers) {
     info.holders.push_back(reader.holders.front());
-    info.holders.back().share = {Share::Kind::reader, 1, Share::max_holders};
+    info.holders.back().share = {Share::Kind::reader, 1, Share::max_limit};
   }
   return info;
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/kinds.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
@@ -25,13 +26,13 @@ Json about(const Lease& lease) {
   return out;
 }
 
-int acquire(const Context& context, const std::string& name, const LeaseOptions& options, int busy_exit) {
+int acquire(const Context& context, const Request& request, const LeaseOptions& options, int busy_exit) {
   context.insist_on_a_server();
   const StopOnSignal signals;
   const auto report = std::make_shared<AcquireReport>(context, busy_exit);
   const Client client = context.client({.observer = report});
-  const LeaseKey key(name);
-  if (auto lease = report->acquire<Lease>(client, key, options, signals)) {
+  const LeaseKey& key = request.keys.front();
+  if (auto lease = report->acquire(client, Target<Lease>({key}, request.target.share()), options, signals)) {
     if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
     // Abandon the lease only after its token was printed and it is still held, since printing may take long. If
     // printing fails, the destructor releases the lease.
@@ -109,18 +110,19 @@ void add_held(CLI::App& command, Held& held) {
 
 void add_acquire(CLI::App& app, Context& context) {
   struct Given {
-    std::string key;
     LeaseOptions options;
     int busy_exit{number(Exit::busy)};
   };
   auto given = std::make_shared<Given>();
   CLI::App* command = app.add_subcommand("acquire", "Take a lease and print its token, for renew and release");
-  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  const auto kind_options = add_kind_options(*command, false);
   add_lease_options(*command, given->options);
   add_busy_exit(*command, given->busy_exit);
-  command->callback([&context, given] {
+  command->callback([&context, given, kind_options] {
     given->options.op_timeout = context.op_timeout();
-    context.action = [&context, given] { return acquire(context, given->key, given->options, given->busy_exit); };
+    context.action = [&context, given, kind_options] {
+      return acquire(context, kind_options(), given->options, given->busy_exit);
+    };
   });
 }
 

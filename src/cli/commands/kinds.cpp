@@ -42,7 +42,7 @@ Request request_of(const KindInput& given, const std::vector<std::string>& also)
 
 }  // namespace
 
-std::function<Request()> add_kind_options(CLI::App& app) {
+std::function<Request()> add_kind_options(CLI::App& app, bool several_names) {
   const auto given = std::make_shared<KindInput>();
   app.add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
   app.add_option("--limit", given->limit, "Hold permits of a semaphore that has so many")
@@ -52,6 +52,7 @@ std::function<Request()> add_kind_options(CLI::App& app) {
       ->check(missing_number)
       ->type_name("NUMBER");
   app.add_flag("--shared", given->shared, "Hold it as a reader: beside other readers, but no exclusive holder");
+  if (!several_names) return [given] { return request_of(*given, {}); };
   // Not bound to a vector, for which CLI11 would interpret names such as "[a,b]".
   const CLI::Option* also = app.add_option("--also")
                                 ->description("Hold this name too, all or none; repeatable")
@@ -70,7 +71,7 @@ std::map<std::string, std::string> lease_variables(const Request& request, const
     const std::string suffix = position == 0 ? "" : fmt::format("_{}", position + 1);
     out["REDLEASE_KEY" + suffix] = grant.key.str();
     out["REDLEASE_TOKEN" + suffix] = grant.token.str();
-    out[fence + suffix] = std::to_string(grant.fence);
+    if (grant.fence != 0) out[fence + suffix] = std::to_string(grant.fence);
     if (!grant.slot) continue;
     out["REDLEASE_SLOT"] = std::to_string(*grant.slot);
     out["REDLEASE_SLOT_FENCE"] = std::to_string(grant.fence);

@@ -173,7 +173,7 @@ int run(const Context& context, const Request& request, const RunInput& given) {
 void add_run(CLI::App& app, Context& context) {
   auto given = std::make_shared<RunInput>();
   CLI::App* command = app.add_subcommand("run", "Run a command while holding a lease: run KEY [options] -- command …");
-  const auto kind_options = add_kind_options(*command);
+  const auto kind_options = add_kind_options(*command, true);
   add_lease_options(*command, given->options);
   add_duration(*command, "--stop-before", given->options.stop_before,
                "Tell the command to stop (SIGTERM) so long before the lease would be lost");

@@ -4,11 +4,11 @@ _redlease_options() { # command
   case $1 in
     every) echo --url --password-file --quarantine --fence-retention --acks --on-disk --prefix --op-timeout --tls-ca --tls-cert --tls-key --tls-name --json --quiet --help ;;
     run)
-      echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --busy-exit
+      echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --no-fence --busy-exit
       echo --limit --permits --shared --also
       echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts
       ;;
-    acquire) echo --ttl --wait --label --fence-floor --busy-exit ;;
+    acquire) echo --ttl --wait --limit --permits --shared --label --fence-floor --no-fence --busy-exit ;;
     renew) echo --token --ttl ;;
     release) echo --token ;;
     show) ;;

@@ -35,6 +35,15 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
+// Without them, each lease costs the server more.
+constexpr std::array<Rule, 2> shortcut_rules{{
+    {"+exists", "EXISTS K", Kind::integer},
+    {"+pexpireat", "PEXPIREAT K 1000", Kind::integer},
+}};
+constexpr std::array<Rule, 2> share_rules{{
+    {"+hmget", "HMGET K x", Kind::array},
+    {"+hgetall", "HGETALL K", Kind::array},
+}};
 constexpr std::array<Rule, 11> queue_rules{{
     {"+ping", "PING", Kind::status},
     {"+zadd", "ZADD Q XX 1 x", Kind::integer},
@@ -181,8 +190,10 @@ Verdict lease(Exam& exam) {
   }
   const Asked asked = ask(exam, lease_rules);
   exam.may_lease = !asked.short_of_some() && asked.unknown.empty();
-  if (asked.all()) return ok("everything that leases need is allowed");
-  return judged(exam, asked, Status::fail, risk);
+  if (!asked.all()) return judged(exam, asked, Status::fail, risk);
+  const Asked shortcuts = ask(exam, shortcut_rules);
+  if (shortcuts.all()) return ok("everything that leases need is allowed");
+  return judged(exam, shortcuts, Status::warn, "leases are safe, but cost the server more time or memory");
 }
 
 // The replies to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
@@ -237,6 +248,12 @@ Verdict fenced(Exam& exam) {
                   "fenced_set is not allowed, which matters only where it is used");
 }
 
+Verdict shares(Exam& exam) {
+  if (in_vain(exam)) return see_lease();
+  return optional(exam, share_rules, "semaphores and readers are allowed",
+                  "semaphores and readers are not allowed, which matters only where they are used");
+}
+
 Verdict cluster(Exam& exam) {
   const Asked asked = ask(exam, cluster_rules);
   if (asked.all()) return ok("leases can follow their slots to other nodes");
@@ -253,8 +270,12 @@ Verdict name(Exam& exam) {
 }  // namespace
 
 std::span<const Check> permission_checks() {
-  static constexpr std::array<Check, 5> checks{
-      {{"acl.lease", lease}, {"acl.queue", queue}, {"acl.wake", wake}, {"acl.fenced_set", fenced}, {"acl.name", name}}};
+  static constexpr std::array<Check, 6> checks{{{"acl.lease", lease},
+                                                {"acl.queue", queue},
+                                                {"acl.wake", wake},
+                                                {"acl.shares", shares},
+                                                {"acl.fenced_set", fenced},
+                                                {"acl.name", name}}};
   return checks;
 }
 

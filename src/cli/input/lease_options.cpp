@@ -65,6 +65,9 @@ void add_lease_options(CLI::App& app, LeaseOptions& options) {
          "The fence of this lease will be higher than this")
       ->check(missing_number)
       ->type_name("NUMBER");
+  app.add_flag_callback(
+      "--no-fence", [&options] { options.fenced = false; },
+      "Take a free lease with plain SET NX PX: cheaper, but without a fence or a holder's name");
 }
 
 void add_busy_exit(CLI::App& app, int& into) {
@@ -91,7 +94,7 @@ void release_or_throw(Lease& lease) {
 
 Failure not_held(const std::string& key, std::optional<LossCause> cause) {
   const std::string_view how = cause == LossCause::taken  ? "another holds it now"
-                               : cause == LossCause::gone ? "it is free: it has expired, or was released or broken"
+                               : cause == LossCause::gone ? "it has expired, or was released or broken"
                                                           : "its ttl has passed";
   return {Exit::lost, "lost", fmt::format("{} is not held with this token: {}", printable(key), how)};
 }

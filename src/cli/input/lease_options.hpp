@@ -12,7 +12,7 @@
 
 namespace redlease::cli {
 
-/// Adds --ttl, --wait, --label and --fence-floor.
+/// Adds --ttl, --wait, --label, --fence-floor and --no-fence.
 void add_lease_options(CLI::App&, LeaseOptions&);
 
 /// --busy-exit N.

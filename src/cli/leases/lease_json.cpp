@@ -33,7 +33,7 @@ Json holder_json(const LeaseInfo::Holder& holder) {
 Json share_json(const Share& share, std::optional<std::uint32_t> slot) {
   return {{"kind", kind_name(share.kind)},
           {"permits", share.permits},
-          {"limit", share.limit},
+          {"limit", share.kind != Share::Kind::reader ? Json(share.limit) : Json()},
           {"slot", slot ? Json(*slot) : Json()}};
 }
 
@@ -60,7 +60,7 @@ Json lease_json(const std::string& key, const LeaseInfo& info) {
           {"queue", std::move(queue)},
           {"holders", std::move(holders)},
           {"permits_held", use.held},
-          {"limit", use.held > 0 ? Json(use.limit) : Json()}};
+          {"limit", use.held > 0 && !use.readers_only ? Json(use.limit) : Json()}};
 }
 
 }  // namespace redlease::cli

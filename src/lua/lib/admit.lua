@@ -1,4 +1,4 @@
--- import share_of, first_conflict, index_of, commit_grants, queue_life
+-- import commit_grants, queue_life, channel
 
 -- Returns the waiter of a queue entry, in the form of a new holder; nil if the entry is malformed.
 local function parse_entry(entry, arrival)
@@ -7,8 +7,8 @@ local function parse_entry(entry, arrival)
   local permits, limit, kind = share_of(token)
   return {
     token = token, permits = permits, limit = limit, kind = kind, remaining = ttl + 0, floor = floor, who = who,
-    entry = entry, arrival = arrival, lifetime = lifetime + 0,
-    channel = channel_id ~= '-' and 'redlease:notify:' .. channel_id}
+    grant = false, subscribed = false, entry = entry, arrival = arrival, lifetime = lifetime + 0,
+    channel_id = channel_id ~= '-' and channel_id}
 end
 
 -- Whether the waiter can be notified, or will ask soon. Sets waiter.subscribed, and adds its token to the set
@@ -21,8 +21,8 @@ local function is_alive(waiter, now, heartbeats)
     local alive_until = tonumber(call('HGET', seen_key, waiter.token))
     if alive_until then alive, heartbeats[waiter.token] = alive_until >= now / 1000, true end
   end
-  if not alive or not waiter.channel then return alive end
-  local subscribers = call('PUBSUB', 'NUMSUB', waiter.channel)[2]
+  if not alive or not waiter.channel_id then return alive end
+  local subscribers = count_subscribers(waiter.channel_id)
   waiter.subscribed = subscribers and subscribers > 0
   return subscribers ~= 0
 end
@@ -34,23 +34,23 @@ local function requeue(waiter, retention, heartbeats)
   heartbeats[waiter.token] = nil
 end
 
--- Moves waiters from the queue to lease.holders while they fit, and drops dead ones. Looks at no more than 512.
--- Returns whether nobody is ahead of the caller any more, and the waiter that did not fit, if any.
-local function pop_waiters(lease, caller, asks, heartbeats)
-  local holders = lease.holders
+-- Moves waiters from the queue to the list `granted` and into the totals while they fit, and drops dead ones. Looks at no
+-- more than 512. Returns whether nobody is ahead of the caller any more, and the waiter that did not fit, if any.
+local function pop_waiters(lease, granted, caller, asks, heartbeats)
+  local is_granted = {}
   for _ = 1, 512 do
-    if first_conflict(holders, 1, math.huge) then break end
+    if lease.permits >= lease.limit then break end
     -- A waiter that may not fit stays in the queue until that is known. Removing the last entry deletes the queue's key,
     -- and while its slot migrates, a script cannot create that key again.
-    local is_free = #holders == 0
+    local is_free = lease.holders == 0
     local first = is_free and call('ZPOPMIN', queue_key) or call('ZRANGE', queue_key, 0, 0, 'WITHSCORES')
     if not first[1] then return true end
     local waiter = parse_entry(first[1], first[2])
     local is_caller = waiter and waiter.token == caller
     -- After a slot has moved, a waiter may have two entries.
-    local is_other = waiter and not is_caller and not index_of(holders, 'token', waiter.token)
-    local is_waiting = is_caller and asks or is_other and is_alive(waiter, lease.now, heartbeats)
-    if is_waiting and first_conflict(holders, waiter.permits, waiter.limit) then
+    local has_share = waiter and (is_granted[waiter.token] or lease.type == 'hash' and call('HGET', key, waiter.token))
+    local is_waiting = is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter, lease.now, heartbeats)
+    if is_waiting and not fits(lease, waiter) then
       heartbeats[waiter.token] = nil
       return false, waiter
     end
@@ -58,51 +58,56 @@ local function pop_waiters(lease, caller, asks, heartbeats)
     if is_waiting then
       if is_caller then return true end
       -- A waiter that has to ask for its grant does so within a heartbeat.
-      if not waiter.subscribed then waiter.remaining = waiter.lifetime / 2 end
-      holders[#holders + 1] = waiter
+      if not waiter.subscribed then waiter.remaining = math.floor(waiter.lifetime / 2) end
+      count_holder(lease, waiter.permits, waiter.limit, waiter.kind)
+      granted[#granted + 1], is_granted[waiter.token] = waiter, true
     end
   end
   return false
 end
 
--- Notifies the holders from position `first` on. Returns whether that failed for one of them.
-local function publish_grants(lease, first)
-  local refused, unverified = false, false
-  for index = first, #lease.holders do
-    local waiter = lease.holders[index]
-    if waiter.subscribed then
-      local message = waiter.token .. ' ' .. waiter.fence .. waiter.slot .. ' ' .. lease.now_text .. ' ' .. key
-      if type(call('PUBLISH', waiter.channel, message)) ~= 'number' then
-        waiter.remaining, refused = waiter.lifetime / 2, true
-      end
-    elseif waiter.channel then
-      -- The server does not say whether anybody listens, so this is only a hint to ask.
-      call('PUBLISH', waiter.channel, waiter.token)
-      unverified = true
-    end
+-- Notifies a new holder. Returns false if that fails.
+local function publish_grant(lease, waiter)
+  if not waiter.channel_id then return true end
+  if not waiter.subscribed then
+    -- The server does not say whether anybody listens, so this is only a hint to ask.
+    publish(waiter.channel_id, waiter.token)
+    return false
   end
-  if refused then pcall(write_holders, lease, longest_ttl(lease.holders)) end
-  return refused or unverified
+  if publish(waiter.channel_id, waiter.token .. ' ' .. waiter.grant .. ' ' .. lease.now_text .. ' ' .. key) then return true end
+  waiter.remaining = math.floor(waiter.lifetime / 2)
+  if lease.type == 'hash' then
+    pcall(write_share, lease, waiter)
+  else
+    call('PEXPIRE', key, waiter.remaining)
+  end
+  return false
 end
 
 -- Grants to the waiters at the head of the queue while they fit. It never ends the script: if the grants cannot be
 -- written, the waiters keep their positions. The entry of the token `caller` ends the search if it `asks`, and else is dropped.
--- Returns {granted, notify_failed, callers_turn, blocked}; for the last two see pop_waiters.
+-- Returns whether a waiter could not be notified, and what pop_waiters returns.
 local function admit(lease, caller, asks)
-  local first, heartbeats = #lease.holders + 1, {}
-  local callers_turn, blocked = pop_waiters(lease, caller, asks, heartbeats)
-  local granted, notify_failed = false, false
-  if lease.holders[first] then
-    local meta = call('GET', meta_key)
-    local ok, written = pcall(commit_grants, lease, first, type(meta) == 'string' and meta)
+  if lease.permits >= lease.limit then return false, false end
+  local holders, permits, limit, at_limit = lease.holders, lease.permits, lease.limit, lease.at_limit
+  local granted, heartbeats, notify_failed = {}, {}, false
+  local callers_turn, blocked = pop_waiters(lease, granted, caller, asks, heartbeats)
+  if granted[1] then
+    local ok, written = pcall(commit_grants, lease, granted)
     if ok and written then
-      granted, notify_failed = true, publish_grants(lease, first)
+      for index = 1, #granted do notify_failed = not publish_grant(lease, granted[index]) or notify_failed end
     else
-      while lease.holders[first] do requeue(table.remove(lease.holders), lease.retention, heartbeats) end
+      lease.holders, lease.permits, lease.limit, lease.at_limit = holders, permits, limit, at_limit
+      for _, waiter in ipairs(granted) do requeue(waiter, lease.retention, heartbeats) end
       -- The caller's own attempt reports the reason.
       callers_turn = true
     end
+    if not callers_turn and not blocked and lease.permits < lease.limit then
+      -- There is room for more than one call looks at, so the request of the next waiter goes on.
+      -- import hint_waiters
+      hint_waiters()
+    end
   end
   for token in pairs(heartbeats) do call('HDEL', seen_key, token) end
-  return {granted = granted, notify_failed = notify_failed, callers_turn = callers_turn, blocked = blocked}
+  return notify_failed, callers_turn, blocked
 end

@@ -13,7 +13,5 @@ local function expire_meta(token, ends_in, retention)
   local fraction = fence % 1048576
   local ahead = ((fence - fraction) / 1048576 - time[1]) * 1000 + (fraction - time[2]) / 1000
   local delay = ahead > ends_in and math.ceil(ahead) or ends_in
-  -- For the shortcut in release.lua.
-  if ends_in > 0 and ahead > 0 and retention + delay > 43100000 then delay = delay + 43200000 end
   call('PEXPIRE', meta_key, delay > 0 and string.format('%.0f', retention + delay) or retention)
 end

@@ -1,21 +1,29 @@
--- import first_conflict
+-- import open_lease
 
 -- Returns the ms until enough holders have expired for the request, and for the waiter ahead that is `blocked`, if any;
--- the holder with the lowest limit; and for shares {holders, permits, that limit}.
-local function explain_busy(holders, request, blocked)
-  if #holders == 0 then return 0, '' end
-  local by_expiry, permits, binding = {}, 0, holders[1]
-  for index, holder in ipairs(holders) do
-    by_expiry[index], permits = holder, permits + holder.permits
-    if holder.limit < binding.limit then binding = holder end
+-- the oldest holder with the lowest limit; and for shares {holders, permits, that limit, kind}. Only a few shares are
+-- read. Of more, it returns the ms until one may have expired, and no name.
+local function explain_busy(lease, request, blocked)
+  if lease.holders == 0 then return 0, '' end
+  if lease.kind == 'exclusive' then return lease.newest.remaining, ' ' .. lease.newest.who end
+  local usage = {lease.holders, lease.permits, lease.limit, lease.kind}
+  if lease.holders >= 16 then return math.max(until_sweep(lease), 0), ' ', usage end
+
+  -- import list_shares
+  local shares, binding = list_shares(lease.now), nil
+  for _, each in ipairs(shares) do
+    each.permits, each.limit = share_of(each.token)
+    -- Fences of the same length compare as texts.
+    if each.limit == lease.limit and (not binding or each.grant < binding.grant) then binding = each end
   end
-  table.sort(by_expiry, function(one, other) return one.remaining > other.remaining end)
+  table.sort(shares, function(one, other) return one.remaining > other.remaining end)
   local remaining = 0
   for _, waiter in ipairs({request, blocked}) do
-    local conflict = first_conflict(by_expiry, waiter.permits, waiter.limit)
-    if conflict then remaining = math.max(remaining, math.floor(conflict.remaining)) end
+    local permits, limit = waiter.permits, waiter.limit
+    for _, each in ipairs(shares) do
+      permits, limit = permits + each.permits, math.min(limit, each.limit)
+      if permits > limit or waiter.kind ~= lease.kind then remaining = math.max(remaining, each.remaining) end
+    end
   end
-  local who = ' ' .. (binding.who or string.match(binding.line, '^%S+ %S+ %S+ %S+ (.*)\n'))
-  if binding.kind == 'exclusive' then return remaining, who end
-  return remaining, who, {#holders, permits, binding.limit}
+  return remaining, binding and string.match(binding.details, ' .*') or ' ', usage
 end

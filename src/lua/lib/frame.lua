@@ -1,20 +1,27 @@
 -- The frame around each script.
 --
--- The last argument of a request is its ID, and the reply repeats it: "ID:integer", "ID text", or an array that ends with
--- it. So the client notices a reply that answers another request. The scripts' own comments leave the ID out.
+-- The last argument of a request is its ID, and the reply repeats it: "ID:integer", "ID" for 1, "ID text", or an array
+-- that ends with it. So the client notices a reply that answers another request. The scripts' own comments leave the ID out.
 --
--- A line "import NAME" in a comment defines the functions of lib/NAME.lua, unless an earlier line did. Lua creates a
--- function anew in each run, so imports come as late as possible. Of the script's variables, these functions use only
+-- A line "import NAME" in a comment defines the functions of lib/NAME.lua, unless a line that is not indented did. Lua
+-- creates a function anew in each run, so imports come as late as possible. Of the script's variables, these functions use only
 -- the names of its keys: key, meta_key, queue_key and seen_key.
-local request_id = table.remove(ARGV)
+--
+-- What a script has before a line "frame" in a comment is its shortcut for the common case. That runs before any function
+-- exists, so it adds the ID to its reply itself, and leaves each refusal to the rest of the script.
+local keys, args, type = KEYS, ARGV, type
+local request_id = args[#args]
 
 -- Runs a command that may fail. A refusal is returned as {err = text}.
 local call = redis.pcall
 
+-- shortcut
+args[#args] = nil
+
 -- Runs a command. A refusal ends the script with the reply {-2, command, error, key}. Earlier writes stay.
 local function must(command, ...)
   local reply = call(command, ...)
-  if reply and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or KEYS[1] or ''}) end
+  if reply and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or keys[1] or ''}) end
   return reply
 end
 
@@ -27,4 +34,5 @@ if reply_type == 'table' then
   return script_reply
 end
 if not finished then error(script_reply, 0) end
+if script_reply == 1 then return request_id end
 return request_id .. (reply_type == 'number' and ':' or ' ') .. script_reply

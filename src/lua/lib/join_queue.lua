@@ -1,4 +1,4 @@
--- import leave_queue, queue_life
+-- import leave_queue, queue_life, channel
 
 -- Gives a waiter its position, or keeps it alive. Returns how many are ahead of it, and its arrival.
 local function join_queue(waiter, retention, now, now_text)
@@ -38,8 +38,8 @@ end
 -- 1 the waiter's channel has a subscriber, or it needs none; 0 it has none; -1 unknown; -2 PUBLISH is refused.
 local function subscription_state(waiter)
   if waiter.channel_id == '-' then return 1 end
-  local numsub = call('PUBSUB', 'NUMSUB', 'redlease:notify:' .. waiter.channel_id)
-  local state = numsub.err and -1 or numsub[2] > 0 and 1 or 0
-  if waiter.how == 'p' and state ~= 0 and type(call('PUBLISH', 'redlease:notify:probe', '')) == 'table' then return -2 end
+  local subscribers = count_subscribers(waiter.channel_id)
+  local state = not subscribers and -1 or subscribers > 0 and 1 or 0
+  if waiter.how == 'p' and state ~= 0 and not publish(is_sharded(waiter.channel_id) and 'probe:' or 'probe', '') then return -2 end
   return state
 end

@@ -1,11 +1,10 @@
 -- Returns what a token asks for: permits, limit and kind. base/share.hpp has the same rules.
 local function share_of(token)
-  local dot, plus, suffix
-  if #token > 49 then dot, plus, suffix = string.match(token, '^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
-  if dot == 17 and plus == 50 then
-    if suffix == 'r' then return 1, 256, 'reader' end
-    local permits, limit = string.match(suffix, '^(%d+)/(%d+)$')
-    permits, limit = tonumber(permits or 0), tonumber(limit or 0)
+  -- The random part of our tokens has 49 characters, with a dot after the first 16.
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', 50)
+    if not permits and string.sub(token, 50) == '+r' then return 1, 1000000, 'reader' end
+    permits, limit = (permits or 0) + 0, (limit or 0) + 0
     if permits >= 1 and permits <= limit and limit <= 1000000 then return permits, limit, 'semaphore' end
   end
   return 1, 1, 'exclusive'

@@ -50,6 +50,7 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
   if (total.permits > total.limit)
     report_violation("limit", call.key, fmt::format("has {} of {} permits in use", total.permits, total.limit));
 
+  if (grant.fence == FencingToken{0}) return;
   clock_lag();  // updates max_offset_
   // Otherwise a loss of data at this moment would make the next fence fall. See docs/limits.md for its form.
   const auto fence = static_cast<std::int64_t>(grant.fence);
@@ -80,7 +81,8 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
 // has another 2 ms, which are left as this check's tolerance.
 void Checker::check_expiry(const Holder& holder) {
   const Call& call = holder.call_;
-  if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
+  // The ledger knows a holder by its fence.
+  if (holder.fence_ == FencingToken{0} || !holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
   const Duration term = Duration(holder.ttl_) * 99 / 100;
   const Duration counted_from = call.machine.host.true_time(holder.deadline_().time_since_epoch() - term);
   const std::size_t copies = copies_needed(call.key);

@@ -16,7 +16,7 @@ namespace redlease::sim {
 struct Place {
   bool is_exclusive() const noexcept { return share.kind == Share::Kind::exclusive; }
   bool excludes(const Place& other) const noexcept {
-    return is_exclusive() || other.is_exclusive() || (slot && slot == other.slot);
+    return is_exclusive() || share.kind != other.share.kind || (slot && slot == other.slot);
   }
   bool operator<(const Place& other) const noexcept {
     return std::pair(share.kind, slot) < std::pair(other.share.kind, other.slot);
@@ -32,7 +32,8 @@ class Checker {
   /// Exists from a grant until just before its release.
   class Holder {
    public:
-    /// Other processes call `deadline`, so it must not lock or read a clock.
+    /// Other processes call `deadline`, so it must not lock or read a clock. A lease that is not fenced has the fence
+    /// 0.
     Holder(Checker&, const Call&, const LeaseOptions&, FencingToken, std::function<Deadline()> deadline, Place = {});
     Holder(const Holder&) = delete;
     ~Holder();

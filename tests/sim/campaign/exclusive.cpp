@@ -37,7 +37,7 @@ struct Attempt {
     int completions = 0;
     leases->acquire(call.key,
                     {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
-                     options.min_hold, options.stop_before, options.fence_floor, options.label},
+                     options.min_hold, options.stop_before, options.fence_floor, options.fenced, options.label},
                     stop.token(), [&](AsyncResult given) {
                       result = std::move(given);
                       ++completions;
@@ -75,7 +75,7 @@ struct Attempt {
 
   void hold_by_hand(Lease lease) const {
     {
-      const Checker::Holder holder(worker.world.checker, call, options, *lease.fencing_token(),
+      const Checker::Holder holder(worker.world.checker, call, options, lease.fencing_token().value_or(FencingToken{0}),
                                    [&] { return lease.deadline(); });
       for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms))) {
         const Deadline before = lease.deadline();
@@ -118,13 +118,13 @@ struct Attempt {
   // False: the lease was lost, and there was time to signal that.
   bool work(const LeaseGuard& guard) const {
     const auto deadline = [&] { return guard.deadline(); };
-    const Checker::Holder holder(worker.world.checker, call, options, guard.fencing_token(), deadline);
+    const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
+    const Checker::Holder holder(worker.world.checker, call, options, fence, deadline);
     const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
     sleep_for(worker.hold_time(options));
     if (one_in(16)) {
-      (void)worker.within(1s, call.key, "fenced_set", [&] {
-        return fenced_set(worker.client, "data:" + call.key, worker.name, guard.fencing_token());
-      });
+      (void)worker.within(1s, call.key, "fenced_set",
+                          [&] { return fenced_set(worker.client, "data:" + call.key, worker.name, fence); });
     }
     const bool held = guard.held();
     signal.finish(held);

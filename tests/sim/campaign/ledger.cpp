@@ -43,13 +43,13 @@ void Ledger::on_write(const Node& node, std::string_view key, const std::optiona
 }
 
 void Ledger::add_holders(const Node& node, const Entry& entry) {
-  if (!entry.text.starts_with("redlease:shares:"))
+  if (entry.type == Entry::Type::string)
     return leases_.push_back({&node, entry.text, to_monotonic(node, entry.expires_at)});
-  std::string_view lines = entry.text;
-  while (!(lines = lines.substr(lines.find('\n') + 1)).empty()) {
-    const std::string token(take_word(lines));
-    const std::int64_t expires_at = std::min(take_number(lines), entry.expires_at);
-    tokens_[static_cast<FencingToken>(take_number(lines))].insert(token);
+  for (const auto& [token, value] : entry.fields) {
+    if (token.find('+') == token.npos) continue;  // no share
+    std::string_view share = value;
+    const std::int64_t expires_at = std::min(take_number(share), entry.expires_at);
+    tokens_[static_cast<FencingToken>(take_number(share))].insert(token);
     leases_.push_back({&node, token, to_monotonic(node, expires_at)});
   }
 }

@@ -35,7 +35,12 @@ void contend(const Worker& worker) {
   call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {}", options.ttl.count(),
                           options.wait.count(), timeout.count(), options.min_hold.value_or(0ms).count()));
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
-  contend_exclusively(worker, call, options);
+  if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
+  LeaseOptions plain = options;
+  plain.fenced = false;
+  plain.label.clear();
+  call.record("without a fence");
+  contend_exclusively(worker, call, plain);
 }
 
 void administer(const Worker& worker) {

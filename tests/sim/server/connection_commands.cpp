@@ -1,4 +1,7 @@
 // Logins, pub/sub and CLIENT.
+#include <algorithm>
+
+#include "redlease/detail/route/cluster/slots.hpp"
 #include "state.hpp"
 
 namespace redlease::sim {
@@ -6,7 +9,8 @@ namespace redlease::sim {
 std::size_t ServerState::deliver(std::string_view channel, std::string_view message) {
   const auto found = subscribers.find(channel);
   if (found == subscribers.end()) return 0;
-  const std::string bytes = resp::array(3) + resp::bulk("message") + resp::bulk(channel) + resp::bulk(message);
+  const std::string bytes = resp::array(3) + resp::bulk(shard_channels.contains(channel) ? "smessage" : "message") +
+                            resp::bulk(channel) + resp::bulk(message);
   for (const ClientId id : found->second) write(sessions.at(id), bytes);
   return found->second.size();
 }
@@ -15,7 +19,22 @@ void ServerState::unsubscribe(Session& session, const std::string& channel) {
   session.channels.erase(channel);
   std::set<ClientId>& ids = subscribers[channel];
   ids.erase(session.id);
-  if (ids.empty()) subscribers.erase(channel);
+  if (!ids.empty()) return;
+  shard_channels.erase(channel);
+  subscribers.erase(channel);
+}
+
+void ServerState::end_moved_subscriptions() {
+  for (const std::string& channel : std::set(shard_channels)) {
+    const auto& shard = cluster->shards[cluster->shard_of(detail::slot_of(channel))];
+    if (std::ranges::find(shard, cluster->my_id, &Peer::id) != shard.end()) continue;
+    for (const ClientId id : std::set(subscribers.at(channel))) {
+      Session& session = sessions.at(id);
+      unsubscribe(session, channel);
+      write(session,
+            resp::array(3) + resp::bulk("sunsubscribe") + resp::bulk(channel) + resp::integer(session.channels.size()));
+    }
+  }
 }
 
 namespace {
@@ -26,24 +45,27 @@ std::string publish(ServerState& server, Session&, Words words) {
 }
 
 std::string change_subscription(ServerState& server, Session& session, Words words) {
-  const bool subscribes = is_word(words[0], "subscribe");
+  const bool is_sharded = is_word(words[0], "ssubscribe") || is_word(words[0], "sunsubscribe");
+  const bool subscribes = is_word(words[0], is_sharded ? "ssubscribe" : "subscribe");
   std::string reply;
   for (const std::string_view word : words.subspan(1)) {
     const std::string channel(word);
     if (subscribes) {
       session.channels.insert(channel);
       server.subscribers[channel].insert(session.id);
+      if (is_sharded) server.shard_channels.insert(channel);
     } else {
       server.unsubscribe(session, channel);
     }
-    reply += resp::array(3) + resp::bulk(subscribes ? "subscribe" : "unsubscribe");
+    reply +=
+        resp::array(3) + resp::bulk(std::string(is_sharded ? "s" : "") + (subscribes ? "subscribe" : "unsubscribe"));
     reply += resp::bulk(channel) + resp::integer(session.channels.size());
   }
   return reply;
 }
 
 std::string pubsub(ServerState& server, Session&, Words words) {
-  if (is_word(words[1], "numsub") && words.size() == 3) {
+  if ((is_word(words[1], "numsub") || is_word(words[1], "shardnumsub")) && words.size() == 3) {
     const auto found = server.subscribers.find(words[2]);
     const std::size_t count = found == server.subscribers.end() ? 0 : found->second.size();
     return resp::array(2) + resp::bulk(words[2]) + resp::integer(count);
@@ -175,6 +197,9 @@ constexpr Command connection_table[]{
     {"pubsub", -2, Command::while_loading, pubsub},
     {"subscribe", -2, Command::anywhere | Command::while_subscribed, change_subscription},
     {"unsubscribe", -2, Command::anywhere | Command::while_subscribed, change_subscription},
+    {"spublish", 3, Command::while_loading | Command::sharded, publish},
+    {"ssubscribe", 2, Command::while_loading | Command::while_subscribed | Command::sharded, change_subscription},
+    {"sunsubscribe", 2, Command::while_loading | Command::while_subscribed | Command::sharded, change_subscription},
     {"ping", -1, Command::at_sentinel | Command::while_subscribed, ping},
     {"echo", 2, Command::while_loading, echo},
     {"auth", -2, Command::anywhere, auth},

@@ -1,5 +1,6 @@
 // The key space: strings, hashes and sorted sets.
 #include <algorithm>
+#include <array>
 
 #include "redlease/detail/base/number.hpp"
 #include "state.hpp"
@@ -93,7 +94,7 @@ std::string del(ServerState& server, Session&, Words words) {
 }
 
 std::string exists(ServerState& server, Session&, Words words) {
-  return resp::integer(server.find(words[1]) != nullptr);
+  return resp::integer(std::ranges::count_if(words.subspan(1), [&](auto key) { return server.find(key) != nullptr; }));
 }
 
 std::string pttl(ServerState& server, Session&, Words words) {
@@ -109,6 +110,11 @@ std::string pexpire(ServerState& server, Session&, Words words) {
   server.mark_changed(words[1]);
   entry->expires_at = server.now_ms + ttl;
   return resp::integer(1);
+}
+
+std::string pexpireat(ServerState& server, Session& session, Words words) {
+  const std::string ttl = std::to_string(to_integer(words[2]) - server.now_ms);
+  return pexpire(server, session, std::array<std::string_view, 3>{words[0], words[1], ttl});
 }
 
 std::string persist(ServerState& server, Session&, Words words) {
@@ -131,6 +137,21 @@ std::string hget(ServerState& server, Session&, Words words) {
   return found == fields.end() ? resp::nil : resp::bulk(found->second);
 }
 
+std::string hmget(ServerState& server, Session& session, Words words) {
+  std::string reply = resp::array(words.size() - 2);
+  for (const std::string_view field : words.subspan(2))
+    reply += hget(server, session, std::array{words[0], words[1], field});
+  return reply;
+}
+
+// A real server has no order, and no script relies on one.
+std::string hgetall(ServerState& server, Session&, Words words) {
+  std::vector<std::string> all;
+  for (const auto& [field, value] : read_key(server, words[1], Type::hash).fields)
+    all.insert(all.end(), {field, value});
+  return resp::bulks(all);
+}
+
 std::string hexists(ServerState& server, Session& session, Words words) {
   return resp::integer(hget(server, session, words) != resp::nil);
 }
@@ -143,12 +164,16 @@ std::string hset(ServerState& server, Session&, Words words) {
   return resp::integer(fields.size() - before);
 }
 
-std::string hdel(ServerState& server, Session& session, Words words) {
-  if (hget(server, session, words) == resp::nil) return resp::integer(0);
-  auto& fields = write_key(server, words[1], Type::hash).fields;
-  fields.erase(std::string(words[2]));
-  if (fields.empty()) erase_key(server, words[1]);
-  return resp::integer(1);
+std::string hdel(ServerState& server, Session&, Words words) {
+  int removed = 0;
+  for (const std::string_view field : words.subspan(2)) {
+    if (!read_key(server, words[1], Type::hash).fields.contains(std::string(field))) continue;
+    auto& fields = write_key(server, words[1], Type::hash).fields;
+    fields.erase(std::string(field));
+    if (fields.empty()) erase_key(server, words[1]);
+    ++removed;
+  }
+  return resp::integer(removed);
 }
 
 std::optional<std::size_t> rank_of(const Entry& entry, std::string_view member) {
@@ -235,13 +260,30 @@ std::string zrange(ServerState& server, Session&, Words words) {
 
 constexpr int reading = Command::keyed, writing = reading | Command::writes, growing = writing | Command::grows;
 constexpr Command data_table[]{
-    {"get", 2, reading, get},         {"set", -3, growing, set},      {"pttl", 2, reading, pttl},
-    {"pexpire", 3, writing, pexpire}, {"del", -2, writing, del},      {"zcard", 2, reading, zcard},
-    {"zpopmin", 2, writing, zpopmin}, {"zadd", -4, growing, zadd},    {"zrem", -3, writing, zrem},
-    {"zrank", 3, reading, zrank},     {"zscore", 3, reading, zscore}, {"zrange", -4, reading, zrange},
-    {"hget", 3, reading, hget},       {"hset", -4, growing, hset},    {"hdel", 3, writing, hdel},
-    {"hexists", 3, reading, hexists}, {"exists", 2, reading, exists}, {"incr", 2, growing, incr},
-    {"persist", 2, writing, persist}, {"keys", 2, 0, list_keys},      {"flushall", 1, Command::writes, flushall},
+    {"get", 2, reading, get},
+    {"set", -3, growing, set},
+    {"pttl", 2, reading, pttl},
+    {"pexpire", 3, writing, pexpire},
+    {"del", -2, writing, del},
+    {"zcard", 2, reading, zcard},
+    {"zpopmin", 2, writing, zpopmin},
+    {"zadd", -4, growing, zadd},
+    {"zrem", -3, writing, zrem},
+    {"zrank", 3, reading, zrank},
+    {"zscore", 3, reading, zscore},
+    {"zrange", -4, reading, zrange},
+    {"hget", 3, reading, hget},
+    {"hset", -4, growing, hset},
+    {"hdel", -3, writing, hdel},
+    {"hexists", 3, reading, hexists},
+    {"exists", -2, reading, exists},
+    {"incr", 2, growing, incr},
+    {"persist", 2, writing, persist},
+    {"keys", 2, 0, list_keys},
+    {"flushall", 1, Command::writes, flushall},
+    {"pexpireat", 3, writing, pexpireat},
+    {"hmget", -3, reading, hmget},
+    {"hgetall", 2, reading, hgetall},
 };
 
 }  // namespace

@@ -105,7 +105,8 @@ bool is_paused(const ServerState& server, std::string_view name) {
 }
 
 Words keys_of(const Command& command, Words words) {
-  if ((command.flags & Command::script) == 0) return words.subspan(1, (command.flags & Command::keyed) != 0 ? 1 : 0);
+  if ((command.flags & Command::script) == 0)
+    return words.subspan(1, (command.flags & (Command::keyed | Command::sharded)) != 0 ? 1 : 0);
   return words.subspan(3, std::min(detail::number_in<std::size_t>(words[2]).value_or(0), words.size() - 3));
 }
 
@@ -116,7 +117,8 @@ std::string acl_refusal(const Session& session, std::string_view name, bool in_s
     return in_script ? "ERR The user executing the script can't run this command or subcommand"
                      : fmt::format("NOPERM this user has no permissions to run the '{}' command", name);
   }
-  if (session.user->all_channels || (name != "publish" && name != "subscribe")) return {};
+  if (session.user->all_channels || (!name.ends_with("publish") && name != "subscribe" && name != "ssubscribe"))
+    return {};
   return in_script ? "ERR The user executing the script can't publish to the channel mentioned in the command"
                    : "NOPERM this user has no permissions to access one of the channels used as arguments";
 }
@@ -135,7 +137,7 @@ std::string refusal(ServerState& server, Session& session, const Command* comman
   if (session.id == 0) return {};  // Redis::command
   std::string error = acl_refusal(session, command->name, in_script);
   if (error.empty() && server.cluster) {
-    error = server.redirection(session, keys_of(*command, words));
+    error = server.redirection(session, keys_of(*command, words), has(Command::sharded));
     // In a migrating slot, this happens to a key that the script itself has just deleted.
     if (in_script && !error.empty()) error = "ERR Script attempted to access a non local key in a cluster node";
   }

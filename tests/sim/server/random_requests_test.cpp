@@ -20,7 +20,8 @@ namespace {
 using namespace detail;
 using namespace testing_support;
 
-// A script returns an integer as "ID:INTEGER". The ID is left out, so that equal replies are counted together.
+// A script returns an integer as "ID:INTEGER", or 1 as "ID". The ID is left out, so that equal replies are counted
+// together.
 std::string describe_text(std::string_view text) {
   const std::size_t colon = text.find(':');
   if (colon == text.npos || !number_in<std::uint64_t>(text.substr(0, colon))) return fmt::format("'{}'", text);
@@ -112,7 +113,9 @@ class RedisModel {
       if type(value) == 'table' then value = redis.pcall('ZRANGE', key, 0, -1, 'WITHSCORES') end
       if value and value.err then
         value = {}
-        for k, field in ipairs{'0', '1', '2', '3', 'fence', 'value'} do value[k] = redis.call('HGET', key, field) end
+        local fields = redis.call('HGETALL', key)
+        for k = 1, #fields, 2 do value[#value + 1] = fields[k] .. '=' .. string.gsub(fields[k + 1], '%z', '.') end
+        table.sort(value)
       end
       all[i] = {redis.call('PTTL', key), value}
     end
@@ -174,14 +177,16 @@ class RedisModel {
       case 0: return encode_renew(out_, retention, {key, token, ttl}, flag);
       case 1: return encode_adopt(out_, retention, {key, token, ttl});
       case 2: return encode_break(out_, retention, key);
-      case 3: return encode_inspect(out_, key);
+      case 3:
+        return seed_ % 4 == 2 ? encode_break(out_, retention, key, fence)
+                              : encode_inspect(out_, key);  // shares have no order
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
         return flag ? encode_fenced_set(out_, resource, token, fence) : encode_fenced_get(out_, resource);
       }
       case 5: return out_.script(pick(dice, {Scripts::free, Scripts::time}), 1, {key, token});
       case 6: return out_.script(Scripts::touch, 1, {seed_ % 4 == 0 ? "missing" : key, token});
-      case 7:
+      case 7: return encode_release(out_, retention, {.key = key, .token = token, .fence = fence});
       case 8:
       case 9: return encode_release(out_, retention, {key, token, ReleaseKind::release, min_hold, entry});
       default: return encode_acquire(out_, retention, request, deadline, dice.chance(80) ? &waiter : nullptr);
@@ -201,7 +206,8 @@ class RedisModel {
       case 5: return out_.command({"ZRANGE", name, pick(dice, {"-5", "-1", "0", "1"}), pick(dice, {"-2", "0", "9"})});
       case 6: return out_.command({"KEYS", "l?a*se"});
       case 7:
-      case 8: return out_.command({pick(dice, {"HGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
+      case 8:
+        return out_.command({pick(dice, {"HGET", "HMGET", "HDEL", "HEXISTS", "ZREM", "ZRANK", "ZSCORE"}), name, word});
       default: return out_.command({pick(dice, {"GET", "DEL", "EXISTS", "INCR", "PERSIST", "ZCARD", "ZPOPMIN"}), name});
     }
   }

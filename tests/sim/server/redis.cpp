@@ -121,7 +121,11 @@ void Redis::set_replica_offsets(std::vector<std::uint64_t> offsets) {
   state_->flush();
 }
 
-void Redis::set_view(ClusterView view) { state_->cluster = std::move(view); }
+void Redis::set_view(ClusterView view) {
+  state_->cluster = std::move(view);
+  state_->end_moved_subscriptions();
+  state_->flush();
+}
 
 void Redis::set_view(SentinelView view) {
   const Peer from = std::exchange(state_->sentinel, view).value_or(view).primary, to = view.primary;

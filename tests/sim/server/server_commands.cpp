@@ -6,7 +6,7 @@
 
 namespace redlease::sim {
 
-std::string ServerState::redirection(const Session& session, Words names) {
+std::string ServerState::redirection(const Session& session, Words names, bool are_channels) {
   if (names.empty()) return {};
   const std::uint16_t slot = detail::slot_of(names[0]);
   for (const std::string_view key : names.subspan(1)) {
@@ -15,7 +15,7 @@ std::string ServerState::redirection(const Session& session, Words names) {
   if (cluster->down) return "CLUSTERDOWN The cluster is down";
   const Peer& owner = cluster->shards[cluster->shard_of(slot)].front();
   const bool mine = owner.id == cluster->my_id;
-  if (cluster->migration && cluster->migration->slot == slot) {
+  if (!are_channels && cluster->migration && cluster->migration->slot == slot) {
     const Peer& target = cluster->shards[cluster->migration->target].front();
     const auto present = std::count_if(names.begin(), names.end(), [&](auto key) { return find(key) != nullptr; });
     if (mine && present == 0) return fmt::format("ASK {} {}:{}", slot, target.ip, target.port);

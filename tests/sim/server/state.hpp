@@ -54,7 +54,7 @@ struct Session {
 };
 
 struct Command {
-  enum Flags : std::uint8_t {
+  enum Flags : std::uint16_t {
     keyed = 1,  // its first argument is a key
     writes = 2,
     grows = 4,  // refused beyond maxmemory
@@ -62,7 +62,8 @@ struct Command {
     while_loading = 16,
     while_subscribed = 32,
     at_sentinel = 64,
-    admin = 128,  // hidden from MONITOR
+    admin = 128,    // hidden from MONITOR
+    sharded = 256,  // its first argument is a shard channel
     anywhere = while_loading | at_sentinel,
   };
   std::string_view name;
@@ -91,10 +92,12 @@ struct ServerState {
   void mark_changed(std::string_view key) { changes.keys.try_emplace(std::string(key)); }
   std::size_t deliver(std::string_view channel, std::string_view message);
   void unsubscribe(Session&, const std::string& channel);
+  /// Ends the subscriptions to shard channels whose slot is now in another shard.
+  void end_moved_subscriptions();
   std::int64_t acknowledged(const Session&) const;
   void end_wait(Session&, std::string_view reply);
-  /// The error with which a cluster node refuses these keys; empty if it serves them.
-  std::string redirection(const Session&, Words names);
+  /// The error with which a cluster node refuses these keys or shard channels; empty if it serves them.
+  std::string redirection(const Session&, Words names, bool are_channels);
 
   Redis::Environment& environment;
   const std::string run_id;
@@ -112,6 +115,7 @@ struct ServerState {
   std::map<ClientId, Session> sessions{};
   std::vector<ClientId> unflushed{}, monitors{};
   std::map<std::string, std::set<ClientId>, std::less<>> subscribers{};
+  std::set<std::string, std::less<>> shard_channels{};  // among those
   Redis::Observer observer{};
   struct Statistics {
     std::uint64_t calls{0}, failed{0};

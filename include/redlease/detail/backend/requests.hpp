@@ -20,13 +20,14 @@ struct AcquireRequest {
   std::string_view holder{};            // "host:pid", without spaces
   std::string_view label{};
   Millis op_timeout{1'000};  // for the requests that serve the wait, such as a subscription
+  bool fenced{true};         // false: the grant needs no fence, and may have none
 };
 
 struct Granted {
-  FencingToken fence{};
+  FencingToken fence{};     // 0: see AcquireRequest::fenced
   Deadline counted_from{};  // read before the first byte of the request left; the holder's ttl begins here
   bool partial{false};      // some servers of a quorum lack the lease, which an early renewal repairs
-  std::uint8_t slot{0};     // of a semaphore's single permit
+  std::uint32_t slot{0};    // of a semaphore's single permit
 };
 
 // The requests of one token that have got no reply, and that a withdrawal must undo.
@@ -86,6 +87,9 @@ struct ReleaseRequest {
   // A request that was sent waits for its reply until then, unless its connection is replaced. So a server that has
   // stalled is not sent the request again.
   Deadline late_until{Deadline::min()};
+  // What the holder knows of an exclusive lease that it has acquired itself. The server then need not look it up.
+  std::optional<FencingToken> fence{};  // of Granted
+  Millis held_for{};
 };
 
 struct Released {

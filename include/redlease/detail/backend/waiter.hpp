@@ -21,7 +21,7 @@ struct Notification {
   FencingToken fence{};          // of a grant
   std::int64_t server_time{0};   // of a grant, in microseconds
   LeaseClock::duration delay{};  // of a hint: before the request
-  std::uint8_t slot{0};          // of a grant
+  std::uint32_t slot{0};         // of a grant
 };
 
 // What a backend keeps for a waiter in order to wake it.
@@ -49,8 +49,8 @@ struct Waiter {
   RoundTrip round_trip;
   std::int64_t arrival{0};    // in the queue, by the server's clock
   std::uint64_t followed{0};  // Doubt::connection at the latest request
-  bool has_requested{false};
-  bool in_doubt{false};  // a request may have been executed since the latest reply
+  bool has_requested{false};  // a server may have executed a request of this waiter
+  bool in_doubt{false};       // a request may have been executed since the latest reply
   bool in_queue{false};
   bool has_turn{false};       // a message has said so, and the next request fetches the grant
   bool queue_refused{false};  // this user may not use the queue, or its key has another type

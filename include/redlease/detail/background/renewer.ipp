@@ -162,7 +162,7 @@ bool Renewer::is_idle() noexcept {
 void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
   if (!config_.is_observed) return;
   event.key = name_under(config_.prefix, entry.key());
-  event.fence = entry.fence;
+  if (entry.fence != FencingToken{0}) event.fence = entry.fence;
   event.holder = config_.holder;
   if (entry.label != nullptr) event.label = *entry.label;
   outbox_.events.add(event);

@@ -20,15 +20,13 @@ inline OwnerToken generate_token(const Share& share) {
   return OwnerToken(fmt::format("{}+{}/{}", token.str(), share.permits, share.limit));
 }
 
-// Only a token that generate_token could have made has a share, so no other library's token passes for one.
+// Only a token with the form that generate_token gives it has a share, so no other library's token passes for one.
 // lua/lib/share_of.lua has the same rules.
 inline Share share_of(std::string_view token) noexcept {
-  constexpr std::string_view hex = "0123456789abcdef";
   constexpr std::size_t dot = 16, plus = 49;
-  if (token.size() <= plus || token[dot] != '.' || token[plus] != '+') return {};
-  if (token.find_first_not_of(hex) != dot || token.find_first_not_of(hex, dot + 1) != plus) return {};
+  if (token.size() <= plus || token[plus] != '+' || token.find('.') != dot) return {};
   const std::string_view suffix = token.substr(plus + 1);
-  if (suffix == "r") return {Share::Kind::reader, 1, Share::max_holders};
+  if (suffix == "r") return {Share::Kind::reader, 1, Share::max_limit};
   const std::size_t slash = suffix.find('/');
   if (slash == std::string_view::npos) return {};
   const std::uint32_t permits = number_in<std::uint32_t>(suffix.substr(0, slash)).value_or(0);

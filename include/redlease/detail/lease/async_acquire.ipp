@@ -176,6 +176,7 @@ AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& opt
                         .min_hold = options.min_hold,
                         .stop_before = options.stop_before,
                         .fence_floor = options.fence_floor,
+                        .fenced = options.fenced,
                         .label = std::string(options.label)}};
   if (const auto what = validate(request.options))
     throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));

@@ -13,16 +13,26 @@ namespace {
 
 std::string why_not_admitted(const Busy& busy, const Share& wanted) {
   if (wanted.kind == Share::Kind::exclusive) return "an exclusive lease must wait until no holder is left";
-  if (busy.shares >= Share::max_holders) return "a name cannot have more holders";
+  if (wanted.kind != busy.kind) {
+    return fmt::format(
+        "the name is in use {}. Readers and a semaphore exclude each other, so give them different names",
+        busy.kind == Share::Kind::reader ? "by readers, and this request is for a semaphore"
+                                         : "as a semaphore, and this request is for a reader");
+  }
   const std::uint32_t limit = std::min(busy.limit, wanted.limit);
   if (busy.permits_held + wanted.permits <= limit) return "there is room, but nobody may pass an earlier waiter";
   return fmt::format("{} {} in use, and {} more would exceed {} limit of {}", busy.permits_held,
                      busy.permits_held == 1 ? "permit is" : "permits are", wanted.permits,
-                     busy.limit < wanted.limit ? "that holder's lower" : "the", limit);
+                     busy.limit >= wanted.limit ? "the"
+                     : busy.holder.empty()      ? "a holder's lower"
+                                                : "that holder's lower",
+                     limit);
 }
 
 std::string who_holds_it(const Busy& busy, const Share& wanted, std::string_view this_process) {
   const std::string holder = busy.holder.empty() ? "another" : in_quotes(busy.holder);
+  if (busy.shares > 1 && busy.holder.empty())
+    return fmt::format("has {} holders: {}", busy.shares, why_not_admitted(busy, wanted));
   if (busy.shares > 0) {
     return fmt::format("is held by {}{}: {}", holder,
                        busy.shares > 1 ? fmt::format(" and {} more", busy.shares - 1) : "",

@@ -52,7 +52,7 @@ BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOp
 Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {
   if (token.str().empty()) throw std::invalid_argument("redlease: this OwnerToken is empty, since it was moved from");
   refuse_guard_options(checked(options));
-  return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options.label));
+  return LeaseState::make_lease(std::make_unique<LeaseState>(LeaseContext(core_, key, options), token, options));
 }
 
 Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {

@@ -70,7 +70,7 @@ bool Guard::held() const& noexcept {
 }
 
 void Guard::ensure_held() const {
-  (void)fence_of(nullptr);
+  if (!first_) (void)fence_of(nullptr);  // it throws the reason
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (!name->held()) throw LeaseLost({Errc::lost, name->not_held_error().detail + ". Stop the work"});
   }
@@ -110,6 +110,11 @@ const Busy* Guard::busy() const& noexcept { return failed_try_ ? &failed_try_->b
 std::uint64_t Guard::fence_of(const LeaseKey* key) const {
   if (failed_try_) throw LeaseLost({Errc::lost, "this guard never held a lease: " + failed_try_->error.detail});
   if (!first_) throw LeaseLost({Errc::lost, "this guard never held a lease, or was moved from"});
+  if (!first_->lease.fenced) {
+    throw std::logic_error(
+        fmt::format("redlease: lease {} has no fencing token, since it was acquired with fenced = false",
+                    in_quotes(first_->lease.context.key.str())));
+  }
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
     if (key == nullptr || name->lease.context.key == *key) return to_integer(name->lease.fence);
   }
@@ -123,7 +128,7 @@ std::vector<Guard::Grant> Guard::grants() const {
     all.push_back(
         {.key = lease.context.key,
          .token = lease.token,
-         .fence = to_integer(lease.fence),
+         .fence = to_integer(lease.public_fence().value_or(FencingToken{0})),
          .slot = has_slot(share_of(lease.token.str())) ? std::optional<std::uint32_t>(lease.slot) : std::nullopt,
          .deadline = name->entry.deadline,
          .loss = name->loss()});

@@ -18,8 +18,9 @@ void check_request(Core& core, const TargetView& target, const LeaseOptions& opt
   // The Wait of the first name checks that one, before anything is sent.
   for (std::size_t i = 1; i < target.size; ++i) (void)core.full_name(target.keys[i].str());
   if (target.share.kind == Share::Kind::exclusive) return;
-  const std::string_view why = options.min_hold ? "LeaseOptions::min_hold is for exclusive leases only"
-                                                : core.backend().refusal_of(target.share.kind);
+  const std::string_view why = options.min_hold  ? "LeaseOptions::min_hold is for exclusive leases only"
+                               : !options.fenced ? "LeaseOptions::fenced = false is for exclusive leases only"
+                                                 : core.backend().refusal_of(target.share.kind);
   if (why.empty()) return;
   const std::string_view kind = target.share.kind == Share::Kind::reader ? "shared lease" : "semaphore";
   throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(target.keys->str()), why));

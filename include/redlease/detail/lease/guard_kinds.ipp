@@ -30,6 +30,12 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     throw std::invalid_argument(fmt::format(
         "redlease: a LeaseGuard holds an exclusive lease, and this is a share of {}", in_quotes(lease.key().str())));
   }
+  if (options.min_hold && !state->fenced) {
+    throw std::invalid_argument(
+        fmt::format("redlease: LeaseOptions::min_hold needs the server's record of the grant, and lease {} was "
+                    "acquired with fenced = false",
+                    in_quotes(lease.key().str())));
+  }
   state->context.ttl = ShortMillis(options.ttl);
   state->context.op_timeout = ShortMillis(options.op_timeout_or_default(state->core().on_disk));
   if (options.min_hold) state->context.min_hold = ShortMillis(*options.min_hold);
@@ -69,7 +75,7 @@ std::optional<SemaphoreGuard::Slot> SemaphoreGuard::slot() const {
 }
 
 Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
-  return {{key}, {Share::Kind::reader, 1, Share::max_holders}};
+  return {{key}, {Share::Kind::reader, 1, Share::max_limit}};
 }
 
 // All names of a Client have the same prefix, so this is also the order of their keys, on which all Clients agree.

@@ -29,7 +29,7 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::s
       entry({.key = lease.context.full_key(),
              .token = lease.token.str(),
              .label = lease.extras ? &lease.extras->label : nullptr,
-             .fence = lease.fence,
+             .fence = lease.public_fence().value_or(FencingToken{0}),
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold},
             first_plan(lease, options), std::move(notice)) {

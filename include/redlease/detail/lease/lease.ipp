@@ -54,7 +54,7 @@ const LeaseKey& Lease::key() const noexcept { return state_ ? state_->context.ke
 const OwnerToken& Lease::token() const noexcept { return state_ ? state_->token : no_token(); }
 
 std::optional<FencingToken> Lease::fencing_token() const noexcept {
-  return state_ && state_->fence != FencingToken{0} ? std::optional(state_->fence) : std::nullopt;
+  return state_ ? state_->public_fence() : std::nullopt;
 }
 
 std::optional<LossCause> Lease::loss() const noexcept { return state_ ? state_->loss() : std::nullopt; }

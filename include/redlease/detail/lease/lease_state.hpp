@@ -55,7 +55,7 @@ struct LeaseState {
   };
 
   // Makes an adopted lease.
-  LeaseState(LeaseContext of, OwnerToken owner, std::string_view label);
+  LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions&);
 
   static Lease make_lease(std::unique_ptr<LeaseState> state) noexcept { return Lease(std::move(state)); }
   // Null if the lease was moved from.
@@ -65,6 +65,10 @@ struct LeaseState {
   Deadline now() const noexcept { return core().clock.now(); }
   bool held() const noexcept { return phase == Phase::held && !context.in_forked_child() && now() < deadline; }
   std::optional<LossCause> loss() const noexcept;
+  // The fence that the program may see. A lease that is not fenced has one too if a script has granted it.
+  std::optional<FencingToken> public_fence() const noexcept {
+    return fenced && fence != FencingToken{0} ? std::optional(fence) : std::nullopt;
+  }
   const Error& error() const noexcept { return extras ? extras->error : no_error(); }
   // Why the lease is not held.
   Error not_held_error() const;
@@ -84,11 +88,13 @@ struct LeaseState {
 
   LeaseContext context;
   OwnerToken token;
-  std::uint8_t slot{0};  // see Granted::slot
+  std::uint32_t slot{0};  // see Granted::slot
   Phase phase{Phase::adopted};
   bool loss_reported : 1 {false};
   bool contended : 1 {false};        // we waited for the lease, so others may be waiting too
   bool partial : 1 {false};          // see Granted::partial
+  bool fenced : 1 {true};            // see LeaseOptions::fenced
+  bool knows_grant : 1 {false};      // see ReleaseRequest::fence
   std::optional<LossCause> cause{};  // while held: the cause to report if the deadline passes
   Deadline acquired{}, deadline{Deadline::min()};
   FencingToken fence{0};  // 0: none

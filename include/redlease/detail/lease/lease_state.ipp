@@ -28,9 +28,9 @@ void LeaseContext::withdraw_later(const OwnerToken& token, const Doubt& doubt,
   core->services.get().withdrawals.add({full_key(), token.str(), op_timeout, doubt, expires_by, release_hold});
 }
 
-LeaseState::LeaseState(LeaseContext of, OwnerToken owner, std::string_view label)
-    : context(std::move(of)), token(std::move(owner)) {
-  if (!label.empty() && core().observer) need_extras().label = label;
+LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
+    : context(std::move(of)), token(std::move(owner)), fenced(options.fenced) {
+  if (!options.label.empty() && core().observer) need_extras().label = options.label;
 }
 
 LeaseState::Extras& LeaseState::need_extras() {
@@ -41,7 +41,7 @@ LeaseState::Extras& LeaseState::need_extras() {
 void LeaseState::report(Event event) const noexcept {
   if (!core().observer) return;
   event.key = context.key.str();
-  if (fence != FencingToken{0}) event.fence = fence;
+  event.fence = public_fence();
   event.holder = core().holder.get();
   if (extras) event.label = extras->label;
   core().report(event);
@@ -92,7 +92,8 @@ RenewOutcome LeaseState::renew() noexcept {
 
   const std::uint32_t number = plan.sent(begun);
   // With a min_hold the key outlives its release, and this renewal may be executed after that.
-  const RenewRequest request{context.full_key(), token.str(), context.ttl, adopted || context.min_hold > Millis(0)};
+  const RenewRequest request{context.full_key(), token.str(), context.ttl,
+                             fenced && (adopted || context.min_hold > Millis(0))};
   const Limits limits{deadline_in(plan.next().at - begun), {}};
   Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, limits); });
   const Deadline answered = now();
@@ -153,8 +154,10 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) 
   std::optional<Millis> release_hold;
   if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
   const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
-  return Releasing{
-      {context.full_key(), token.str(), kind, release_hold}, begun, was_held, too_late, may_overtake, at_the_end};
+  ReleaseRequest request{context.full_key(), token.str(), kind, release_hold};
+  if (knows_grant) request.fence = fence;
+  if (knows_grant) request.held_for = std::chrono::ceil<Millis>(begun - acquired);
+  return Releasing{request, begun, was_held, too_late, may_overtake, at_the_end};
 }
 
 Task<Released> LeaseState::send_release(const Releasing& releasing) const {

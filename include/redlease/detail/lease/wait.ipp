@@ -63,7 +63,7 @@ Deadline Wait::deadline_of(const Granted& granted) const noexcept {
 
 LeaseState Wait::take_lease() {
   const Granted& granted = std::get<Granted>(latest_);
-  LeaseState lease(context_, token_, options_.label);
+  LeaseState lease(context_, token_, options_);
   if (doubt_.refused_after != Deadline::min() && doubt_.refused_after > LeaseClock::now())
     lease.need_extras().doubt = doubt_;
   lease.phase = LeaseState::Phase::held;
@@ -73,6 +73,7 @@ LeaseState Wait::take_lease() {
   lease.slot = granted.slot;
   lease.partial = granted.partial;
   lease.contended = contended_;
+  lease.knows_grant = share_.kind == Share::Kind::exclusive;
   is_taken_ = true;
   lease.report({.kind = Event::Kind::acquired, .elapsed = context_.core->reported_at() - step_begun_});
   return lease;
@@ -97,7 +98,8 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
                               .floor = options_.fence_floor,
                               .holder = context_.core->holder.get(),
                               .label = options_.label,
-                              .op_timeout = context_.op_timeout};
+                              .op_timeout = context_.op_timeout,
+                              .fenced = options_.fenced};
   Waiter waiter(backend_.loop(), wanted, token_, doubt_);
   const bool subscribed = may_wait() && backend_.attach(waiter);
   if (may_wait() && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);

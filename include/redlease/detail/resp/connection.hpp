@@ -71,6 +71,7 @@ class Connection final : public Pollable {
     virtual ~Handler() = default;
     // Replies have arrived, output was written, or the connection has closed. May destroy it.
     virtual void on_progress() noexcept = 0;
+    // An empty message: the subscription to a shard channel has ended.
     virtual void on_message(const Connection&, std::string_view channel, std::string_view message) = 0;
   };
 
@@ -137,6 +138,7 @@ class Connection final : public Pollable {
     Deadline sent_at, deadline;
     std::uint32_t depth;                    // see LatencyModel
     std::uint32_t replies, scripts, texts;  // see Encoder
+    bool ends_shard_channel;                // the same
   };
   struct Shutdown {
     const Stream* stream;
@@ -149,6 +151,7 @@ class Connection final : public Pollable {
   void read() noexcept;
   void parse(std::string_view bytes);
   void on_reply(Reply&);
+  bool is_pushed(const Reply&);
   bool verify(Reply&) noexcept;
   void on_error_reply(const InFlight&, std::string_view text);
   LeaseClock::duration silence() const noexcept;

@@ -30,10 +30,6 @@ std::uint64_t next_connection_id() noexcept {
   return ++last;
 }
 
-bool is_message(const Reply& reply) noexcept {
-  return reply.kind == Reply::Kind::array && reply.elements == 3 && reply.items[0].text == "message";
-}
-
 }  // namespace
 
 // Commands are numbered from a random start, so that a proxy which mixes up two connections is noticed too.
@@ -115,7 +111,8 @@ void Connection::send(Request& request) noexcept {
                         .depth = static_cast<std::uint32_t>(in_flight_.size() + 1),
                         .replies = encoder.replies,
                         .scripts = encoder.scripts,
-                        .texts = encoder.texts});
+                        .texts = encoder.texts,
+                        .ends_shard_channel = encoder.ends_shard_channel});
   state_.next_command += encoder.replies;
   texts_in_flight_ |= encoder.texts;
   request.connection_ = this;
@@ -238,9 +235,19 @@ void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
   state_.cached_scripts &= ~missing;
 }
 
+// Passes what a server sends to its subscribers on to the handler. False: it is, or may be, the reply to a request.
+bool Connection::is_pushed(const Reply& reply) {
+  if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
+  const std::string& type = reply.items[0].text;
+  const bool ends_channel = type == "sunsubscribe";
+  if (!ends_channel && type != "message" && type != "smessage") return false;
+  handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
+  // If an unasked one is taken for the reply, the real reply follows as an unasked one.
+  return !ends_channel || is_idle() || !in_flight_.front().ends_shard_channel;
+}
+
 void Connection::on_reply(Reply& reply) {
-  if (subscriber_ && is_message(reply)) return handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
-  if (is_idle()) return;
+  if ((subscriber_ && is_pushed(reply)) || is_idle()) return;
   if (!verify(reply)) {
     return close({Errc::bad_reply,
                   fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "

@@ -47,6 +47,7 @@ struct REDLEASE_EXPORT Encoder {
   bool single_key{false};  // a moving slot's nodes refuse scripts with several keys
 
   std::uint32_t replies{0};
+  bool ends_shard_channel{false};           // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
   std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
   Deadline refused_after{Deadline::min()};  // see Doubt
   std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection

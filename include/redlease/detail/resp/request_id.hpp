@@ -24,7 +24,7 @@ inline bool strip_request_id(Reply& reply, std::uint64_t id) noexcept {
     reply.text.erase(0, reply.text.size() - rest.size());
     return true;
   }
-  const auto integer = take_char(rest, ':') ? number_in<long long>(rest) : std::nullopt;
+  const auto integer = rest.empty() ? 1 : take_char(rest, ':') ? number_in<long long>(rest) : std::nullopt;
   if (!integer) return false;
   reply.kind = Reply::Kind::integer;
   reply.integer = *integer;

@@ -142,11 +142,13 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
     return "Leases need Lua scripts. Allow them with `ACL SETUSER <user> +eval +evalsha`";
   }
   return code == Errc::denied
-             ? "The user needs +eval +evalsha +get +set +del +pttl +pexpire +time on keys that begin with the lease's "
-               "name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) +zadd +zcard "
+             ? "The user needs +eval +evalsha +get +set +del +exists +pttl +pexpire +pexpireat +time on keys that "
+               "begin with "
+               "the lease's name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) "
+               "+zadd +zcard "
                "+zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
-               "+ping; "
-               "+hget +hset +exists for fenced_set, +ping for ping"
+               "+ping; +hmget +hgetall too for semaphores and readers; +hget +hset +exists for fenced_set, +ping for "
+               "ping"
              : "";
 }
 

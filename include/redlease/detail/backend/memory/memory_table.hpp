@@ -45,7 +45,7 @@ struct MemoryHolder {
 
   std::string token, holder, label;
   Share share;
-  std::optional<std::uint8_t> slot;
+  std::optional<std::uint32_t> slot;
   FencingToken fence;
   Deadline since, expires;
   bool released{false};  // released, but busy until its min_hold is over

@@ -1,11 +1,11 @@
 #include "redlease/detail/backend/memory/memory_table.hpp"
 
 #include <algorithm>
-#include <bitset>
 #include <chrono>
 #include <map>
 #include <span>
 #include <stdexcept>
+#include <vector>
 
 #include "redlease/detail/base/process_wide.hpp"
 #include "redlease/detail/base/share.hpp"
@@ -16,6 +16,9 @@ namespace {
 
 // How many waiters are notified that the lease ends earlier. More than one, since the first may leave before that.
 constexpr std::size_t hinted_waiters = 3;
+
+// From so many shares on, a busy reply names no holder: see lua/lib/explain_busy.lua.
+constexpr std::size_t many_shares = 16;
 
 constexpr auto highest_fence = static_cast<std::uint64_t>(highest_fencing_token);
 
@@ -33,14 +36,12 @@ auto place_of(const MemoryWaiter& waiter, Queue& queue) noexcept {
   return std::ranges::lower_bound(queue, waiter.arrival, {}, &MemoryWaiter::arrival);
 }
 
-std::uint8_t lowest_free_slot(const Entry& entry) noexcept {
-  std::bitset<Share::max_holders> taken;
+std::uint32_t lowest_free_slot(const Entry& entry) {
+  std::vector<bool> taken(entry.holders.size() + 1);
   for (const MemoryHolder& each : entry.holders) {
-    if (each.slot) taken[*each.slot] = true;
+    if (each.slot && *each.slot < taken.size()) taken[*each.slot] = true;
   }
-  std::uint8_t slot = 0;
-  while (taken[slot]) ++slot;
-  return slot;
+  return static_cast<std::uint32_t>(std::find(taken.begin(), taken.end(), false) - taken.begin());
 }
 
 }  // namespace
@@ -61,14 +62,14 @@ MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
 }
 
 bool Entry::fits(const Share& share, Deadline at) const noexcept {
-  std::uint32_t count = 1, permits = share.permits, limit = share.limit;
+  std::uint32_t permits = share.permits, limit = share.limit;
   for (const MemoryHolder& each : holders) {
     if (at >= each.expires) continue;
-    ++count;
+    if (each.share.kind != share.kind) return false;
     permits += each.share.permits;
     limit = std::min(limit, each.share.limit);
   }
-  return permits <= limit && count <= Share::max_holders;
+  return permits <= limit;
 }
 
 Busy Entry::busy_for(std::string_view token, Deadline now) const {
@@ -78,15 +79,18 @@ Busy Entry::busy_for(std::string_view token, Deadline now) const {
   if (binding.share.kind == Share::Kind::exclusive) return busy;
 
   // As on a server, the first waiter counts only while a permit is free.
-  const bool blocked = !queue.empty() && fits({.limit = Share::max_limit}, now);
+  const bool blocked = !queue.empty() && fits({binding.share.kind, 1, Share::max_limit}, now);
   const Share own = share_of(token), first = blocked ? share_of(queue.front()->request.token) : own;
   busy.remaining = Millis::max();
   busy.shares = static_cast<std::uint32_t>(holders.size());
   busy.permits_held = 0;
   busy.limit = binding.share.limit;
+  busy.kind = binding.share.kind;
+  const bool are_many = holders.size() >= many_shares;
+  if (are_many) busy.holder.clear();
   for (const MemoryHolder& each : holders) {
     busy.permits_held += each.share.permits;
-    if (each.remaining(now) < busy.remaining && fits(own, each.expires) && fits(first, each.expires))
+    if (each.remaining(now) < busy.remaining && (are_many || (fits(own, each.expires) && fits(first, each.expires))))
       busy.remaining = each.remaining(now);
   }
   return busy;
@@ -160,6 +164,9 @@ std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token,
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
   if (entry->held_by(token, now)) return std::nullopt;
   const MemoryHolder& first = entry->holders.front();
+  // Other shares do not take a name from a share.
+  if (first.share.kind != Share::Kind::exclusive && share_of(token).kind != Share::Kind::exclusive)
+    return LossCause::gone;
   return first.released && first.token == token ? LossCause::gone : LossCause::taken;
 }
 

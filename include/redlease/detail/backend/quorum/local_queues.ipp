@@ -128,7 +128,7 @@ LeaseClock::duration LocalQueues::yield_time() noexcept { return min_yield + 2 *
 Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   Loop& loop = servers_.loop;
   Signal changed(loop);
-  Subscription subscription(fmt::format("free:{}", queue.key), changed);
+  Subscription subscription(Channel{fmt::format("free:{}", queue.key)}, changed);
   queue.channels[server] = &subscription;
   for (Backoff backoff(Millis(50), Millis(1'000));;) {
     const Limits limits{loop.now() + queue.subscribe_timeout, {}};

@@ -16,6 +16,7 @@ class ClusterRouter final : public Router {
   ClusterRouter(Loop& loop, std::shared_ptr<ClusterTopology> topology, const NodeConfig& config)
       : Router(loop, config), topology_(std::move(topology)), refresher_(loop, *topology_) {}
 
+  bool has_slots() const noexcept override { return true; }
   Node* node_for(std::string_view key) override;
   std::vector<Node*> nodes() override;
   Task<std::optional<Error>> discover(const Limits&) override;

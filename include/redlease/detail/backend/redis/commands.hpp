@@ -19,12 +19,15 @@ struct WaiterWords {
 
 // The server refuses it shortly after `deadline`.
 void encode_acquire(Encoder&, Millis retention, const AcquireRequest&, Deadline deadline, const WaiterWords* = nullptr);
+// Takes a free lease without a script, and so without a fence.
+void encode_plain_acquire(Encoder&, const AcquireRequest&);
 // `refresh_meta`: see meta_refresh.hpp.
 void encode_renew(Encoder&, Millis retention, const RenewRequest&, bool refresh_meta);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, Millis retention, const ReleaseRequest&);
 void encode_break(Encoder&, Millis retention, std::string_view key, std::optional<FencingToken> only = {});
-REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key);
+// Without `large_reply`, the server reports only a few hundred shares: see has_too_many_shares().
+REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);
 void encode_fenced_get(Encoder&, std::string_view key);
 

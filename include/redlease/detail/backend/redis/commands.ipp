@@ -10,6 +10,17 @@
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
+namespace {
+
+// The server's millisecond at which meta may expire. A fence is no earlier than the server's time at its grant: see
+// lua/lib/next_fence.lua. So this time is safe even if the server's clock has jumped since.
+Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
+  constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
+  const std::uint64_t number = to_integer(fence);
+  return Millis(number / per_second * 1'000 + number % per_second / 1'000 + 1) + held_for + retention;
+}
+
+}  // namespace
 
 void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
                     const WaiterWords* waiter) {
@@ -22,6 +33,14 @@ void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& reques
                                                ttl,         not_after,      floor,         who,          keep,
                                                as.how,      as.queue_entry, arrival,       lifetime,     as.channel};
   out.script(Scripts::acquire, 4, std::span(words).first(waiter != nullptr ? 15 : 10));
+}
+
+// The reply "OK" could answer any request, but only this one can have stored its token. Unlike ECHO, GET passes
+// proxies.
+void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
+  out.command({"SET", request.key, request.token, "NX", "PX", Decimal(request.ttl)});
+  out.command({"GET", request.key});
+  out.refused_after = Deadline::max();
 }
 
 void encode_renew(Encoder& out, Millis retention, const RenewRequest& request, bool refresh_meta) {
@@ -47,9 +66,14 @@ void encode_release(Encoder& out, Millis retention, const ReleaseRequest& reques
 
   const HelperNames names(request.key);
   const Decimal keep(retention), min_hold(request.min_hold.value_or(Millis(0)));
-  const std::array<std::string_view, 8> words{request.key,   names.meta(), names.queue(),       names.seen(),
-                                              request.token, keep,         request.queue_entry, min_hold};
-  const std::size_t count = request.min_hold ? 8 : request.queue_entry.empty() ? 6 : 7;
+  const Decimal expiry(meta_expiry(request.fence.value_or(FencingToken{}), request.held_for, retention));
+  const bool is_known = request.fence && !request.min_hold;
+  const std::string_view expiry_text = is_known ? std::string_view(expiry) : "";
+  const std::array<std::string_view, 9> words{request.key,  names.meta(),        names.queue(),
+                                              names.seen(), request.token,       keep,
+                                              expiry_text,  request.queue_entry, min_hold};
+  std::size_t count = request.min_hold ? 9 : request.queue_entry.empty() ? 7 : 8;
+  if (is_known && request.fence == FencingToken{}) count = 6;
   out.script(Scripts::release, 4, std::span(words).first(count));
 }
 
@@ -60,9 +84,9 @@ void encode_break(Encoder& out, Millis retention, std::string_view key, std::opt
   out.script(Scripts::break_lease, 4, std::span(words).first(only ? 6 : 5));
 }
 
-void encode_inspect(Encoder& out, std::string_view key) {
+void encode_inspect(Encoder& out, std::string_view key, bool large_reply) {
   const HelperNames names(key);
-  out.script(Scripts::inspect, 3, {key, names.meta(), names.queue()});
+  out.script(Scripts::inspect, 3, {key, names.meta(), names.queue(), large_reply ? "0" : "256"});
 }
 
 void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {

@@ -5,48 +5,143 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view acquire_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
+local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[6]
+local is_exclusive,time=not string.find(token,'+',1,true),call('TIME')
+if time[2] and floor=='0' and (is_exclusive and call('EXISTS',key,queue_key) or call('ZCARD',queue_key))==0 then
+local seconds,micros=time[1]+0,time[2]+0
+local now,clock=seconds*1000000+micros,seconds*1048576+micros
+local fence=string.format('%d',clock)
+if #fence==16 and (not_after=='0' or now<=not_after+0) then
+local now_text=micros>=100000 and time[1]..time[2] or string.format('%d%06d',seconds,micros)
+local meta,grant=fence..' '..token..' '..now_text..' '..who,nil
+local life=#ttl<=7 and #retention<=7 and '43200000' or string.format('%d',ttl+retention+43200000)
+if is_exclusive then
+local last=call('GET',meta_key)
+if (not last or not last.err and last<fence) and call('SET',meta_key,meta,'PX',life).ok then
+local taken=call('SET',key,token,'NX','PX',ttl)
+grant=taken and taken.ok and fence
+end
+else
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local BLOCK_SIZE=128
+local function find_block(full,slot)
+local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
+return number,string.format('slots:%d',number)
+end
+local function change_slot(full,number,block,slot)
+local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
+block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
+if #block==BLOCK_SIZE then
+full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
+end
+return number*BLOCK_SIZE+index,block,full
+end
+local function take_permit(token,ttl,clock,fence,meta,meta_life,details,now_ms)
+local fields=call('HMGET',key,TOTALS,token)
+if not fields[1] or fields[2] then return nil end
+local kind,holders,permits,limit,at_limit,earliest,last,full=struct.unpack(TOTALS_FORMAT,fields[1])
+if kind~='semaphore' or at_limit==0 or string.sub(token,50)~=string.format('+1/%d',limit) then return nil end
+if permits>=limit or now_ms>earliest or last>=clock then return nil end
+local number,field=find_block(full)
+local block,key_life,expiry=call('HGET',key,field) or '',call('PTTL',key),now_ms+ttl
+if block.err or type(key_life)~='number' or key_life<0 then return nil end
+if now_ms+key_life>expiry+3600000 then return nil end
+if not call('SET',meta_key,meta,'PX',meta_life).ok then return nil end
+if now_ms+key_life<expiry and call('PEXPIRE',key,ttl)~=1 then return nil end
+local slot
+slot,block,full=change_slot(full,number,block)
+local grant=fence..string.format('/%d',slot)
+local totals=struct.pack(TOTALS_FORMAT,kind,holders+1,permits+1,limit,at_limit+1,
+expiry<earliest and expiry or earliest,clock,full)
+local added=call('HSET',key,TOTALS,totals,token,string.format('%d ',expiry)..grant,grant,details,field,block)
+return type(added)=='number' and grant
+end
+grant=take_permit(token,ttl,clock,fence,meta,life,now_text..' '..who,(now - now % 1000)/1000)
+end
+if grant then return request_id..' '..grant..' '..now_text end
+end
+end
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local keys,args=KEYS,ARGV
-local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[6]
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
-local function next_fence(previous,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-local last=previous and string.match(previous,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-local low=fence % 10000000
-return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
 end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+local function share_of(token)
+if string.find(token,'.',1,true)==17 then
+local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
+if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
+permits,limit=(permits or 0)+0,(limit or 0)+0
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
 end
-must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+return 1,1,'exclusive'
 end
-local value=must('GET',key)
-local now,now_text=server_time()
+local now,now_text=server_time(time[2] and time)
 if not_after~='0' and now>not_after+0 then return {-1,now_text} end
-if not value and #token<=49 and call('ZCARD',queue_key)==0 then
-local fence,lead=next_fence(must('GET',meta_key),floor,now)
-write_meta(fence,lead,token,now_text,who,ttl,retention)
-if must('SET',key,token,'NX','PX',ttl) then return fence..' '..now_text end
+local permits,limit,kind=share_of(token)
+local request =
+{token=token,floor=floor,who=who,permits=permits,limit=limit,kind=kind,remaining=ttl+0,grant=false}
+local value,totals,share=read_key(token,not is_exclusive)
+if share or value==token then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function covering_ttl(ttl)
+local remaining=must('PTTL',key)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
+end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
+end
+local function extend_meta(ttl,retention)
+if not retention then return end
+local meta_life,needed=call('PTTL',meta_key),ttl+retention
+if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
+call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+end
+end
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+extend_meta(ttl,retention)
+end
+local function extend_share(token,share,ttl,retention,now)
+local remaining,grant=parse_share(share,now)
+if remaining<0 then return nil end
+must('PEXPIRE',key,covering_ttl(ttl+0))
+must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
+extend_meta(ttl,retention)
+return grant
 end
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
@@ -56,28 +151,228 @@ if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fe
 local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
 end
-local function parse_shares(value,now)
-if not is_share_list(value) then return nil end
-local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
-repeat
-local to=string.find(value,'\n',from,true)
-local token,permits,limit,expiry,fence,slot =
-string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
-if not to or not token then return nil end
-local remaining=expiry - now_ms
-if remaining>=0 then
-holders[#holders+1]={
-token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
-remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+local function next_fence(last,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
+local fence=clock
+if last>=fence then fence=last+1 end
+if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
+return fence,fence - clock
 end
-from=to+1
-until from>#value
-return holders
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
 end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local function repeat_grant(share,request,ttl,retention,now,now_text)
+if share then return extend_share(request.token,share,ttl,retention,now) end
+local meta=must('GET',meta_key)
+local last=parse_meta(meta,request.token)
+if last.spent then return nil end
+extend_key(ttl,retention)
+if last.since then return last.fence end
+local fence,lead=next_fence(last_fence(meta),request.floor,now)
+write_meta(to_text(fence),lead,request.token,now_text,request.who,ttl,retention)
+return to_text(fence)
+end
+local grant=repeat_grant(share,request,ttl,retention,now,now_text)
+if grant then return grant..' '..now_text end
+if value==token then return {0,0,''} end
+end
+local BLOCK_SIZE=128
+local function find_block(full,slot)
+local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
+return number,string.format('slots:%d',number)
+end
+local function change_slot(full,number,block,slot)
+local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
+block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
+if #block==BLOCK_SIZE then
+full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
+end
+return number*BLOCK_SIZE+index,block,full
+end
+local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
+return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
+earliest=earliest or 0,fence=fence or 0,full=full or '',
+type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
+end
+local function count_holder(lease,permits,limit,kind)
+if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
+if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
+lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
+end
+local function save_totals(lease,...)
+must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
+lease.earliest,lease.fence,lease.full),...)
+end
+local function until_sweep(lease)
+return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
+end
+local function open_lease(totals,token,share,retention,now,now_text)
+if not totals then return make_lease(false,retention,now,now_text) end
+local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
+local remaining,grant
+if share then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+remaining,grant=parse_share(share,now)
+remove_share(lease,token,grant)
+end
+if lease.holders>0 and until_sweep(lease)<0 then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+end
+end
+return shares
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+local function sweep(lease)
+local shares,shortest,longest=list_shares(lease.now),86400000,0
+for _,each in ipairs(shares) do
+if each.remaining<0 then remove_share(lease,each.token,each.grant) end
+end
+lease.holders,lease.permits=0,0
+for _,each in ipairs(shares) do
+if each.remaining>=0 then
+count_holder(lease,share_of(each.token))
+shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
+end
+end
+lease.earliest=math.floor(lease.now/1000)+shortest
+if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
+save_totals(lease)
+end
+sweep(lease)
+end
+return lease,share and remaining>=0
+end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
+end
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
+end
+local function next_fence(last,floor,now)
+local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
+local fence=clock
+if last>=fence then fence=last+1 end
+if floor~='0' and floor+1>fence then fence=floor+1 end
+if fence>2^53 - 2 then error({-3}) end
+return fence,fence - clock
+end
+local function write_meta(fence,lead,token,since,who,ttl,retention)
+local life='43200000'
+if lead>0 or #ttl>7 or #retention>7 then
+life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+end
+must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
+end
+local function covering_ttl(ttl)
+local remaining=must('PTTL',key)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
+end
+local function fits(lease,holder)
+local permits=lease.permits+holder.permits
+return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
+end
+local function write_share(lease,holder,...)
+local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
+if expiry<lease.earliest then lease.earliest=expiry end
+save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
+end
+local function write_shares(lease,granted,ttl)
+must('PEXPIRE',key,ttl)
+if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
+if lease.holders==#granted then lease.earliest=math.huge end
+for index=1,#granted do
+local holder=granted[index]
+if holder.kind=='semaphore' and holder.permits==1 then
+local number,field=find_block(lease.full)
+local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
+holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
+write_share(lease,holder,field,block)
+else
+write_share(lease,holder)
+end
+end
+if lease.type~='hash' then must('PEXPIRE',key,ttl) end
+lease.type='hash'
+end
+local function commit_grants(lease,granted)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+for index=1,#granted do
+local holder=granted[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.grant=to_text(fence)
+if holder.remaining>longest then longest=holder.remaining end
+end
+local newest=granted[#granted]
+local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
+write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+lease.fence,lease.newest=fence,newest
+if lease.kind~='exclusive' then
+write_shares(lease,granted,ttl)
+elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
+lease.type='string'
+else
+return false
+end
+return true
+end
+local lease=(totals or not value) and open_lease(totals,token,share,retention,now,now_text)
+local waiters=lease and call('ZCARD',queue_key)
+local has_waiters=waiters~=0 and type(waiters)=='number'
+if lease and not has_waiters and fits(lease,request) then
+count_holder(lease,request.permits,request.limit,kind)
+return commit_grants(lease,{request}) and request.grant..' '..now_text or {0,0,''}
+end
+local waiter={token=token,how=args[7],entry=args[8],arrival=args[9],lifetime=args[10],channel_id=args[11]}
 local function without_channel(entry)
 return (string.gsub(entry,'^(%S+ %d+ %d+ %d+) %S+','%1 -'))
 end
@@ -89,130 +384,27 @@ end
 local function queue_life(lifetime,retention)
 return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
 end
-local request={token=token,ttl=ttl,floor=floor,who=who,
-how=args[7],entry=args[8],arrival=args[9],lifetime=args[10],channel_id=args[11]}
-if value and string.find(value,token,1,true) then
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
+local function is_sharded(channel_id)
+return string.sub(channel_id,-1)==':'
 end
+local function publish(channel_id,message)
+if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
+return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
 end
-local function find_share(list,token,now)
-local _,from=string.find(list,'\n'..token..' ',1,true)
-if not from then return nil end
-local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
-local remaining=expiry and expiry - math.floor(now/1000)
-if not remaining or remaining<0 then return nil end
-return {remaining=remaining,grant=grant,from=from,to=to}
+local function count_subscribers(channel_id)
+if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
+return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
 end
-local function extend_share(list,token,ttl,retention,now)
-local share=find_share(list,token,now)
-if not share then return nil end
-local now_ms,key_ttl=math.floor(now/1000),ttl+0
-if must('PTTL',key)<0 then
-for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
-end
-extend_key(string.format('%.0f',key_ttl),retention)
-local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
-must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
-return share.grant
-end
-local function repeat_grant(value,request,retention,now,now_text)
-if is_share_list(value) then return extend_share(value,request.token,request.ttl,retention,now) end
-if value~=request.token then return nil end
-local meta=must('GET',meta_key)
-local last=parse_meta(meta,request.token)
-if last.spent then return nil end
-extend_key(request.ttl,retention)
-if last.since then return last.fence end
-local fence,lead=next_fence(meta,request.floor,now)
-write_meta(fence,lead,request.token,now_text,request.who,request.ttl,retention)
-return fence
-end
-local grant=repeat_grant(value,request,retention,now,now_text)
-if grant then return grant..' '..now_text end
-if value==token then return {0,0,''} end
-end
-local holders=not value and {} or parse_shares(value,now)
-local grant,remaining,holder,usage
-if holders then
-local function share_of(token)
-local dot,plus,suffix
-if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
-if dot==17 and plus==50 then
-if suffix=='r' then return 1,256,'reader' end
-local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
-permits,limit=tonumber(permits or 0),tonumber(limit or 0)
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
-end
-return 1,1,'exclusive'
-end
-local function first_conflict(holders,permits,limit)
-for count=1,#holders do
-local holder=holders[count]
-permits=permits+holder.permits
-if holder.limit<limit then limit=holder.limit end
-if permits>limit or count>=256 then return holder end
-end
-return nil
-end
-local function index_of(holders,field,wanted)
-for index=1,#holders do
-if holders[index][field]==wanted then return index end
-end
-return nil
-end
-local function longest_ttl(holders)
-local longest=1
-for index=1,#holders do
-if holders[index].remaining>longest then longest=holders[index].remaining end
-end
-return string.format('%.0f',longest)
-end
-local function write_holders(lease,ttl)
-local value=lease.holders[1].token
-if lease.holders[1].kind~='exclusive' then
-local lines={LIST_HEADER}
-for index,holder in ipairs(lease.holders) do
-lines[index+1]=holder.line or
-holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
-holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
-end
-value=table.concat(lines)
-end
-if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
-lease.exists=true
-return true
-end
-local function commit_grants(lease,first,meta)
-local holders,taken,slot=lease.holders,{},0
-for index=1,first - 1 do taken[holders[index].slot]=true end
-local fence,lead=meta,0
-if not meta and first>1 then fence=holders[first - 1].fence end
-for index=first,#holders do
-local holder=holders[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.fence,holder.slot=fence,''
-if holder.kind=='semaphore' and holder.permits==1 then
-repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
-end
-end
-local newest,ttl=holders[#holders],longest_ttl(holders)
-write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-return write_holders(lease,ttl)
-end
+local remaining,holder,usage
+if lease then
 local function parse_entry(entry,arrival)
 local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
 if not token then return nil end
 local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:notify:'..channel_id}
+grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel_id=channel_id~='-' and channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -221,8 +413,8 @@ if age<0 or age>=waiter.lifetime/4 then
 local alive_until=tonumber(call('HGET',seen_key,waiter.token))
 if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
 end
-if not alive or not waiter.channel then return alive end
-local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+if not alive or not waiter.channel_id then return alive end
+local subscribers=count_subscribers(waiter.channel_id)
 waiter.subscribed=subscribers and subscribers>0
 return subscribers~=0
 end
@@ -231,107 +423,152 @@ call('ZADD',queue_key,waiter.arrival,waiter.entry)
 call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
 heartbeats[waiter.token]=nil
 end
-local function pop_waiters(lease,caller,asks,heartbeats)
-local holders=lease.holders
+local function pop_waiters(lease,granted,caller,asks,heartbeats)
+local is_granted={}
 for _=1,512 do
-if first_conflict(holders,1,math.huge) then break end
-local is_free=#holders==0
+if lease.permits>=lease.limit then break end
+local is_free=lease.holders==0
 local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
 if not first[1] then return true end
 local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
-local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
+local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and not fits(lease,waiter) then
 heartbeats[waiter.token]=nil
 return false,waiter
 end
 if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
 if is_waiting then
 if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
-holders[#holders+1]=waiter
+if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
+count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
+granted[#granted+1],is_granted[waiter.token]=waiter,true
 end
 end
 return false
 end
-local function publish_grants(lease,first)
-local refused,unverified=false,false
-for index=first,#lease.holders do
-local waiter=lease.holders[index]
-if waiter.subscribed then
-local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
-if type(call('PUBLISH',waiter.channel,message))~='number' then
-waiter.remaining,refused=waiter.lifetime/2,true
+local function publish_grant(lease,waiter)
+if not waiter.channel_id then return true end
+if not waiter.subscribed then
+publish(waiter.channel_id,waiter.token)
+return false
 end
-elseif waiter.channel then
-call('PUBLISH',waiter.channel,waiter.token)
-unverified=true
+if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
+waiter.remaining=math.floor(waiter.lifetime/2)
+if lease.type=='hash' then
+pcall(write_share,lease,waiter)
+else
+call('PEXPIRE',key,waiter.remaining)
 end
-end
-if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
-return refused or unverified
+return false
 end
 local function admit(lease,caller,asks)
-local first,heartbeats=#lease.holders+1,{}
-local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
-local granted,notify_failed=false,false
-if lease.holders[first] then
-local meta=call('GET',meta_key)
-local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if lease.permits>=lease.limit then return false,false end
+local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
+local granted,heartbeats,notify_failed={},{},false
+local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
+if granted[1] then
+local ok,written=pcall(commit_grants,lease,granted)
 if ok and written then
-granted,notify_failed=true,publish_grants(lease,first)
+for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
-while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
+for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
 callers_turn=true
+end
+if not callers_turn and not blocked and lease.permits<lease.limit then
+local function hint_waiters()
+local notified=0
+for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
+notified=notified+receivers
+end
+if notified>2 then break end
+end
+return true
+end
+hint_waiters()
 end
 end
 for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+return notify_failed,callers_turn,blocked
 end
-local function request_turn(lease,request)
-local holders=lease.holders
-request.permits,request.limit,request.kind=share_of(request.token)
-local has_waiters=(tonumber(call('ZCARD',queue_key)) or 0)>0
-local ahead=has_waiters and admit(lease,request.token,true) or {callers_turn=true}
-local arrival=(request.arrival or 0)+0
-local is_next=ahead.callers_turn or ahead.blocked and arrival>0 and arrival<ahead.blocked.arrival+0
-local fits=is_next and not first_conflict(holders,request.permits,request.limit)
-local leaves=request.how=='l' and not fits or request.how and has_waiters and fits
-if leaves then leave_queue(request.token,request.entry) end
-if fits then
-holders[#holders+1],request.remaining=request,request.ttl+0
-if not commit_grants(lease,#holders,must('GET',meta_key)) then return nil,0,'' end
+local function request_turn(lease,request,waiter,has_waiters)
+local _,is_next,blocked=nil,true,nil
+if has_waiters then _,is_next,blocked=admit(lease,request.token,true) end
+local arrival=blocked and (waiter.arrival or 0)+0
+local enters=(is_next or blocked and arrival>0 and arrival<blocked.arrival+0) and fits(lease,request)
+local leaves=waiter.how=='l' and not enters or waiter.how and has_waiters and enters
+if leaves then leave_queue(request.token,waiter.entry) end
+if enters then
+count_holder(lease,request.permits,request.limit,request.kind)
+if not commit_grants(lease,{request}) then return 0,'' end
 end
-if has_waiters and (fits or leaves) then admit(lease,request.token,false) end
-if fits then return request.fence..request.slot end
-local function explain_busy(holders,request,blocked)
-if #holders==0 then return 0,'' end
-local by_expiry,permits,binding={},0,holders[1]
-for index,holder in ipairs(holders) do
-by_expiry[index],permits=holder,permits+holder.permits
-if holder.limit<binding.limit then binding=holder end
+if has_waiters and (enters or leaves) then admit(lease,request.token,false) end
+if enters then return end
+local function explain_busy(lease,request,blocked)
+if lease.holders==0 then return 0,'' end
+if lease.kind=='exclusive' then return lease.newest.remaining,' '..lease.newest.who end
+local usage={lease.holders,lease.permits,lease.limit,lease.kind}
+if lease.holders>=16 then return math.max(until_sweep(lease),0),' ',usage end
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
-table.sort(by_expiry,function(one,other) return one.remaining>other.remaining end)
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+end
+end
+return shares
+end
+local shares,binding=list_shares(lease.now),nil
+for _,each in ipairs(shares) do
+each.permits,each.limit=share_of(each.token)
+if each.limit==lease.limit and (not binding or each.grant<binding.grant) then binding=each end
+end
+table.sort(shares,function(one,other) return one.remaining>other.remaining end)
 local remaining=0
 for _,waiter in ipairs({request,blocked}) do
-local conflict=first_conflict(by_expiry,waiter.permits,waiter.limit)
-if conflict then remaining=math.max(remaining,math.floor(conflict.remaining)) end
+local permits,limit=waiter.permits,waiter.limit
+for _,each in ipairs(shares) do
+permits,limit=permits+each.permits,math.min(limit,each.limit)
+if permits>limit or waiter.kind~=lease.kind then remaining=math.max(remaining,each.remaining) end
 end
-local who=' '..(binding.who or string.match(binding.line,'^%S+ %S+ %S+ %S+ (.*)\n'))
-if binding.kind=='exclusive' then return remaining,who end
-return remaining,who,{#holders,permits,binding.limit}
 end
-return nil,explain_busy(holders,request,ahead.blocked)
+return remaining,binding and string.match(binding.details,' .*') or ' ',usage
 end
-local lease={holders=holders,exists=value~=false,retention=retention,now=now,now_text=now_text}
-grant,remaining,holder,usage=request_turn(lease,request)
-if grant then return grant..' '..now_text end
+return explain_busy(lease,request,blocked)
+end
+remaining,holder,usage=request_turn(lease,request,waiter,has_waiters)
+if not remaining then return request.grant..' '..now_text end
 else
-remaining,holder=must('PTTL',key),parse_meta(call('GET',meta_key),value).who or ''
-if request.how=='l' then leave_queue(token,request.entry) end
+local function parse_meta(meta,token)
+local fence=type(meta)=='string' and string.match(meta,'^%d+')
+if not fence then return {fence='0'} end
+local since_at=#fence+#token+3
+if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fence} end
+local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
+return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-if not request.how or request.how=='l' then return {0,remaining,holder,usage} end
+local function holder_of(token)
+local who=parse_meta(call('GET',meta_key),token).who
+if who then return who end
+local dot,after=string.match(token,'^%x+()%.%x+()$')
+return dot==17 and after==50 and ' ' or ''
+end
+remaining,holder=must('PTTL',key),holder_of(value)
+if waiter.how=='l' then leave_queue(token,waiter.entry) end
+end
+if not waiter.how or waiter.how=='l' then return {0,remaining,holder,usage} end
 local function join_queue(waiter,retention,now,now_text)
 local arrival,lifetime,life=waiter.arrival,waiter.lifetime,queue_life(waiter.lifetime,retention)
 local entry,other_form=waiter.entry,without_channel(waiter.entry)
@@ -364,13 +601,13 @@ return type(ahead)=='number' and ahead or 0,arrival
 end
 local function subscription_state(waiter)
 if waiter.channel_id=='-' then return 1 end
-local numsub=call('PUBSUB','NUMSUB','redlease:notify:'..waiter.channel_id)
-local state=numsub.err and -1 or numsub[2]>0 and 1 or 0
-if waiter.how=='p' and state~=0 and type(call('PUBLISH','redlease:notify:probe',''))=='table' then return -2 end
+local subscribers=count_subscribers(waiter.channel_id)
+local state=not subscribers and -1 or subscribers>0 and 1 or 0
+if waiter.how=='p' and state~=0 and not publish(is_sharded(waiter.channel_id) and 'probe:' or 'probe','') then return -2 end
 return state
 end
-local ahead,arrival=join_queue(request,retention,now,now_text)
-return {0,remaining,holder,now_text,ahead,arrival,subscription_state(request),usage}
+local ahead,arrival=join_queue(waiter,retention,now,now_text)
+return {0,remaining,holder,now_text,ahead,arrival,subscription_state(waiter),usage}
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -378,57 +615,75 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "b159189bc2f60a5f46d5ea733a245ad3132a0102";
+inline constexpr std::string_view acquire_sha = "9ba295606f09352969018f85fc6f29950ffdf992";
 
-inline constexpr std::string_view adopt_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view adopt_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,token,ttl,retention=KEYS[1],KEYS[2],ARGV[1],ARGV[2],ARGV[3]
-local function server_time()
-local time=must('TIME')
+local key,meta_key,token,ttl,retention=keys[1],keys[2],args[1],args[2],args[3]
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
 end
-local function extend_key(ttl,retention)
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function covering_ttl(ttl)
 local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
+end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
+end
+local function extend_meta(ttl,retention)
 if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
 end
-local function find_share(list,token,now)
-local _,from=string.find(list,'\n'..token..' ',1,true)
-if not from then return nil end
-local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
-local remaining=expiry and expiry - math.floor(now/1000)
-if not remaining or remaining<0 then return nil end
-return {remaining=remaining,grant=grant,from=from,to=to}
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+extend_meta(ttl,retention)
 end
-local function extend_share(list,token,ttl,retention,now)
-local share=find_share(list,token,now)
-if not share then return nil end
-local now_ms,key_ttl=math.floor(now/1000),ttl+0
-if must('PTTL',key)<0 then
-for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
-end
-extend_key(string.format('%.0f',key_ttl),retention)
-local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
-must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
-return share.grant
+local function extend_share(token,share,ttl,retention,now)
+local remaining,grant=parse_share(share,now)
+if remaining<0 then return nil end
+must('PEXPIRE',key,covering_ttl(ttl+0))
+must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
+extend_meta(ttl,retention)
+return grant
 end
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
@@ -438,16 +693,16 @@ if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fe
 local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-local function next_fence(previous,floor,now)
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
+end
+local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=previous and string.match(previous,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
+if last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 if fence>2^53 - 2 then error({-3}) end
-local low=fence % 10000000
-return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+return fence,fence - clock
 end
 local function write_meta(fence,lead,token,since,who,ttl,retention)
 local life='43200000'
@@ -456,23 +711,25 @@ life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
 end
 must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
 end
-local function repeat_grant(value,request,retention,now,now_text)
-if is_share_list(value) then return extend_share(value,request.token,request.ttl,retention,now) end
-if value~=request.token then return nil end
+local function repeat_grant(share,request,ttl,retention,now,now_text)
+if share then return extend_share(request.token,share,ttl,retention,now) end
 local meta=must('GET',meta_key)
 local last=parse_meta(meta,request.token)
 if last.spent then return nil end
-extend_key(request.ttl,retention)
+extend_key(ttl,retention)
 if last.since then return last.fence end
-local fence,lead=next_fence(meta,request.floor,now)
-write_meta(fence,lead,request.token,now_text,request.who,request.ttl,retention)
-return fence
+local fence,lead=next_fence(last_fence(meta),request.floor,now)
+write_meta(to_text(fence),lead,request.token,now_text,request.who,ttl,retention)
+return to_text(fence)
 end
-local value=must('GET',key)
-if not value then return {0} end
-local grant=repeat_grant(value,{token=token,ttl=ttl,floor='0',who=''},retention,server_time())
-if grant then return {1,string.match(grant,'^%d+')} end
-return {value==token and 0 or -1}
+local function loss_of(token,value,totals)
+if not value or totals and string.find(token,'+',1,true) then return 0 end
+return -1
+end
+local value,totals,share=read_key(token)
+if not share and value~=token then return {loss_of(token,value,totals)} end
+local grant=repeat_grant(share,{token=token,floor='0',who=''},ttl,retention,server_time())
+return grant and {1,string.match(grant,'^%d+')} or {0}
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -480,53 +737,158 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "74b106fe6737110f527136e5ff611de80e223d8e";
+inline constexpr std::string_view adopt_sha = "b9fe922bce0698e645e73b0b273d208b8a337918";
 
-inline constexpr std::string_view break_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view break_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,queue_key,seen_key=KEYS[1],KEYS[2],KEYS[3],KEYS[4]
-local retention,fence=ARGV[1],ARGV[2]
-local function server_time()
-local time=must('TIME')
+local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
+local retention,fence=args[1],args[2]
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
+end
+local function share_of(token)
+if string.find(token,'.',1,true)==17 then
+local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
+if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
+permits,limit=(permits or 0)+0,(limit or 0)+0
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+end
+return 1,1,'exclusive'
+end
+local BLOCK_SIZE=128
+local function find_block(full,slot)
+local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
+return number,string.format('slots:%d',number)
+end
+local function change_slot(full,number,block,slot)
+local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
+block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
+if #block==BLOCK_SIZE then
+full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
+end
+return number*BLOCK_SIZE+index,block,full
+end
+local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
+return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
+earliest=earliest or 0,fence=fence or 0,full=full or '',
+type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
+end
+local function count_holder(lease,permits,limit,kind)
+if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
+if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
+lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
+end
+local function save_totals(lease,...)
+must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
+lease.earliest,lease.fence,lease.full),...)
+end
+local function until_sweep(lease)
+return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
+end
+local function open_lease(totals,token,share,retention,now,now_text)
+if not totals then return make_lease(false,retention,now,now_text) end
+local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
+local remaining,grant
+if share then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+remaining,grant=parse_share(share,now)
+remove_share(lease,token,grant)
+end
+if lease.holders>0 and until_sweep(lease)<0 then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+end
+end
+return shares
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+local function sweep(lease)
+local shares,shortest,longest=list_shares(lease.now),86400000,0
+for _,each in ipairs(shares) do
+if each.remaining<0 then remove_share(lease,each.token,each.grant) end
+end
+lease.holders,lease.permits=0,0
+for _,each in ipairs(shares) do
+if each.remaining>=0 then
+count_holder(lease,share_of(each.token))
+shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
+end
+end
+lease.earliest=math.floor(lease.now/1000)+shortest
+if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
+save_totals(lease)
+end
+sweep(lease)
+end
+return lease,share and remaining>=0
+end
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
-end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
-end
-local function read_lease(value,retention)
-if not is_share_list(value) then return nil end
-local function parse_shares(value,now)
-if not is_share_list(value) then return nil end
-local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
-repeat
-local to=string.find(value,'\n',from,true)
-local token,permits,limit,expiry,fence,slot =
-string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
-if not to or not token then return nil end
-local remaining=expiry - now_ms
-if remaining>=0 then
-holders[#holders+1]={
-token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
-remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
-end
-from=to+1
-until from>#value
-return holders
-end
-local now,now_text=server_time()
-local holders=parse_shares(value,now)
-return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
 end
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
@@ -546,45 +908,22 @@ local fence=last.fence+0
 local fraction=fence % 1048576
 local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
-local function share_of(token)
-local dot,plus,suffix
-if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
-if dot==17 and plus==50 then
-if suffix=='r' then return 1,256,'reader' end
-local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
-permits,limit=tonumber(permits or 0),tonumber(limit or 0)
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
 end
-return 1,1,'exclusive'
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
 end
-local function first_conflict(holders,permits,limit)
-for count=1,#holders do
-local holder=holders[count]
-permits=permits+holder.permits
-if holder.limit<limit then limit=holder.limit end
-if permits>limit or count>=256 then return holder end
-end
-return nil
-end
-local function index_of(holders,field,wanted)
-for index=1,#holders do
-if holders[index][field]==wanted then return index end
-end
-return nil
-end
-local function next_fence(previous,floor,now)
+local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=previous and string.match(previous,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
+if last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 if fence>2^53 - 2 then error({-3}) end
-local low=fence % 10000000
-return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+return fence,fence - clock
 end
 local function write_meta(fence,lead,token,since,who,ttl,retention)
 local life='43200000'
@@ -593,47 +932,72 @@ life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
 end
 must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
 end
-local function longest_ttl(holders)
-local longest=1
-for index=1,#holders do
-if holders[index].remaining>longest then longest=holders[index].remaining end
+local function covering_ttl(ttl)
+local remaining=must('PTTL',key)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
 end
-return string.format('%.0f',longest)
+local function fits(lease,holder)
+local permits=lease.permits+holder.permits
+return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
 end
-local function write_holders(lease,ttl)
-local value=lease.holders[1].token
-if lease.holders[1].kind~='exclusive' then
-local lines={LIST_HEADER}
-for index,holder in ipairs(lease.holders) do
-lines[index+1]=holder.line or
-holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
-holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+local function write_share(lease,holder,...)
+local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
+if expiry<lease.earliest then lease.earliest=expiry end
+save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
 end
-value=table.concat(lines)
-end
-if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
-lease.exists=true
-return true
-end
-local function commit_grants(lease,first,meta)
-local holders,taken,slot=lease.holders,{},0
-for index=1,first - 1 do taken[holders[index].slot]=true end
-local fence,lead=meta,0
-if not meta and first>1 then fence=holders[first - 1].fence end
-for index=first,#holders do
-local holder=holders[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.fence,holder.slot=fence,''
+local function write_shares(lease,granted,ttl)
+must('PEXPIRE',key,ttl)
+if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
+if lease.holders==#granted then lease.earliest=math.huge end
+for index=1,#granted do
+local holder=granted[index]
 if holder.kind=='semaphore' and holder.permits==1 then
-repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
+local number,field=find_block(lease.full)
+local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
+holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
+write_share(lease,holder,field,block)
+else
+write_share(lease,holder)
 end
 end
-local newest,ttl=holders[#holders],longest_ttl(holders)
-write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-return write_holders(lease,ttl)
+if lease.type~='hash' then must('PEXPIRE',key,ttl) end
+lease.type='hash'
+end
+local function commit_grants(lease,granted)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+for index=1,#granted do
+local holder=granted[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.grant=to_text(fence)
+if holder.remaining>longest then longest=holder.remaining end
+end
+local newest=granted[#granted]
+local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
+write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+lease.fence,lease.newest=fence,newest
+if lease.kind~='exclusive' then
+write_shares(lease,granted,ttl)
+elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
+lease.type='string'
+else
+return false
+end
+return true
 end
 local function queue_life(lifetime,retention)
 return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
+end
+local function is_sharded(channel_id)
+return string.sub(channel_id,-1)==':'
+end
+local function publish(channel_id,message)
+if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
+return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
+end
+local function count_subscribers(channel_id)
+if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
+return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
 end
 local function parse_entry(entry,arrival)
 local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
@@ -641,8 +1005,8 @@ if not token then return nil end
 local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:notify:'..channel_id}
+grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel_id=channel_id~='-' and channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -651,8 +1015,8 @@ if age<0 or age>=waiter.lifetime/4 then
 local alive_until=tonumber(call('HGET',seen_key,waiter.token))
 if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
 end
-if not alive or not waiter.channel then return alive end
-local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+if not alive or not waiter.channel_id then return alive end
+local subscribers=count_subscribers(waiter.channel_id)
 waiter.subscribed=subscribers and subscribers>0
 return subscribers~=0
 end
@@ -661,95 +1025,121 @@ call('ZADD',queue_key,waiter.arrival,waiter.entry)
 call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
 heartbeats[waiter.token]=nil
 end
-local function pop_waiters(lease,caller,asks,heartbeats)
-local holders=lease.holders
+local function pop_waiters(lease,granted,caller,asks,heartbeats)
+local is_granted={}
 for _=1,512 do
-if first_conflict(holders,1,math.huge) then break end
-local is_free=#holders==0
+if lease.permits>=lease.limit then break end
+local is_free=lease.holders==0
 local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
 if not first[1] then return true end
 local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
-local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
+local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and not fits(lease,waiter) then
 heartbeats[waiter.token]=nil
 return false,waiter
 end
 if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
 if is_waiting then
 if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
-holders[#holders+1]=waiter
+if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
+count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
+granted[#granted+1],is_granted[waiter.token]=waiter,true
 end
 end
 return false
 end
-local function publish_grants(lease,first)
-local refused,unverified=false,false
-for index=first,#lease.holders do
-local waiter=lease.holders[index]
-if waiter.subscribed then
-local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
-if type(call('PUBLISH',waiter.channel,message))~='number' then
-waiter.remaining,refused=waiter.lifetime/2,true
+local function publish_grant(lease,waiter)
+if not waiter.channel_id then return true end
+if not waiter.subscribed then
+publish(waiter.channel_id,waiter.token)
+return false
 end
-elseif waiter.channel then
-call('PUBLISH',waiter.channel,waiter.token)
-unverified=true
+if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
+waiter.remaining=math.floor(waiter.lifetime/2)
+if lease.type=='hash' then
+pcall(write_share,lease,waiter)
+else
+call('PEXPIRE',key,waiter.remaining)
 end
-end
-if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
-return refused or unverified
+return false
 end
 local function admit(lease,caller,asks)
-local first,heartbeats=#lease.holders+1,{}
-local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
-local granted,notify_failed=false,false
-if lease.holders[first] then
-local meta=call('GET',meta_key)
-local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if lease.permits>=lease.limit then return false,false end
+local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
+local granted,heartbeats,notify_failed={},{},false
+local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
+if granted[1] then
+local ok,written=pcall(commit_grants,lease,granted)
 if ok and written then
-granted,notify_failed=true,publish_grants(lease,first)
+for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
-while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
+for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
 callers_turn=true
+end
+if not callers_turn and not blocked and lease.permits<lease.limit then
+local function hint_waiters()
+local notified=0
+for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
+notified=notified+receivers
+end
+if notified>2 then break end
+end
+return true
+end
+hint_waiters()
 end
 end
 for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+return notify_failed,callers_turn,blocked
 end
 local function hand_over(token,retention,shares)
 local lease=shares
 if not shares then
 local ok,now,now_text=pcall(server_time)
-lease={holders={},exists=true,retention=retention,now=ok and now,now_text=now_text}
+lease=make_lease('string',retention,ok and now,now_text)
 end
-local admitted=lease.now and admit(lease,token,false)
-if admitted and admitted.granted then return admitted.notify_failed and 2 or 1 end
-local function shrink_key(lease)
-if #lease.holders==0 then
-must('DEL',key)
-else
-local ttl=longest_ttl(lease.holders)
-must('PEXPIRE',key,ttl)
-write_holders(lease,ttl)
+local notify_failed=lease.now and admit(lease,token,false)
+if lease.holders==0 then
+if lease.type then must('DEL',key) end
+expire_meta(not shares and token or nil,0,retention)
 end
+return notify_failed and 2 or 1
 end
-shrink_key(lease)
-if #lease.holders==0 then expire_meta(not shares and token or nil,0,retention) end
-return 1
-end
-local value=must('GET',key)
+local value,totals=read_key('')
 if not value then return 0 end
-local lease=read_lease(value,retention)
-if lease and fence then
-local index=index_of(lease.holders,'fence',fence)
-return index and hand_over(table.remove(lease.holders,index).token,retention,lease) or 0
-elseif lease then
-lease.holders={}
-return hand_over(nil,retention,lease)
+if totals then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+end
+end
+return shares
+end
+local now,now_text=server_time()
+for _,each in ipairs(list_shares(now)) do
+if each.remaining>=0 and not fence then return hand_over(nil,retention) end
+if each.remaining>=0 and string.match(each.grant,'^%d+')==fence then
+return hand_over(each.token,retention,(open_lease(totals,each.token,must('HGET',key,each.token),retention,now,now_text)))
+end
+end
+return 0
+end
+value=must('GET',key)
 if #value==0 or #value>256 then return {-4,#value} end
 local last=fence and parse_meta(must('GET',meta_key),value)
 if last and not (last.since and last.fence==fence) then return 0 end
@@ -761,20 +1151,23 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "0271c0d6216491991300d4ddeb8c8dfe96dd05b0";
+inline constexpr std::string_view break_sha = "d2b98f3e80d50ca6824e0ff25080e4cc11a0855f";
 
-inline constexpr std::string_view fenced_get_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view fenced_get_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
 local FOUND,MISSING,OTHER=1,0,-4
-local key=KEYS[1]
+local key=keys[1]
 local value=must('HGET',key,'fence') and must('HGET',key,'value')
 if value then return {FOUND,value} end
 return {must('EXISTS',key)==1 and OTHER or MISSING}
@@ -785,20 +1178,23 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view fenced_get_sha = "55827a660354801c4e20c79928a5aa9f670abba2";
+inline constexpr std::string_view fenced_get_sha = "e9f4d9188c64ffc443d0d26ca557682c7b849f68";
 
-inline constexpr std::string_view fenced_set_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view fenced_set_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
 local WRITTEN,STALE,OTHER=1,0,-4
-local key,fence=KEYS[1],ARGV[1]
+local key,fence=keys[1],args[1]
 local newest=must('HGET',key,'fence')
 if not newest then
 if must('EXISTS',key)==1 then return {OTHER} end
@@ -807,7 +1203,7 @@ return {OTHER}
 elseif tonumber(newest)>fence+0 then
 return {STALE,newest}
 end
-must('HSET',key,'fence',fence,'value',ARGV[2])
+must('HSET',key,'fence',fence,'value',args[2])
 return {WRITTEN,fence}
 end)
 local reply_type=type(script_reply)
@@ -816,98 +1212,168 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view fenced_set_sha = "cda3e352830f581291428e2c39d0b15350b844be";
+inline constexpr std::string_view fenced_set_sha = "96e8766facaad7ee827caa8e9f7cf48761f1bde9";
 
-inline constexpr std::string_view free_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view free_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,token=KEYS[1],ARGV[1]
-local value=must('GET',key)
+local key,token=keys[1],args[1]
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
+end
+local function loss_of(token,value,totals)
+if not value or totals and string.find(token,'+',1,true) then return 0 end
+return -1
+end
+local value,totals,share=read_key(token)
 if value==token then return must('DEL',key) end
-local function server_time()
-local time=must('TIME')
+if not share then return loss_of(token,value,totals) end
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local function share_of(token)
+if string.find(token,'.',1,true)==17 then
+local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
+if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
+permits,limit=(permits or 0)+0,(limit or 0)+0
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
 end
-local function read_lease(value,retention)
-if not is_share_list(value) then return nil end
-local function parse_shares(value,now)
-if not is_share_list(value) then return nil end
-local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
-repeat
-local to=string.find(value,'\n',from,true)
-local token,permits,limit,expiry,fence,slot =
-string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
-if not to or not token then return nil end
-local remaining=expiry - now_ms
-if remaining>=0 then
-holders[#holders+1]={
-token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
-remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+return 1,1,'exclusive'
 end
-from=to+1
-until from>#value
-return holders
+local BLOCK_SIZE=128
+local function find_block(full,slot)
+local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
+return number,string.format('slots:%d',number)
 end
-local now,now_text=server_time()
-local holders=parse_shares(value,now)
-return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
+local function change_slot(full,number,block,slot)
+local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
+block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
+if #block==BLOCK_SIZE then
+full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
 end
-local function index_of(holders,field,wanted)
-for index=1,#holders do
-if holders[index][field]==wanted then return index end
+return number*BLOCK_SIZE+index,block,full
 end
-return nil
+local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
+return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
+earliest=earliest or 0,fence=fence or 0,full=full or '',
+type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
 end
-local function longest_ttl(holders)
-local longest=1
-for index=1,#holders do
-if holders[index].remaining>longest then longest=holders[index].remaining end
+local function count_holder(lease,permits,limit,kind)
+if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
+if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
+lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
 end
-return string.format('%.0f',longest)
+local function save_totals(lease,...)
+must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
+lease.earliest,lease.fence,lease.full),...)
 end
-local function write_holders(lease,ttl)
-local value=lease.holders[1].token
-if lease.holders[1].kind~='exclusive' then
-local lines={LIST_HEADER}
-for index,holder in ipairs(lease.holders) do
-lines[index+1]=holder.line or
-holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
-holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
+local function until_sweep(lease)
+return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
 end
-value=table.concat(lines)
+local function open_lease(totals,token,share,retention,now,now_text)
+if not totals then return make_lease(false,retention,now,now_text) end
+local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
+local remaining,grant
+if share then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
-if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
-lease.exists=true
-return true
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
 end
-local function shrink_key(lease)
-if #lease.holders==0 then
-must('DEL',key)
-else
-local ttl=longest_ttl(lease.holders)
-must('PEXPIRE',key,ttl)
-write_holders(lease,ttl)
+remaining,grant=parse_share(share,now)
+remove_share(lease,token,grant)
+end
+if lease.holders>0 and until_sweep(lease)<0 then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
 end
 end
-local lease=read_lease(value)
-local index=lease and index_of(lease.holders,'token',token)
-if not index then return value and -1 or 0 end
-table.remove(lease.holders,index)
-shrink_key(lease)
-return 1
+return shares
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+local function sweep(lease)
+local shares,shortest,longest=list_shares(lease.now),86400000,0
+for _,each in ipairs(shares) do
+if each.remaining<0 then remove_share(lease,each.token,each.grant) end
+end
+lease.holders,lease.permits=0,0
+for _,each in ipairs(shares) do
+if each.remaining>=0 then
+count_holder(lease,share_of(each.token))
+shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
+end
+end
+lease.earliest=math.floor(lease.now/1000)+shortest
+if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
+save_totals(lease)
+end
+sweep(lease)
+end
+return lease,share and remaining>=0
+end
+local lease,was_held=open_lease(totals,token,share,nil,server_time())
+if lease.holders==0 then must('DEL',key) end
+return was_held and 1 or 0
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -915,21 +1381,24 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view free_sha = "837d18c328e2db587a2c56118ce3d186123ff899";
+inline constexpr std::string_view free_sha = "7053762d537703bcb18e8c5524d3971c05d32ea6";
 
-inline constexpr std::string_view inspect_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view inspect_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,queue_key=KEYS[1],KEYS[2],KEYS[3]
-local function server_time()
-local time=must('TIME')
+local key,meta_key,queue_key,max_shares=keys[1],keys[2],keys[3],args[1]+0
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
@@ -942,38 +1411,53 @@ if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fe
 local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
 end
-local function parse_shares(value,now)
-if not is_share_list(value) then return nil end
-local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
-repeat
-local to=string.find(value,'\n',from,true)
-local token,permits,limit,expiry,fence,slot =
-string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
-if not to or not token then return nil end
-local remaining=expiry - now_ms
-if remaining>=0 then
-holders[#holders+1]={
-token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
-remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
-from=to+1
-until from>#value
-return holders
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
 end
-local value=must('GET',key)
-local last=parse_meta(must('GET',meta_key),value or '')
+end
+return shares
+end
+local value,totals=read_key('')
 local now,now_text=server_time()
+local lines
+if totals then
+local _,holders=struct.unpack(TOTALS_FORMAT,totals)
+if max_shares>0 and holders>max_shares then return {-6} end
+lines={}
+for _,each in ipairs(list_shares(now)) do
+if each.remaining>=0 then lines[#lines+1]=string.format('%s %d %s ',each.token,each.remaining,each.grant)..each.details end
+end
+end
+local last=parse_meta(must('GET',meta_key),not totals and value or '')
 local remaining=must('PTTL',key)
-local shares=parse_shares(value,now)
-for index,holder in ipairs(shares or {}) do shares[index]=string.sub(holder.line,1,-2) end
 local waiters=tonumber(call('ZCARD',queue_key)) or 0
 local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
-return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,shares}
+return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,lines}
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -981,20 +1465,23 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "9c096d1596fc06aebe246f31a8bb6eeb611c0463";
+inline constexpr std::string_view inspect_sha = "b0288ce467bc40e939a5430e66ae360bbc46035f";
 
-inline constexpr std::string_view quorum_acquire_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
 local GRANTED,BUSY,TOO_LATE=1,0,-1
-local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local key,meta_key=keys[1],keys[2]
 local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[7]
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
@@ -1008,22 +1495,26 @@ local value=must('GET',key)
 local meta=must('GET',meta_key)
 local last=parse_meta(meta,value or token)
 if value and value~=token then return {BUSY,must('PTTL',key),last.who or '',string.sub(value,1,64)} end
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
-local function next_fence(previous,floor,now)
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
+end
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
+end
+local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=previous and string.match(previous,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
+if last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 if fence>2^53 - 2 then error({-3}) end
-local low=fence % 10000000
-return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+return fence,fence - clock
 end
 local function write_meta(fence,lead,token,since,who,ttl,retention)
 local life='43200000'
@@ -1036,14 +1527,17 @@ local now,now_text=server_time()
 if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
 if last.spent then return {BUSY,0,'',''} end
 if value then
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+local function extend_meta(ttl,retention)
 if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
+end
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+extend_meta(ttl,retention)
 end
 extend_key(ttl,retention)
 if last.since then return {GRANTED,last.fence,now_text,'0'} end
@@ -1051,7 +1545,8 @@ end
 local proposed,tolerance=args[6]+0,10000
 local fence_time=math.abs(proposed - now)<=tolerance and args[6] or now_text
 if proposed==0 or proposed>now+tolerance then proposed=now - 1000000 end
-local fence,lead=next_fence(meta,floor,proposed)
+local number,lead=next_fence(last_fence(meta),floor,proposed)
+local fence=to_text(number)
 write_meta(fence,lead,token,now_text,who,ttl,retention)
 if not value and not must('SET',key,token,'NX','PX',ttl) then return {BUSY,0,'',''} end
 return {GRANTED,fence,now_text,fence_time}
@@ -1062,19 +1557,22 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "949dd22968675d9ba885a305dbc98315bbee4a21";
+inline constexpr std::string_view quorum_acquire_sha = "5674fbf0a6cf18e796156fc7a54a8dcf48069cf7";
 
-inline constexpr std::string_view quorum_break_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view quorum_break_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,retention=KEYS[1],KEYS[2],ARGV[1]
+local key,meta_key,retention=keys[1],keys[2],args[1]
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
 if not fence then return {fence='0'} end
@@ -1111,7 +1609,6 @@ local fence=last.fence+0
 local fraction=fence % 1048576
 local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 local token=must('GET',key)
@@ -1130,19 +1627,22 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_break_sha = "71b537aea6afda73098d597c3311bd6208ce113f";
+inline constexpr std::string_view quorum_break_sha = "43c979e96766a25887d3a399ba08b41d38d0956d";
 
-inline constexpr std::string_view quorum_raise_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view quorum_raise_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,token,wanted=KEYS[1],KEYS[2],ARGV[1],ARGV[2]
+local key,meta_key,token,wanted=keys[1],keys[2],args[1],args[2]
 local value=must('GET',key)
 if value~=token then return {value and -1 or 0} end
 local meta=must('GET',meta_key)
@@ -1159,19 +1659,22 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "2f910726848189bdd67b859994ec4b2fcdc234cb";
+inline constexpr std::string_view quorum_raise_sha = "89a5f143755484496dd76a24c2d4ce1c2bb06084";
 
-inline constexpr std::string_view quorum_release_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view quorum_release_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local key,meta_key=keys[1],keys[2]
 local token,may_overtake,announces,retention,min_hold=args[1],args[2]=='1',args[3]=='1',args[4],tonumber(args[5])
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
@@ -1191,15 +1694,14 @@ local fence=last.fence+0
 local fraction=fence % 1048576
 local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
 local value=must('GET',key)
 if value and value~=token then return -1 end
 local ends_in
 if value and (min_hold or may_overtake) then
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
@@ -1249,19 +1751,22 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_release_sha = "d1535a411a408ce3b42303ab18ec8e5a0360766f";
+inline constexpr std::string_view quorum_release_sha = "85d18cfa8675907b06e61c218f53380275d6c959";
 
-inline constexpr std::string_view quorum_renew_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view quorum_renew_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,args=KEYS[1],KEYS[2],ARGV
+local key,meta_key=keys[1],keys[2]
 local token,ttl,fence,not_after,who=args[1],args[2],args[3],args[4],args[5]
 local age,has_min_hold,retention=args[6],args[7]=='1',args[8]
 local function parse_meta(meta,token)
@@ -1272,14 +1777,17 @@ if string.sub(meta,#fence+1,since_at - 1)~=' '..token..' ' then return {fence=fe
 local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+local function extend_meta(ttl,retention)
 if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
+end
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+extend_meta(ttl,retention)
 end
 local value=must('GET',key)
 if value==token then
@@ -1289,8 +1797,8 @@ return 1
 end
 if value then return -1 end
 if fence=='0' then return 0 end
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
@@ -1317,22 +1825,25 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "a7a7203877f5e367bc7aab54ecafb9ca9e7ec5e2";
+inline constexpr std::string_view quorum_renew_sha = "54ccbb1e67b84083fb3e489b2d73b5cb3d14cc35";
 
-inline constexpr std::string_view record_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view record_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
 local key,record_key=KEYS[1],KEYS[2]
 local expected,desired,retention,token=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
@@ -1357,36 +1868,168 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view record_sha = "5fef5ef9f78d7319a9172c310a6863becba0d273";
+inline constexpr std::string_view record_sha = "e32e64c8382fe9d194ffff825d041d09d7fdf53a";
 
-inline constexpr std::string_view release_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view release_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+local key,queue_key,token=keys[1],keys[3],args[1]
+local meta_expiry=args[4] and args[3]
+if meta_expiry~='' and call('GET',key)==token and call('ZCARD',queue_key)==0 and call('DEL',key)==1 then
+if meta_expiry then call('PEXPIREAT',keys[2],meta_expiry) end
+return request_id
+end
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local keys,args=KEYS,ARGV
-local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,retention,entry,min_hold=args[1],args[2],args[3],args[4]
-local value=call('GET',key)
-if value==token and #token==49 and not entry and call('ZCARD',queue_key)==0 then
-local meta_life=call('PTTL',meta_key)
-if type(meta_life)=='number' and meta_life>43100000 and meta_life<=43200000 then
-must('DEL',key)
-call('PEXPIRE',meta_key,retention)
-return 1
-end
-end
-local function server_time()
-local time=must('TIME')
+local meta_key,seen_key,retention,entry,min_hold=keys[2],keys[4],args[2],args[4],args[5]
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
+end
+local function share_of(token)
+if string.find(token,'.',1,true)==17 then
+local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
+if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
+permits,limit=(permits or 0)+0,(limit or 0)+0
+if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+end
+return 1,1,'exclusive'
+end
+local BLOCK_SIZE=128
+local function find_block(full,slot)
+local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
+return number,string.format('slots:%d',number)
+end
+local function change_slot(full,number,block,slot)
+local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
+block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
+if #block==BLOCK_SIZE then
+full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
+end
+return number*BLOCK_SIZE+index,block,full
+end
+local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
+return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
+earliest=earliest or 0,fence=fence or 0,full=full or '',
+type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
+end
+local function count_holder(lease,permits,limit,kind)
+if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
+if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
+lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
+end
+local function save_totals(lease,...)
+must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
+lease.earliest,lease.fence,lease.full),...)
+end
+local function until_sweep(lease)
+return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
+end
+local function open_lease(totals,token,share,retention,now,now_text)
+if not totals then return make_lease(false,retention,now,now_text) end
+local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
+local remaining,grant
+if share then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+remaining,grant=parse_share(share,now)
+remove_share(lease,token,grant)
+end
+if lease.holders>0 and until_sweep(lease)<0 then
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+end
+local function list_shares(now)
+local fields,values,shares=must('HGETALL',key),{},{}
+for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
+for index=1,#fields,2 do
+if string.find(fields[index],'+',1,true) then
+local remaining,grant=parse_share(fields[index+1],now)
+shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+end
+end
+return shares
+end
+local function remove_share(lease,token,grant)
+must('HDEL',key,token,grant)
+local permits,limit=share_of(token)
+lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
+if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
+if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
+local slash=string.find(grant,'/',1,true)
+if not slash then return save_totals(lease) end
+local slot=string.sub(grant,slash+1)+0
+local number,field=find_block(lease.full,slot)
+local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
+lease.full=full
+save_totals(lease,field,block)
+end
+local function sweep(lease)
+local shares,shortest,longest=list_shares(lease.now),86400000,0
+for _,each in ipairs(shares) do
+if each.remaining<0 then remove_share(lease,each.token,each.grant) end
+end
+lease.holders,lease.permits=0,0
+for _,each in ipairs(shares) do
+if each.remaining>=0 then
+count_holder(lease,share_of(each.token))
+shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
+end
+end
+lease.earliest=math.floor(lease.now/1000)+shortest
+if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
+save_totals(lease)
+end
+sweep(lease)
+end
+return lease,share and remaining>=0
+end
+local is_read,value,totals,share=pcall(read_key,token,string.find(token,'+',1,true))
+local lease,was_held
+if totals then lease,was_held=open_lease(totals,token,share,retention,server_time()) end
+if was_held and lease.holders>0 and not entry and call('ZCARD',queue_key)==0 then return 1 end
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^%d+')
 if not fence then return {fence='0'} end
@@ -1405,45 +2048,22 @@ local fence=last.fence+0
 local fraction=fence % 1048576
 local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-if ends_in>0 and ahead>0 and retention+delay>43100000 then delay=delay+43200000 end
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
-local function share_of(token)
-local dot,plus,suffix
-if #token>49 then dot,plus,suffix=string.match(token,'^[0-9a-f]+()%.[0-9a-f]+()%+(.+)') end
-if dot==17 and plus==50 then
-if suffix=='r' then return 1,256,'reader' end
-local permits,limit=string.match(suffix,'^(%d+)/(%d+)$')
-permits,limit=tonumber(permits or 0),tonumber(limit or 0)
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
 end
-return 1,1,'exclusive'
+local function last_fence(meta)
+return (meta and string.match(meta,'^%d+') or 0)+0
 end
-local function first_conflict(holders,permits,limit)
-for count=1,#holders do
-local holder=holders[count]
-permits=permits+holder.permits
-if holder.limit<limit then limit=holder.limit end
-if permits>limit or count>=256 then return holder end
-end
-return nil
-end
-local function index_of(holders,field,wanted)
-for index=1,#holders do
-if holders[index][field]==wanted then return index end
-end
-return nil
-end
-local function next_fence(previous,floor,now)
+local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
 local fence=clock
-local last=previous and string.match(previous,'^%d+')
-last=last and last+0
-if last and last>=fence then fence=last+1 end
+if last>=fence then fence=last+1 end
 if floor~='0' and floor+1>fence then fence=floor+1 end
 if fence>2^53 - 2 then error({-3}) end
-local low=fence % 10000000
-return string.format('%d%07d',(fence - low)/10000000,low),fence - clock
+return fence,fence - clock
 end
 local function write_meta(fence,lead,token,since,who,ttl,retention)
 local life='43200000'
@@ -1452,51 +2072,72 @@ life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
 end
 must('SET',meta_key,fence..' '..token..' '..since..' '..who,'PX',life)
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local function covering_ttl(ttl)
+local remaining=must('PTTL',key)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
 end
-local function longest_ttl(holders)
-local longest=1
-for index=1,#holders do
-if holders[index].remaining>longest then longest=holders[index].remaining end
+local function fits(lease,holder)
+local permits=lease.permits+holder.permits
+return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
 end
-return string.format('%.0f',longest)
+local function write_share(lease,holder,...)
+local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
+if expiry<lease.earliest then lease.earliest=expiry end
+save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
 end
-local function write_holders(lease,ttl)
-local value=lease.holders[1].token
-if lease.holders[1].kind~='exclusive' then
-local lines={LIST_HEADER}
-for index,holder in ipairs(lease.holders) do
-lines[index+1]=holder.line or
-holder.token..string.format(' %.0f ',math.floor(lease.now/1000)+holder.remaining) ..
-holder.fence..holder.slot..' '..lease.now_text..' '..string.gsub(holder.who,'\n',' ')..'\n'
-end
-value=table.concat(lines)
-end
-if not must('SET',key,value,lease.exists and 'XX' or 'NX','PX',ttl) then return false end
-lease.exists=true
-return true
-end
-local function commit_grants(lease,first,meta)
-local holders,taken,slot=lease.holders,{},0
-for index=1,first - 1 do taken[holders[index].slot]=true end
-local fence,lead=meta,0
-if not meta and first>1 then fence=holders[first - 1].fence end
-for index=first,#holders do
-local holder=holders[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.fence,holder.slot=fence,''
+local function write_shares(lease,granted,ttl)
+must('PEXPIRE',key,ttl)
+if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
+if lease.holders==#granted then lease.earliest=math.huge end
+for index=1,#granted do
+local holder=granted[index]
 if holder.kind=='semaphore' and holder.permits==1 then
-repeat holder.slot,slot=string.format('/%d',slot),slot+1 until not taken[holder.slot]
+local number,field=find_block(lease.full)
+local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
+holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
+write_share(lease,holder,field,block)
+else
+write_share(lease,holder)
 end
 end
-local newest,ttl=holders[#holders],longest_ttl(holders)
-write_meta(fence,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-return write_holders(lease,ttl)
+if lease.type~='hash' then must('PEXPIRE',key,ttl) end
+lease.type='hash'
+end
+local function commit_grants(lease,granted)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+for index=1,#granted do
+local holder=granted[index]
+fence,lead=next_fence(fence,holder.floor,lease.now)
+holder.grant=to_text(fence)
+if holder.remaining>longest then longest=holder.remaining end
+end
+local newest=granted[#granted]
+local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
+write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
+lease.fence,lease.newest=fence,newest
+if lease.kind~='exclusive' then
+write_shares(lease,granted,ttl)
+elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
+lease.type='string'
+else
+return false
+end
+return true
 end
 local function queue_life(lifetime,retention)
 return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
+end
+local function is_sharded(channel_id)
+return string.sub(channel_id,-1)==':'
+end
+local function publish(channel_id,message)
+if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
+return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
+end
+local function count_subscribers(channel_id)
+if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
+return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
 end
 local function parse_entry(entry,arrival)
 local token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^(%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
@@ -1504,8 +2145,8 @@ if not token then return nil end
 local permits,limit,kind=share_of(token)
 return {
 token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel=channel_id~='-' and 'redlease:notify:'..channel_id}
+grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
+channel_id=channel_id~='-' and channel_id}
 end
 local function is_alive(waiter,now,heartbeats)
 local age=(now - waiter.arrival)/1000
@@ -1514,8 +2155,8 @@ if age<0 or age>=waiter.lifetime/4 then
 local alive_until=tonumber(call('HGET',seen_key,waiter.token))
 if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
 end
-if not alive or not waiter.channel then return alive end
-local subscribers=call('PUBSUB','NUMSUB',waiter.channel)[2]
+if not alive or not waiter.channel_id then return alive end
+local subscribers=count_subscribers(waiter.channel_id)
 waiter.subscribed=subscribers and subscribers>0
 return subscribers~=0
 end
@@ -1524,84 +2165,96 @@ call('ZADD',queue_key,waiter.arrival,waiter.entry)
 call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
 heartbeats[waiter.token]=nil
 end
-local function pop_waiters(lease,caller,asks,heartbeats)
-local holders=lease.holders
+local function pop_waiters(lease,granted,caller,asks,heartbeats)
+local is_granted={}
 for _=1,512 do
-if first_conflict(holders,1,math.huge) then break end
-local is_free=#holders==0
+if lease.permits>=lease.limit then break end
+local is_free=lease.holders==0
 local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
 if not first[1] then return true end
 local waiter=parse_entry(first[1],first[2])
 local is_caller=waiter and waiter.token==caller
-local is_other=waiter and not is_caller and not index_of(holders,'token',waiter.token)
-local is_waiting=is_caller and asks or is_other and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and first_conflict(holders,waiter.permits,waiter.limit) then
+local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
+local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
+if is_waiting and not fits(lease,waiter) then
 heartbeats[waiter.token]=nil
 return false,waiter
 end
 if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
 if is_waiting then
 if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=waiter.lifetime/2 end
-holders[#holders+1]=waiter
+if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
+count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
+granted[#granted+1],is_granted[waiter.token]=waiter,true
 end
 end
 return false
 end
-local function publish_grants(lease,first)
-local refused,unverified=false,false
-for index=first,#lease.holders do
-local waiter=lease.holders[index]
-if waiter.subscribed then
-local message=waiter.token..' '..waiter.fence..waiter.slot..' '..lease.now_text..' '..key
-if type(call('PUBLISH',waiter.channel,message))~='number' then
-waiter.remaining,refused=waiter.lifetime/2,true
+local function publish_grant(lease,waiter)
+if not waiter.channel_id then return true end
+if not waiter.subscribed then
+publish(waiter.channel_id,waiter.token)
+return false
 end
-elseif waiter.channel then
-call('PUBLISH',waiter.channel,waiter.token)
-unverified=true
+if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
+waiter.remaining=math.floor(waiter.lifetime/2)
+if lease.type=='hash' then
+pcall(write_share,lease,waiter)
+else
+call('PEXPIRE',key,waiter.remaining)
 end
-end
-if refused then pcall(write_holders,lease,longest_ttl(lease.holders)) end
-return refused or unverified
+return false
 end
 local function admit(lease,caller,asks)
-local first,heartbeats=#lease.holders+1,{}
-local callers_turn,blocked=pop_waiters(lease,caller,asks,heartbeats)
-local granted,notify_failed=false,false
-if lease.holders[first] then
-local meta=call('GET',meta_key)
-local ok,written=pcall(commit_grants,lease,first,type(meta)=='string' and meta)
+if lease.permits>=lease.limit then return false,false end
+local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
+local granted,heartbeats,notify_failed={},{},false
+local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
+if granted[1] then
+local ok,written=pcall(commit_grants,lease,granted)
 if ok and written then
-granted,notify_failed=true,publish_grants(lease,first)
+for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
-while lease.holders[first] do requeue(table.remove(lease.holders),lease.retention,heartbeats) end
+lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
+for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
 callers_turn=true
+end
+if not callers_turn and not blocked and lease.permits<lease.limit then
+local function hint_waiters()
+local notified=0
+for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
+notified=notified+receivers
+end
+if notified>2 then break end
+end
+return true
+end
+hint_waiters()
 end
 end
 for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return {granted=granted,notify_failed=notify_failed,callers_turn=callers_turn,blocked=blocked}
+return notify_failed,callers_turn,blocked
 end
 local function hand_over(token,retention,shares)
 local lease=shares
 if not shares then
 local ok,now,now_text=pcall(server_time)
-lease={holders={},exists=true,retention=retention,now=ok and now,now_text=now_text}
+lease=make_lease('string',retention,ok and now,now_text)
 end
-local admitted=lease.now and admit(lease,token,false)
-if admitted and admitted.granted then return admitted.notify_failed and 2 or 1 end
-local function shrink_key(lease)
-if #lease.holders==0 then
-must('DEL',key)
-else
-local ttl=longest_ttl(lease.holders)
-must('PEXPIRE',key,ttl)
-write_holders(lease,ttl)
+local notify_failed=lease.now and admit(lease,token,false)
+if lease.holders==0 then
+if lease.type then must('DEL',key) end
+expire_meta(not shares and token or nil,0,retention)
 end
+return notify_failed and 2 or 1
 end
-shrink_key(lease)
-if #lease.holders==0 then expire_meta(not shares and token or nil,0,retention) end
-return 1
+local function loss_of(token,value,totals)
+if not value or totals and string.find(token,'+',1,true) then return 0 end
+return -1
 end
 local function release_exclusive()
 if not min_hold then return hand_over(token,retention) end
@@ -1627,9 +2280,11 @@ local function hint_waiters()
 local notified=0
 for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
 local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
-local receivers=waiter and channel_id~='-' and call('PUBLISH','redlease:notify:'..channel_id,waiter) or 0
-if type(receivers)=='table' then return false end
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
 notified=notified+receivers
+end
 if notified>2 then break end
 end
 return true
@@ -1642,45 +2297,14 @@ if last.since then spend_token(token,retention) end
 expire_meta(token,ends_in,retention)
 return hint_waiters() and 1 or 2
 end
-local reply=-1
+local reply=loss_of(token,value,totals)
 if value==token then
 reply=release_exclusive()
-elseif not value then
-reply=0
-expire_meta(token,0,retention)
-elseif type(value)=='string' then
-local function read_lease(value,retention)
-if not is_share_list(value) then return nil end
-local function parse_shares(value,now)
-if not is_share_list(value) then return nil end
-local holders,now_ms,from={},math.floor(now/1000),#LIST_HEADER+1
-repeat
-local to=string.find(value,'\n',from,true)
-local token,permits,limit,expiry,fence,slot =
-string.match(value,'^(%x+%.%x+%+(%d*)[r/](%d*)) (%d+) (%d+)(/?%d*) %d+ ',from)
-if not to or not token then return nil end
-local remaining=expiry - now_ms
-if remaining>=0 then
-holders[#holders+1]={
-token=token,permits=permits=='' and 1 or permits+0,limit=limit=='' and 256 or limit+0,
-remaining=remaining,fence=fence,slot=slot,line=string.sub(value,from,to)}
-end
-from=to+1
-until from>#value
-return holders
-end
-local now,now_text=server_time()
-local holders=parse_shares(value,now)
-return holders and {holders=holders,exists=true,retention=retention,now=now,now_text=now_text}
-end
-local lease=read_lease(value,retention)
-local index=lease and index_of(lease.holders,'token',token)
-if index then
-table.remove(lease.holders,index)
-reply=hand_over(token,retention,lease)
 elseif lease then
-admit(lease,token,false)
-end
+local handed_over=hand_over(token,retention,lease)
+reply=was_held and handed_over or lease.holders>0 and reply or 0
+elseif not value then
+expire_meta(token,0,retention)
 end
 if entry and entry~='' then
 local function without_channel(entry)
@@ -1693,7 +2317,7 @@ call('HDEL',seen_key,token)
 end
 leave_queue(token,entry)
 end
-if type(value)=='table' then must('GET',key) end
+if not is_read then error(value,0) end
 return reply
 end)
 local reply_type=type(script_reply)
@@ -1702,66 +2326,87 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "46f2a36b5f50171f216914273f4d4bf218a62f38";
+inline constexpr std::string_view release_sha = "5d2de8699e5a3e1124c1a148d08f2dee662eac11";
 
-inline constexpr std::string_view renew_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view renew_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local keys,args=KEYS,ARGV
 local key,meta_key,token,ttl,retention=keys[1],keys[2],args[1],args[2],args[3]
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
+end
+local function extend_meta(ttl,retention)
 if not retention then return end
 local meta_life,needed=call('PTTL',meta_key),ttl+retention
 if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
 call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
 end
 end
-local value=must('GET',key)
+local function extend_key(ttl,retention)
+local remaining=must('PTTL',key)
+must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
+extend_meta(ttl,retention)
+end
+local value,totals,share=read_key(token,string.find(token,'+',1,true))
 if value==token then
 extend_key(ttl,retention)
 return 1
 end
-local function server_time()
-local time=must('TIME')
+local function server_time(time)
+time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
-local function find_share(list,token,now)
-local _,from=string.find(list,'\n'..token..' ',1,true)
-if not from then return nil end
-local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
-local remaining=expiry and expiry - math.floor(now/1000)
-if not remaining or remaining<0 then return nil end
-return {remaining=remaining,grant=grant,from=from,to=to}
+local function covering_ttl(ttl)
+local remaining=must('PTTL',key)
+if remaining<0 then remaining=86400000 end
+return string.format('%d',remaining>ttl and remaining or ttl)
 end
-local function extend_share(list,token,ttl,retention,now)
-local share=find_share(list,token,now)
-if not share then return nil end
-local now_ms,key_ttl=math.floor(now/1000),ttl+0
-if must('PTTL',key)<0 then
-for expiry in string.gmatch(list,'\n%S+ (%d+)') do key_ttl=math.max(key_ttl,expiry - now_ms) end
+local function to_text(number)
+local low=number % 10000000
+return string.format('%d%07d',(number - low)/10000000,low)
 end
-extend_key(string.format('%.0f',key_ttl),retention)
-local expiry=string.format('%.0f',now_ms+math.max(share.remaining,ttl+0))
-must('SET',key,string.sub(list,1,share.from)..expiry..string.sub(list,share.to),'XX','KEEPTTL')
-return share.grant
+local function extend_share(token,share,ttl,retention,now)
+local remaining,grant=parse_share(share,now)
+if remaining<0 then return nil end
+must('PEXPIRE',key,covering_ttl(ttl+0))
+must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
+extend_meta(ttl,retention)
+return grant
 end
-if is_share_list(value) and extend_share(value,token,ttl,retention,(server_time())) then return 1 end
-return value and -1 or 0
+local function loss_of(token,value,totals)
+if not value or totals and string.find(token,'+',1,true) then return 0 end
+return -1
+end
+if share and extend_share(token,share,ttl,retention,(server_time())) then return 1 end
+return loss_of(token,value,totals)
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -1769,15 +2414,18 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view renew_sha = "fcd4df65c1ba76d26ed753150907351382a78e7c";
+inline constexpr std::string_view renew_sha = "e50bdd02308df163f69f76b67530130445bed0e8";
 
-inline constexpr std::string_view time_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view time_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1789,41 +2437,55 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view time_sha = "ac654a219dabf4c8625299e131bbef6cd92204fe";
+inline constexpr std::string_view time_sha = "6ff895f4e61297580e42ebcd0ef57a024df29fdd";
 
-inline constexpr std::string_view touch_script = R"lua(local request_id=table.remove(ARGV)
+inline constexpr std::string_view touch_script = R"lua(local keys,args,type=KEYS,ARGV,type
+local request_id=args[#args]
 local call=redis.pcall
+args[#args]=nil
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or KEYS[1] or ''}) end
+if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,token=KEYS[1],ARGV[1]
-local value,share=must('GET',key),nil
-if value~=token then
-local LIST_HEADER='redlease:shares:1\n'
-local function is_share_list(value)
-return value and string.sub(value,1,#LIST_HEADER)==LIST_HEADER
+local key,token=keys[1],args[1]
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
 end
-local function find_share(list,token,now)
-local _,from=string.find(list,'\n'..token..' ',1,true)
-if not from then return nil end
-local expiry,to,grant=string.match(list,'^ (%d+)() ([%d/]+) ',from)
-local remaining=expiry and expiry - math.floor(now/1000)
-if not remaining or remaining<0 then return nil end
-return {remaining=remaining,grant=grant,from=from,to=to}
+local function server_time(time)
+time=time or must('TIME')
+local micros=time[2]..''
+if #micros<6 then micros=string.format('%06d',micros) end
+return time[1]*1000000+micros,time[1]..micros
 end
-local time=must('TIME')
-share=is_share_list(value) and find_share(value,token,time[1]*1000000+time[2])
-if not share then return -2 end
+local function parse_share(share,now)
+local space=string.find(share,' ',1,true)
+return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
 end
+local value,_,share=read_key(token)
+local share_left=share and parse_share(share,(server_time()))
+if value~=token and (not share or share_left<0) then return -2 end
 local left=must('PTTL',key)
 if left>0 then must('PEXPIRE',key,left) end
-if left<0 then must('SET',key,value) end
-return share and share.remaining or left
+if left<0 and share then must('HSET',key,token,share) end
+if left<0 and not share then must('SET',key,value) end
+return share_left or left
 end)
 local reply_type=type(script_reply)
 if reply_type=='table' then
@@ -1831,8 +2493,9 @@ script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
+if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view touch_sha = "7dfea43e43532b3eff17ab219cdcf2dd0ffbb33e";
+inline constexpr std::string_view touch_sha = "639e2167c5a4fe8e4d27df2762ddf8663c4a057d";
 
 }  // namespace redlease::inline v0::detail::lua

@@ -60,6 +60,7 @@ class Router {
   // By the clock of leases, and not later than now.
   Deadline lease_time() const noexcept { return real_clock_ ? loop_.cached_now() : config_.clock->now(); }
 
+  virtual bool has_slots() const noexcept { return false; }
   // Null: call discover() first.
   virtual Node* node_for(std::string_view key) = 0;
   // All that have keys, once they are known.

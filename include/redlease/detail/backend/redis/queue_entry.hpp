@@ -69,13 +69,13 @@ struct FenceText {
         take_char(text, '/') ? take_digits(text).value_or(-1) : std::optional<std::int64_t>();
     const bool is_whole_word = text.empty() || take_char(text, ' ');
     if (!is_whole_word) take_word(text);
-    if (!is_whole_word || number > largest_number || (index && !std::in_range<std::uint8_t>(*index))) return;
+    if (!is_whole_word || number > largest_number || (index && !std::in_range<std::uint32_t>(*index))) return;
     fence = static_cast<FencingToken>(number);
-    if (index) slot = static_cast<std::uint8_t>(*index);
+    if (index) slot = static_cast<std::uint32_t>(*index);
   }
 
   FencingToken fence{};
-  std::optional<std::uint8_t> slot{};
+  std::optional<std::uint32_t> slot{};
 };
 
 // "fence[/slot] time": the lease was granted to whoever asked, at this server time (microseconds).
@@ -94,7 +94,7 @@ struct GrantText : FenceText {
 struct GrantMessage {
   FencingToken fence{};  // 0: the waiter should ask
   std::int64_t server_time{0};
-  std::uint8_t slot{0};
+  std::uint32_t slot{0};
 
   static bool is_for(std::string_view message, std::string_view token) noexcept {
     return message.starts_with(token) && (message.size() == token.size() || message[token.size()] == ' ');

@@ -41,8 +41,8 @@ class RedisBackend final : public Backend {
     bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
   };
 
-  Task<Attempt> send_acquire(const AcquireRequest&, const WaiterWords*, Doubt&, std::uint64_t behind, Link::Priority,
-                             const Limits&);
+  Task<Attempt> send_acquire(const AcquireRequest&, const WaiterWords*, bool plain, Doubt&, std::uint64_t behind,
+                             Link::Priority, const Limits&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&, bool probed);
   // Notifies the observer, once, that waiters cannot be notified, and why.
@@ -52,6 +52,7 @@ class RedisBackend final : public Backend {
   const NodeConfig& config_;
   Deadline next_probe_{Deadline::min()};
   bool polling_reported_{false};
+  bool shard_channels_{router_->has_slots()};  // until a server refuses them
 };
 
 }  // namespace redlease::inline v0::detail

@@ -47,15 +47,28 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 }  // namespace
 
-// One request for the lease, by a waiter or not. A grant counts once enough replicas have it.
+// One request for the lease, by a waiter or not. A grant counts once enough replicas have it. `plain`: the script runs
+// only if SET NX does not get the lease.
 Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& request, const WaiterWords* waiter,
-                                                       Doubt& doubt, std::uint64_t behind, Link::Priority priority,
-                                                       const Limits& limits) {
-  const auto encode = [&](Encoder& out) { encode_acquire(out, config_.retention, request, limits.deadline, waiter); };
-  const Command command{.key = request.key, .encode = encode, .priority = priority, .expires = true, .behind = behind};
+                                                       bool plain, Doubt& doubt, std::uint64_t behind,
+                                                       Link::Priority priority, const Limits& limits) {
+  // If GET is redirected, it may find what an earlier SET has written. So such a lease counts from the first one.
+  Deadline first_set = Deadline::max();
+  const auto encode = [&](Encoder& out) {
+    if (!plain) return encode_acquire(out, config_.retention, request, limits.deadline, waiter);
+    first_set = std::min(first_set, router_->lease_time());
+    encode_plain_acquire(out, request);
+  };
+  Command command{.key = request.key, .encode = encode, .priority = priority, .behind = behind};
   for (int count = 1;; ++count) {
+    command.expires = !plain;
     Execution execution = co_await execute(*router_, command, limits);
-    Attempt attempt{decode_acquire(execution), execution.node};
+    if (plain) execution.counted_from = first_set;
+    std::optional<AcquireReply> decoded =
+        plain ? decode_plain_acquire(execution, request.token) : decode_acquire(execution);
+    plain = false;
+    if (!decoded) continue;
+    Attempt attempt{*std::move(decoded), execution.node};
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
     execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
@@ -143,9 +156,14 @@ bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
 }
 
 Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits& limits) {
-  const auto encode = [&](Encoder& out) { encode_inspect(out, key); };
-  const Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
+  bool is_large = false;
+  const auto encode = [&](Encoder& out) { encode_inspect(out, key, is_large); };
+  Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
   Execution execution = co_await execute(*router_, command, limits);
+  if (has_too_many_shares(execution.reply)) {
+    command.is_bulk = is_large = true;
+    execution = co_await execute(*router_, command, limits);
+  }
   co_return named_result("inspect", key, decode_inspect(execution));
 }
 

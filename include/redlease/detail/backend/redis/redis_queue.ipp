@@ -12,25 +12,31 @@
 
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
+#include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-// Some services refuse PUBLISH in scripts, and a waiter must know that before its turn comes. A cluster sends each
-// message to all nodes, so a probe that succeeds counts for all waiters for this long.
+// Some services refuse PUBLISH in scripts, and a waiter must know that before its turn comes. A cluster without
+// shard channels sends each message to all nodes, so a probe that succeeds counts for all waiters for this long.
 constexpr Millis probe_interval{1'000};
 
-// The process's id, as in its tokens, and a number that is unique in the process.
-std::string new_channel_name(std::string_view token) {
+// What follows the ID in the name of a shard channel: see lua/lib/channel.lua.
+std::string shard_suffix(std::string_view key) { return ':' + helper_name(key, meta_suffix); }
+
+// Its ID is that of the process, as in its tokens, and a number that is unique in the process.
+Channel new_channel(const AcquireRequest& request, bool is_sharded) {
   static constinit std::atomic<std::uint64_t> last{0};
-  return fmt::format("{}{}", token.substr(0, token.find('.') + 1), ++last);
+  return {fmt::format("{}{}{}", request.token.substr(0, request.token.find('.') + 1), ++last,
+                      is_sharded ? shard_suffix(request.key) : ""),
+          is_sharded};
 }
 
 class ChannelMailbox final : public Mailbox {
  public:
   // `needs_acks`: a published grant is only a hint, since the waiter's next request waits for the replicas.
-  ChannelMailbox(Waiter& waiter, std::string name, bool needs_acks)
-      : subscription(std::move(name), waiter.wakeup), waiter_(waiter), needs_acks_(needs_acks) {}
+  ChannelMailbox(Waiter& waiter, Channel channel, bool needs_acks)
+      : subscription(std::move(channel), waiter.wakeup), waiter_(waiter), needs_acks_(needs_acks) {}
 
   // If a late request may still put this waiter into the queue, the channel is never used again. The server then finds
   // no subscriber and passes the waiter over.
@@ -57,6 +63,13 @@ class ChannelMailbox final : public Mailbox {
                         .slot = grant.slot};
   }
 
+  // For the scripts.
+  std::string_view channel_id() const noexcept {
+    const Channel& channel = subscription.channel();
+    return std::string_view(channel.name)
+        .substr(0, channel.is_sharded ? channel.name.find(':') + 1 : std::string_view::npos);
+  }
+
   void on_unannounced_grant() override { subscription.check_health(waiter_.request.op_timeout); }
 
   Subscription subscription;
@@ -75,9 +88,11 @@ bool RedisBackend::attach(Waiter& waiter) {
   Node* const node = router_->node_for(waiter.request.key);
   if (node == nullptr) return false;
   waiter.round_trip = node->commands.round_trip();
-  if (!node->subscriber.has_idle_channel()) return false;
-  waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, std::string(), static_cast<bool>(config_.acks));
-  channel_of(waiter)->subscription.reuse(node->subscriber);
+  std::optional<Channel> idle =
+      node->subscriber.take_idle_channel(shard_channels_ ? shard_suffix(waiter.request.key) : "");
+  if (!idle) return false;
+  waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, *std::move(idle), static_cast<bool>(config_.acks));
+  channel_of(waiter)->subscription.resume(node->subscriber);
   return channel_of(waiter)->subscribed = true;
 }
 
@@ -85,11 +100,15 @@ bool RedisBackend::attach(Waiter& waiter) {
 Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
   Node* const node = router_->node_for(waiter.request.key);
   if (node == nullptr) co_return Subscribed::no;
-  if (!waiter.mailbox)
-    waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, new_channel_name(waiter.request.token),
+  if (!waiter.mailbox || channel_of(waiter)->subscription.channel().is_sharded != shard_channels_)
+    waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, new_channel(waiter.request, shard_channels_),
                                                       static_cast<bool>(config_.acks));
   ChannelMailbox& mailbox = *channel_of(waiter);
   const Subscribed result = co_await mailbox.subscription.open(node->subscriber, limits);
+  if (result == Subscribed::refused && mailbox.subscription.channel().is_sharded) {
+    shard_channels_ = false;  // the server is older than Redis 7.0, or the user lacks the permission
+    co_return co_await subscribe(waiter, limits);
+  }
   mailbox.subscribed = result == Subscribed::yes;
   if (result == Subscribed::refused) report_polling(*node, mailbox.subscription.error());
   if (result == Subscribed::no) router_->on_failure(*node);
@@ -99,7 +118,7 @@ Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
 Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
   if (waiter.queue_refused) how = QueueMode::once;
   Doubt& doubt = waiter.doubt;
-  const std::string_view channel = waiter.mailbox ? std::string_view(channel_of(waiter)->subscription.name()) : "-";
+  const std::string_view channel = waiter.mailbox ? channel_of(waiter)->channel_id() : "-";
   if (how == QueueMode::queue || how == QueueMode::reserve) {
     waiter.in_queue = true;
     QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel);
@@ -117,8 +136,10 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   // A lease that was handed over is idle until this request has fetched it.
   const Link::Priority priority =
       std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
-  Attempt attempt = co_await send_acquire(waiter.request, as_waiter, doubt, behind, priority, limits);
+  const bool plain = !waiter.request.fenced && !waiter.has_requested;
+  Attempt attempt = co_await send_acquire(waiter.request, as_waiter, plain, doubt, behind, priority, limits);
   Acquisition& outcome = attempt.reply.outcome;
+  if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter.has_requested = true;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
 

@@ -21,11 +21,15 @@ struct AcquireReply {
 };
 
 AcquireReply decode_acquire(Response&);
+// Nothing: the lease was not free, and the script must say more.
+std::optional<AcquireReply> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
 Renewal decode_adopt(Response&);
 Released decode_release(Response&, ReleaseKind);
 Result<bool> decode_break(Response&);
 REDLEASE_EXPORT Result<LeaseInfo> decode_inspect(Response&);
+// Whether the inspection must be repeated with a large reply.
+bool has_too_many_shares(const Reply&) noexcept;
 Result<Fenced> decode_fenced_set(Response&);
 Result<std::optional<std::string>> decode_fenced_get(Response&);
 

@@ -30,16 +30,17 @@ void read_place(AcquireReply& busy, const Reply& reply, Deadline sent) {
 
 // The last element of a busy reply, if the name has shares.
 void read_usage(Busy& busy, const Reply& usage) {
-  if (!has_shape(usage, "iii")) return;
+  if (!has_shape(usage, "iiit")) return;
   busy.shares = static_cast<std::uint32_t>(usage.items[0].integer);
   busy.permits_held = static_cast<std::uint32_t>(usage.items[1].integer);
   busy.limit = static_cast<std::uint32_t>(usage.items[2].integer);
+  busy.kind = usage.items[3].text == "reader" ? Share::Kind::reader : Share::Kind::semaphore;
 }
 
-// A line of lua/lib/share_list.lua.
+// A share as lua/inspect.lua reports it.
 LeaseInfo::Holder read_share(std::string_view line, std::int64_t now) {
   LeaseInfo::Holder holder{.share = share_of(take_word(line))};
-  holder.remaining = std::max(Millis(0), Millis(to_number(take_word(line)) - now / 1'000));
+  holder.remaining = Millis(to_number(take_word(line)));
   const FenceText granted(line);
   holder.fence = granted.fence;
   holder.slot = granted.slot;
@@ -146,6 +147,16 @@ AcquireReply decode_acquire(Response& response) {
   }
 }
 
+std::optional<AcquireReply> decode_plain_acquire(Response& response, std::string_view token) {
+  const auto fits = [](const Reply& reply) {
+    return reply.kind == Reply::Kind::text || reply.kind == Reply::Kind::nil;
+  };
+  if (response.error.code == Errc::not_a_lease) return std::nullopt;  // it may be the hash of shares
+  if (!understood(response, fits)) return not_acquired(response);
+  if (response.reply.text != token) return std::nullopt;
+  return AcquireReply{Granted{.counted_from = response.counted_from}};
+}
+
 Renewal decode_renew(Response& response) {
   const auto fits = [](const Reply& reply) { return reply.kind == Reply::Kind::integer && is_code(reply.integer); };
   if (!understood(response, fits)) return not_renewed(response);
@@ -219,6 +230,7 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   }
   if (response.reply.elements == 9) {
     for (std::size_t i = 0; i < items[8].elements; ++i) info.holders.push_back(read_share(items[8].items[i].text, now));
+    std::ranges::sort(info.holders, {}, &LeaseInfo::Holder::fence);
   } else if (items[0].integer == 1) {
     LeaseInfo::Holder& holder = info.holders.emplace_back(LeaseInfo::Holder{.remaining = info.remaining});
     HolderText text(items[5].text);
@@ -233,6 +245,8 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   summarize_holders(info);
   return info;
 }
+
+bool has_too_many_shares(const Reply& reply) noexcept { return has_shape(reply, "i") && reply.items[0].integer == -6; }
 
 Result<Fenced> decode_fenced_set(Response& response) {
   const auto fits = [](const Reply& reply) {

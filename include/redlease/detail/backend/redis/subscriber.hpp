@@ -14,16 +14,21 @@ namespace redlease::inline v0::detail {
 
 class Subscriber;
 
+struct Channel {
+  std::string name;        // without the prefix that all have
+  bool is_sharded{false};  // it belongs to a cluster's slot: SSUBSCRIBE
+};
+
 // One channel. The server takes a waiter for alive as long as its channel has a subscriber.
 class Subscription {
  public:
-  // `name`: the channel without its prefix. `wakeup` is set by a message and by the loss of the subscription.
-  Subscription(std::string name, Signal& wakeup) : name_(std::move(name)), wakeup_(wakeup) {}
+  // `wakeup` is set by a message and by the loss of the subscription.
+  Subscription(Channel channel, Signal& wakeup) : channel_(std::move(channel)), wakeup_(wakeup) {}
   Subscription(const Subscription&) = delete;
   Subscription& operator=(const Subscription&) = delete;
   ~Subscription() { close(false); }
 
-  const std::string& name() const noexcept { return name_; }
+  const Channel& channel() const noexcept { return channel_; }
   bool is_active() const noexcept { return active_; }
   bool is_at(const Subscriber& subscriber) const noexcept { return subscriber_ == &subscriber; }
   // Why the last open() did not succeed.
@@ -31,8 +36,8 @@ class Subscription {
 
   // Subscribes, also again or at another server.
   Task<Subscribed> open(Subscriber&, const Limits&);
-  // Takes over a channel that is still subscribed, with its name. Requires has_idle_channel().
-  void reuse(Subscriber&);
+  // Takes over a channel from Subscriber::take_idle_channel().
+  void resume(Subscriber&);
   // `reusable`: no queue can have the name any more, so the next waiter may take the channel.
   void close(bool reusable) noexcept;
   // A message that was due has not come. Tests the connection, and replaces it unless it replies within the timeout.
@@ -44,7 +49,7 @@ class Subscription {
   friend class Subscriber;
   void attach(Subscriber&);
 
-  std::string name_;
+  const Channel channel_;
   Signal& wakeup_;
   Subscriber* subscriber_{nullptr};
   std::optional<std::string> message_;
@@ -58,21 +63,23 @@ class Subscriber {
  public:
   explicit Subscriber(Dialer&);
 
-  bool has_idle_channel() noexcept { return !idle_.empty() && link_.connection() != nullptr; }
+  // Returns a channel that a former waiter has left subscribed: a shard channel whose name has this ending, or for an
+  // empty one an ordinary channel.
+  std::optional<Channel> take_idle_channel(std::string_view shard_suffix);
   // The server counts no subscriber for an active channel, so the connection is dead or leads to another server.
   void disconnect() noexcept { link_.disconnect(); }
 
  private:
   friend class Subscription;
   struct Idle {
-    std::string name;
+    Channel channel;
     Deadline until;
   };
 
   void on_message(std::string_view channel, std::string_view message);
   void on_disconnect() noexcept;
   void release(const Subscription&, bool reusable) noexcept;
-  Task<void> unsubscribe(std::string name, bool reusable);
+  Task<void> unsubscribe(Channel, bool reusable);
   Task<void> expire_idle();
   Task<void> check_health(Millis timeout);
 

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "redlease/detail/resp/server_errors.hpp"
+#include "redlease/detail/route/cluster/slots.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -12,29 +14,29 @@ namespace {
 constexpr std::string_view channel_prefix = "redlease:notify:";
 constexpr Millis channel_linger{500};
 constexpr Millis min_check_interval{1'000};
+// A waiter looks only at the newest idle channels. That of a busy name is among them.
+constexpr std::ptrdiff_t max_idle_searched = 16;
 
 }  // namespace
 
 void Subscription::attach(Subscriber& subscriber) {
   if (subscriber_ == &subscriber) return;
   close(false);
-  subscriber.subscriptions_.emplace(name_, this);
+  subscriber.subscriptions_.emplace(channel_.name, this);
   subscriber_ = &subscriber;
 }
 
-void Subscription::reuse(Subscriber& subscriber) {
-  name_ = subscriber.idle_.back().name;
+void Subscription::resume(Subscriber& subscriber) {
   attach(subscriber);
-  subscriber.idle_.pop_back();
   active_ = true;
 }
 
 Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits) {
   attach(subscriber);
   message_.reset();
-  const std::string channel = fmt::format("{}{}", channel_prefix, name_);
+  const std::string channel = fmt::format("{}{}", channel_prefix, channel_.name);
   const auto encode = [&](Encoder& out) {
-    out.command({"SUBSCRIBE", channel});
+    out.command({channel_.is_sharded ? "SSUBSCRIBE" : "SUBSCRIBE", channel});
     subscriber.connection_ = out.connection.id;
     active_ = true;  // it must be undone from now on, even if no reply comes
   };
@@ -55,7 +57,7 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits
   error_ = advised({code, fmt::format("{} refused SUBSCRIBE {} ({}); waiters take their turns by asking",
                                       response.server, channel, text)},
                    text);
-  co_return code == Errc::not_ready ? Subscribed::no : Subscribed::refused;
+  co_return code == Errc::not_ready || redirection_in(text) ? Subscribed::no : Subscribed::refused;
 }
 
 void Subscription::close(bool reusable) noexcept {
@@ -75,12 +77,29 @@ Subscriber::Subscriber(Dialer& dialer)
              .on_message = [this](std::string_view channel, std::string_view text) { on_message(channel, text); },
              .on_disconnect = [this] { on_disconnect(); }}) {}
 
+std::optional<Channel> Subscriber::take_idle_channel(std::string_view shard_suffix) {
+  if (idle_.empty() || link_.connection() == nullptr) return std::nullopt;
+  const auto end = idle_.rbegin() + std::min(std::ssize(idle_), max_idle_searched);
+  const auto found = std::find_if(idle_.rbegin(), end, [&](const Idle& each) {
+    return each.channel.is_sharded != shard_suffix.empty() && each.channel.name.ends_with(shard_suffix);
+  });
+  if (found == end) return std::nullopt;
+  Channel channel = std::move(found->channel);
+  idle_.erase(std::next(found).base());
+  return channel;
+}
+
 void Subscriber::on_message(std::string_view channel, std::string_view message) {
   if (!channel.starts_with(channel_prefix)) return;
   const auto found = subscriptions_.find(channel.substr(channel_prefix.size()));
   if (found == subscriptions_.end()) return;
-  found->second->message_ = message;
-  found->second->wakeup_.set();
+  Subscription& subscription = *found->second;
+  if (message.empty() && subscription.channel_.is_sharded) {
+    subscription.active_ = false;  // its slot has moved, and the waiter follows it
+  } else {
+    subscription.message_ = message;
+  }
+  subscription.wakeup_.set();
 }
 
 void Subscriber::on_disconnect() noexcept {
@@ -93,27 +112,34 @@ void Subscriber::on_disconnect() noexcept {
 }
 
 void Subscriber::release(const Subscription& subscription, bool reusable) noexcept {
-  subscriptions_.erase(subscription.name_);
+  subscriptions_.erase(subscription.channel_.name);
   if (subscription.active_ && reusable) {
-    idle_.push_back({subscription.name_, link_.loop().cached_now() + channel_linger});
+    idle_.push_back({subscription.channel_, link_.loop().cached_now() + channel_linger});
   } else if (subscription.active_) {
-    unsubscribes_.spawn(unsubscribe(subscription.name_, false));
+    unsubscribes_.spawn(unsubscribe(subscription.channel_, false));
   }
   if (expiry_.empty()) expiry_.spawn(expire_idle());
 }
 
 // It has no timeout: a stalled connection may recover, and other waiters depend on it.
-Task<void> Subscriber::unsubscribe(std::string name, bool reusable) {
+Task<void> Subscriber::unsubscribe(Channel channel, bool reusable) {
   const std::uint64_t id = connection_;
   Connection* const connection = link_.find(id);
   if (connection == nullptr) co_return;
-  const auto encode = [&](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, name)}); };
+  const auto encode = [&](Encoder& out) {
+    out.command(
+        {channel.is_sharded ? "SUNSUBSCRIBE" : "UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, channel.name)});
+    out.ends_shard_channel = channel.is_sharded;
+  };
   const Limits unlimited{};
   const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
-  if (id != connection_ || (replies.has_value() && !replies.value().front().is_error())) co_return;
+  if (id != connection_) co_return;
+  // A server that no longer has the slot has ended the subscription itself.
+  if (replies.has_value() && (!replies.value().front().is_error() || replies.value().front().first_word() == "MOVED"))
+    co_return;
   if (reusable) {
     unsubscribe_refused_ = true;
-    idle_.push_front({std::move(name), Deadline::min()});
+    idle_.push_front({std::move(channel), Deadline::min()});
   } else {
     disconnect();  // or the server would grant the lease to a waiter that is gone
   }
@@ -142,9 +168,9 @@ Task<void> Subscriber::expire_idle() {
     } else if (subscriptions_.empty() && idle_.back().until <= loop.now()) {
       break;
     } else {
-      std::string name = std::move(idle_.front().name);
+      Channel channel = std::move(idle_.front().channel);
       idle_.pop_front();
-      unsubscribes_.spawn(unsubscribe(std::move(name), true));
+      unsubscribes_.spawn(unsubscribe(std::move(channel), true));
     }
   }
   if (subscriptions_.empty()) disconnect();
