@@ -87,7 +87,7 @@ class REDLEASE_EXPORT Client {
   AcquireResult try_acquire(const LeaseKey& key, const LeaseOptions& options = {}) const {
     return acquire_lease({&key}, options, Millis(0), {});
   }
-  /// The same for any Target. Takes at most one op_timeout for each name.
+  /// The same for any Target. MultiLeaseGuard says how long several names may take.
   template <class Holder>
   BasicAcquireResult<Holder> try_acquire(const Target<Holder>& target, const LeaseOptions& options = {}) const {
     return acquire_as<Holder>(target.view(), options, Millis(0), {});

@@ -58,7 +58,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Releases what was held before. `guard = LeaseGuard(client, key)` acquires the new lease before it releases the old
   /// one, so call release() first if both have the same name.
   Guard& operator=(Guard&&) noexcept;
-  /// Releases the leases. That takes at most one op_timeout for each name. The guard of an asynchronous call does not
+  /// Releases the leases. That takes at most one op_timeout for them all. The guard of an asynchronous call does not
   /// wait for the server: see Async.
   ~Guard();
 

@@ -25,15 +25,18 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 ///     const MultiLeaseGuard both{client, {"account:7", "account:3"}, {.wait = 5s}};
 ///
 /// The names are acquired one by one in sorted order, so two such guards cannot deadlock. They may be in different
-/// cluster slots. Earlier names are held and renewed during the wait for later ones. If one is lost afterwards, the
-/// others are held until the release.
+/// cluster slots. Earlier names are held and renewed during the wait for later ones. If one is lost meanwhile, all
+/// are released, and the acquire starts again while the wait lasts. If one is lost afterwards, the others are held
+/// until the release.
 ///
-/// LeaseOptions::wait is for all names together, and each name is tried at least once. on_lost is called for the first
-/// loss. The other options apply to each name, from its grant on.
+/// LeaseOptions::wait is for all names together, and names that are left at its end share one op_timeout to be tried.
+/// The release has one op_timeout for all. on_lost is called for the first loss. The other options apply to each name,
+/// from its grant on.
 class [[nodiscard]] MultiLeaseGuard : public Guard {
  public:
   /// Acquires all names, or releases those that it has got and throws as multi_lease() and the constructor of Guard.
-  /// The AcquireError is that of the name that failed, or has Errc::lost if an earlier name was lost meanwhile.
+  /// The AcquireError is that of the name that failed, or has Errc::lost if an earlier name was lost too late to start
+  /// again.
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
       : Guard(client, multi_lease(std::move(keys)).view(), options, stop) {}

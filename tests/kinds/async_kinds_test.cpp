@@ -64,13 +64,16 @@ TEST_P(AsyncKinds, NamesThatTheProgramNeverGetsAreFreedDespiteMinHold) {
   const LeaseGuard holder{other, "c"};
   const AsyncOptions options{.ttl = 3s, .wait = forever, .min_hold = 1h};
   std::optional<BasicAcquireResult<Async<MultiLeaseGuard>>> result;
-  for (const Errc end : {Errc::cancelled, Errc::lost}) {
+  for (const bool starts_again : {false, true}) {
     std::stop_source stop;
     leases.acquire(multi_lease("a", "b", "c"), options, stop.get_token(), into(result));
     sleep_for(1s);
-    if (end == Errc::cancelled) stop.request_stop();
-    if (end == Errc::lost) break_lease("b");
-    EXPECT_EQ(loop.await(result).error().code, end);
+    const FencingToken first_fence = info("a").fence;
+    if (starts_again) break_lease("b");
+    sleep_for(5s);
+    EXPECT_EQ(info("a").fence > first_fence, starts_again);
+    stop.request_stop();
+    EXPECT_EQ(loop.await(result).error().code, Errc::cancelled);
     EXPECT_FALSE(info("a").held || info("b").held);
   }
   leases.acquire(multi_lease("a", "b"), options, into(result));

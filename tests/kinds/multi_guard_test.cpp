@@ -1,7 +1,10 @@
 // MultiLeaseGuard. In a cluster, "a", "b" and "c" are at three nodes.
 #include <optional>
+#include <stop_token>
+#include <vector>
 
 #include "kinds/fixture.hpp"
+#include "support/any_guard.hpp"
 
 namespace redlease::kinds_test {
 namespace {
@@ -40,18 +43,40 @@ TEST_P(SeveralNames, OneDeadlineCoversAllWhileEarlierNamesAreRenewed) {
   EXPECT_FALSE(info("a").held);
 }
 
-TEST_P(SeveralNames, LossWhileWaitingEndsTheWait) {
-  const LeaseGuard holder{other, "c"};
-  const LeaseOptions options{.ttl = 3s, .wait = forever, .on_lost = [](LossCause) { ADD_FAILURE(); }};
+TEST_P(SeveralNames, LossWhileWaitingStartsAgain) {
+  LeaseGuard holder{other, "c"};
+  const LeaseOptions options{.ttl = 3s, .wait = forever, .min_hold = 1min, .on_lost = [](LossCause) { ADD_FAILURE(); }};
+  FencingToken fence{};
   auto waiter = start([&] {
-    const AcquireError error = thrown_by([&] { (void)MultiLeaseGuard(client, {"a", "b", "c"}, options); });
-    EXPECT_EQ(error.code(), Errc::lost);
-    EXPECT_TRUE(says(error, "\"b\""));
+    const MultiLeaseGuard all{client, {"a", "b", "c"}, options};
+    EXPECT_TRUE(all.held() && !all.stop_token().stop_requested());
+    fence = all.fencing_token("a");
   });
+  const FencingToken first_fence = info("a").fence;
   break_lease("b");
+  sleep_for(5s);
+  EXPECT_TRUE(info("a").held && info("b").held);
+  holder.release();
+  waiter.join();
+  EXPECT_GT(fence, first_fence);
+}
+
+TEST_P(SeveralNames, StartingAgainKeepsTheDeadlineAndTheStop) {
+  const LeaseGuard holder{other, "b"};
+  const LeaseOptions options{.ttl = 3s, .wait = 10s, .renew = false};
+  const auto begin = sim::now();
+  EXPECT_EQ(client.acquire(multi_lease("a", "b"), options).error().code, Errc::busy);
+  EXPECT_EQ(std::chrono::round<std::chrono::seconds>(sim::now() - begin), 10s);
+
+  std::stop_source stop;
+  auto waiter = start([&] {
+    EXPECT_EQ(client.acquire(multi_lease("a", "b"), options, stop.get_token()).error().code, Errc::cancelled);
+  });
+  sleep_for(5s);
+  stop.request_stop();
   waiter.join();
   EXPECT_FALSE(info("a").held);
-  EXPECT_EQ(info("c").waiters, 0U);
+  EXPECT_EQ(info("b").waiters, 0U);
 }
 
 TEST_P(SeveralNames, LossOfAnyNameIsSignalledOnce) {
@@ -83,6 +108,80 @@ TEST(SeveralNamesFaults, FailureOfOneNodeIsTheOutcomeOfAll) {
   sleep_for(1s);
   EXPECT_EQ(thrown_by(acquire).outcome(), AcquireOutcome::unavailable);
   EXPECT_FALSE(cluster.info("a").held);
+}
+
+TEST(SeveralNamesFaults, WaitOutlastsAHangAndAnEmptyRestart) {
+  for (const bool async : {false, true}) {
+    Store store("server");
+    sim::Node& node = store.servers.primary();
+    LeaseGuard holder{store.other, "b", {.ttl = 1h}};
+    bool held = false;
+    auto waiter = Store::start([&] {
+      const testing_support::GuardRequest both{{"a", "b"}, {}, async};
+      EXPECT_NO_THROW(both.run(store.client, {.ttl = 9s, .wait = forever}, {},
+                               [&](const auto& guard) { held = !guard.loss() && store.info("a").held; }));
+    });
+    node.host().pause();
+    sleep_for(21s);
+    node.host().resume();
+    sleep_for(10s);
+    EXPECT_TRUE(store.info("a").held);
+    EXPECT_EQ(store.info("b").waiters, 1U);
+    node.kill();
+    sleep_for(21s);
+    node.restart(sim::Node::Data::lost);
+    waiter.join();
+    EXPECT_TRUE(held);
+  }
+}
+
+TEST(SeveralNamesFaults, LossAtTheEndOfTheWaitBlamesNoStop) {
+  Store store("server");
+  const LeaseGuard holder{store.other, "b"};
+  auto waiter = Store::start([&] {
+    const auto result = store.client.acquire(multi_lease("a", "b"), {.ttl = 3s, .wait = 3'500ms});
+    EXPECT_EQ(result.outcome(), AcquireOutcome::unknown);
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, "lost before all names were acquired", result.error().detail);
+  });
+  store.servers.primary().host().pause();
+  waiter.join();
+  store.servers.primary().host().resume();
+}
+
+std::vector<LeaseKey> many_names(int count) {
+  std::vector<LeaseKey> names;
+  for (int i = 0; i < count; ++i) names.emplace_back(std::to_string(i));
+  return names;
+}
+
+TEST(SeveralNamesFaults, OneTimeoutCoversTheReleaseOfAllNames) {
+  for (const bool by_destructor : {false, true}) {
+    Store cluster("cluster");
+    std::optional<MultiLeaseGuard> guard(std::in_place, cluster.client, many_names(20));
+    for (sim::Node& node : cluster.servers.nodes()) node.host().pause();
+    const auto begin = sim::now();
+    if (!by_destructor) {
+      EXPECT_EQ(guard->release(), ReleaseOutcome::unknown);
+    }
+    guard.reset();
+    EXPECT_EQ(std::chrono::round<std::chrono::seconds>(sim::now() - begin), 1s);
+    for (sim::Node& node : cluster.servers.nodes()) node.host().resume();
+    sleep_for(2s);
+    for (const LeaseKey& name : many_names(20)) EXPECT_FALSE(cluster.info(name).held);
+  }
+}
+
+TEST(SeveralNamesFaults, OneTimeoutCoversTheTriesOfAllNames) {
+  struct SlowGrants : Observer {
+    void on_event(const Event& event) noexcept override {
+      if (event.kind == Event::Kind::acquired) sleep_for(300ms);
+    }
+  };
+  const Client client("memory:", {.observer = std::make_shared<SlowGrants>()});
+  const auto begin = sim::now();
+  EXPECT_EQ(client.acquire(multi_lease(many_names(20)), {}).error().code, Errc::timed_out);
+  EXPECT_LT(sim::now() - begin, 2s);
+  EXPECT_FALSE(client.inspect("0").value().held);
 }
 
 TEST(SeveralNamesFaults, EarliestDeadlineStopsTheWork) {

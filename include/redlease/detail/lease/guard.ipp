@@ -49,6 +49,7 @@ Guard& Guard::operator=(Guard&& other) noexcept {
 }
 
 Guard::~Guard() {
+  if (first_ && first_->next && !first_->is_async && !first_->in_forked_child()) (void)release_all(*first_, true);
   while (std::unique_ptr<GuardState> name = std::move(first_)) {
     first_ = std::move(name->next);
     if (name->in_forked_child()) {
@@ -131,12 +132,7 @@ std::vector<Guard::Grant> Guard::grants() const {
   return all;
 }
 
-ReleaseOutcome Guard::release() noexcept {
-  ReleaseOutcome outcome = owns() ? ReleaseOutcome::released : ReleaseOutcome::not_held;
-  for (GuardState* name = first_.get(); name != nullptr; name = name->next.get())
-    outcome = worse(outcome, name->release());
-  return outcome;
-}
+ReleaseOutcome Guard::release() noexcept { return first_ ? release_all(*first_, false) : ReleaseOutcome::not_held; }
 
 ReleaseOutcome Guard::cancel() noexcept {
   waive_min_hold(*this);

@@ -18,8 +18,9 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 // them.
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
-// Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. The caller
-// runs each Wait on the call loop, and calls the other members without the loop's lock.
+// Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. If an
+// earlier name is lost meanwhile, it releases all and starts again while the wait lasts. The caller runs each Wait on
+// the call loop, and calls the other members without the loop's lock.
 class GuardBuilder {
  public:
   enum class Front : std::uint8_t { blocking, async };
@@ -39,10 +40,11 @@ class GuardBuilder {
   const LeaseKey& key() const noexcept { return target_.keys[index_]; }
 
  private:
-  // What only a guard with several names needs.
+  // What only a guard with several names needs. Each start from the first name has a new one.
   struct SeveralNames {
-    SeveralNames(const std::stop_token& caller, Deadline until);
+    SeveralNames(std::stop_token stop, Deadline until);
 
+    const std::stop_token caller;
     const Deadline give_up;
     std::stop_source lost;       // all names share it
     std::stop_source end_waits;  // after the caller's stop, or the loss of an earlier name
@@ -51,6 +53,10 @@ class GuardBuilder {
     const std::shared_ptr<std::atomic<bool>> on_lost_armed{std::make_shared<std::atomic<bool>>(false)};
   };
 
+  void wait_for_name(std::size_t index);
+  bool start_again();
+  std::optional<BasicAcquireResult<Guard>> on_refusal(Refusal);
+  std::optional<BasicAcquireResult<Guard>> on_last_name();
   void keep_granted_name();
   std::shared_ptr<Notice> make_notice() const;
   std::optional<Unavailable> earlier_loss() const;

@@ -25,8 +25,9 @@ void check_request(Core& core, const TargetView& target, const LeaseOptions& opt
   throw std::invalid_argument(fmt::format("redlease: {} {}: {}", kind, in_quotes(target.keys->str()), why));
 }
 
-GuardBuilder::SeveralNames::SeveralNames(const std::stop_token& caller, Deadline until)
-    : give_up(until),
+GuardBuilder::SeveralNames::SeveralNames(std::stop_token stop, Deadline until)
+    : caller(std::move(stop)),
+      give_up(until),
       on_stop(caller, [this] { end_waits.request_stop(); }),
       on_loss(lost.get_token(), [this] { end_waits.request_stop(); }) {}
 
@@ -48,23 +49,69 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   if (!wait_->is_granted()) {
     Refusal refusal = wait_->take_refusal();
     wait_.reset();
-    std::optional<Unavailable> loss = refusal.outcome == AcquireOutcome::unavailable ? earlier_loss() : std::nullopt;
-    if (loss) return *std::move(loss);
-    return refusal;
+    return on_refusal(std::move(refusal));
   }
   keep_granted_name();
   wait_.reset();
   if (!several_) return std::move(guard_);
+  if (index_ + 1 == target_.size) return on_last_name();
 
-  if (index_ + 1 < target_.size) {
-    ++index_;
-    const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
-    wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
-    return std::nullopt;
+  // Names are still tried after the end of the wait, but they share one op_timeout for that.
+  const Millis op_timeout = last_->lease.context.op_timeout;
+  if (core_->clock.now() >= deadline_after(several_->give_up, op_timeout)) {
+    return Unavailable{
+        {Errc::timed_out,
+         fmt::format("acquire {} at {}: the time was over after {} of {} names, which are released. "
+                     "Raise LeaseOptions::wait or LeaseOptions::op_timeout",
+                     in_quotes(target_.keys[index_ + 1].str()), core_->server, index_ + 1, target_.size)}};
   }
-  *several_->on_lost_armed = true;  // before the check, so that no loss is missed
-  if (std::optional<Unavailable> loss = earlier_loss()) return *std::move(loss);
-  return std::move(guard_);
+  wait_for_name(index_ + 1);
+  return std::nullopt;
+}
+
+void GuardBuilder::wait_for_name(std::size_t index) {
+  index_ = index;
+  const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
+  wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
+}
+
+// Releases all names. Returns false if the wait is over by then.
+bool GuardBuilder::start_again() {
+  waive_min_hold(guard_);
+  guard_ = GuardState::make_guard(nullptr);
+  last_ = nullptr;
+  const std::stop_token caller = several_->caller;
+  const Deadline give_up = several_->give_up;
+  if (caller.stop_requested() || core_->clock.now() >= give_up) return false;
+  several_.emplace(caller, give_up);
+  wait_for_name(0);
+  return true;
+}
+
+std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_refusal(Refusal refusal) {
+  if (!several_ || several_->caller.stop_requested() || refusal.reason.error.is_final()) return refusal;
+  std::optional<Unavailable> loss = earlier_loss();
+  if (!loss) return refusal;
+  if (start_again()) return std::nullopt;
+  if (refusal.outcome == AcquireOutcome::busy) return refusal;
+  // The loss has stopped the Wait, whose own error would blame a stop request that the caller never made.
+  if (refusal.outcome == AcquireOutcome::unavailable) return *std::move(loss);
+  return Unknown{
+      {Errc::unknown_outcome, fmt::format("{}. The request for {} got no reply, and is withdrawn in the background",
+                                          loss->error.detail, in_quotes(key().str()))}};
+}
+
+std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
+  std::optional<Unavailable> loss = earlier_loss();
+  if (!loss) {
+    *several_->on_lost_armed = true;  // before the second check, so that no loss is missed
+    loss = earlier_loss();
+    if (!loss) return std::move(guard_);
+    // If on_lost has been called, the program has given this guard up.
+    if (!several_->on_lost_armed->exchange(false)) return *std::move(loss);
+  }
+  if (start_again()) return std::nullopt;
+  return *std::move(loss);
 }
 
 void GuardBuilder::keep_granted_name() {

@@ -49,6 +49,10 @@ struct GuardState {
 // For work that has not begun: the release will free the guard's names at once.
 void waive_min_hold(const Guard&) noexcept;
 
+// Releases `first` and the names behind it concurrently, so that one op_timeout covers them all. Returns the worst
+// outcome. `at_the_end`: the caller is a destructor.
+ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept;
+
 // The outcome of two releases together. A loss matters most.
 constexpr ReleaseOutcome worse(ReleaseOutcome a, ReleaseOutcome b) noexcept {
   return a == ReleaseOutcome::released || b == ReleaseOutcome::not_held ? b : a;

@@ -1,7 +1,11 @@
 #include "redlease/detail/lease/guard_state.hpp"
 
+#include <cstddef>
 #include <functional>
+#include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "redlease/detail/base/loss.hpp"
 
@@ -19,6 +23,25 @@ RenewalPlan first_plan(const LeaseState& lease, const LeaseOptions& options) noe
   RenewalPlan plan(config, lease.deadline, std::hash<std::string>{}(lease.token.str()));
   if (lease.partial) plan.repair(lease.acquired);
   return plan;
+}
+
+struct PendingRelease {
+  LeaseState* lease;
+  LeaseState::Releasing releasing;
+};
+
+Task<void> send_pending(PendingRelease& pending, Signal& ended) {
+  pending.releasing.result = co_await pending.lease->send_release(pending.releasing);
+  ended.set();
+}
+
+Task<Unit> send_concurrently(Loop& loop, std::span<PendingRelease> releases) {
+  Caller* const caller = co_await CurrentCaller();
+  Signal ended(loop);
+  TaskGroup tasks;
+  for (PendingRelease& pending : releases) tasks.spawn(send_pending(pending, ended), caller);
+  while (!tasks.empty()) co_await ended.wait();
+  co_return Unit{};
 }
 
 }  // namespace
@@ -79,6 +102,37 @@ ReleaseOutcome GuardState::release(bool at_the_end) noexcept {
   if (released) return ReleaseOutcome::not_held;
   if (!in_forked_child()) unregister();
   return lease.release(at_the_end);
+}
+
+ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept {
+  if (!first.next) return first.release(at_the_end);
+  ReleaseOutcome outcome = ReleaseOutcome::released;
+  std::vector<PendingRelease> releases;
+  long names = 0;
+  for (GuardState* name = &first; name != nullptr; name = name->next.get(), ++names) {
+    std::optional<LeaseState::Releasing> releasing;
+    if (!name->released) {
+      if (!name->in_forked_child()) name->unregister();
+      releasing = name->lease.begin_release(at_the_end);
+    }
+    if (releasing) {
+      releases.push_back({&name->lease, *std::move(releasing)});
+    } else {
+      outcome = ReleaseOutcome::not_held;
+    }
+  }
+  if (releases.empty()) return outcome;
+
+  const LeaseContext& context = first.lease.context;
+  const Deadline deadline = deadline_in(context.op_timeout);
+  context.core->run([&](Backend& backend) { return send_concurrently(backend.loop(), releases); });
+  for (PendingRelease& pending : releases) {
+    // Each name has a handle. The destructor of the last handles also ends the Client, and has one op_timeout for both.
+    if (at_the_end && !nothing_left(pending.releasing.result.outcome) && context.core.use_count() == names)
+      context.core->services.get().withdrawals.close_by(deadline);
+    outcome = worse(outcome, pending.lease->end_release(pending.releasing));
+  }
+  return outcome;
 }
 
 void waive_min_hold(const Guard& guard) noexcept {
