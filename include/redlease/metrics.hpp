@@ -68,6 +68,10 @@ struct MetricsSnapshot {
   std::uint64_t stalls{};                   ///< times that this process did not run, although it should have
   std::chrono::nanoseconds stalled_time{};  ///< their total length
   std::uint64_t dropped_events{};           ///< not counted here, because the observers were too slow
+
+  std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0
+  std::uint64_t runs_failed{};       ///< those that ended with another code, or threw
+  std::uint64_t runs_interrupted{};  ///< those that were told to stop, or lost their lease
 };
 
 /// Counts what happens, for Prometheus or for reading it in the program. Hand one to ClientOptions::observer, the same

@@ -35,6 +35,9 @@ struct Event {
     polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once
     stalled,          ///< this process did not run for `elapsed`, although it should have
     dropped,          ///< `count` events were not reported, because the observers are too slow
+    run_succeeded,    ///< a run of run_once() has ended with 0
+    run_failed,       ///< it has ended with another code, or has thrown
+    run_interrupted,  ///< it was told to stop or has lost its lease, and has no result
   };
 
   Kind kind{};                          ///< what has happened
@@ -43,12 +46,12 @@ struct Event {
   std::optional<FencingToken> fence{};  ///< of a lease that is or was ours
   std::string_view holder{};            ///< "host:pid": this process, and for `busy` the other holder, if it is known
   std::string_view label{};             ///< the LeaseOptions::label of that holder
-  std::chrono::nanoseconds elapsed{};   ///< how long the call or the wait took
+  std::chrono::nanoseconds elapsed{};   ///< how long the call, the wait or the run took
   /// For released, release_failed, lost and abandoned: how long the lease was held; 0 if it never was.
   std::chrono::nanoseconds held{};
   /// For renewed: how long before the old deadline the reply came; 0 for the first renewal after Client::adopt.
   std::chrono::nanoseconds slack{};
-  unsigned attempts{};          ///< for wait_ended: how many attempts it took
+  unsigned attempts{};          ///< for wait_ended: how many attempts it took; for a run: RunRecord::attempt
   std::uint64_t count{};        ///< for dropped: how many events
   const Error* error{nullptr};  ///< why something has failed, or why the lease was lost
   /// For lost: how. For a release: `deadline` or `max_hold` if `lost` was reported before, and `gone` or `taken` if the
@@ -89,7 +92,7 @@ class REDLEASE_EXPORT Logger final : public Observer {
   /// How much an event matters.
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well
-    info,     ///< acquired, busy, released and abandoned
+    info,     ///< acquired, busy, released, abandoned and run_succeeded
     warning,  ///< all failures, polling, stalled and dropped
     error,    ///< a lease was lost
   };

@@ -45,6 +45,9 @@ constexpr auto event_rows = [] {
       {polling, "polling", warning},
       {stalled, "stalled", warning},
       {dropped, "dropped", warning},
+      {run_succeeded, "run_succeeded", info},
+      {run_failed, "run_failed", warning},
+      {run_interrupted, "run_interrupted", warning},
   });
 }();
 

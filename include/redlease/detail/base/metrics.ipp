@@ -91,6 +91,7 @@ struct Tally {
   Counter stalls;
   Counter stalled_time;  // ns
   Counter dropped_events;
+  Counter runs_succeeded, runs_failed, runs_interrupted;
 
   void tried(Counter& outcome, const Event& event) noexcept {
     outcome.add();
@@ -163,6 +164,9 @@ void Metrics::on_event(const Event& event) noexcept {
       tally.stalls.add();
       return tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));
     case dropped: return tally.dropped_events.add(event.count);
+    case run_succeeded: return tally.runs_succeeded.add();
+    case run_failed: return tally.runs_failed.add();
+    case run_interrupted: return tally.runs_interrupted.add();
   }
 }
 
@@ -199,6 +203,9 @@ MetricsSnapshot Metrics::snapshot() const {
   s.stalls = t.stalls.read();
   s.stalled_time = nanoseconds(t.stalled_time.read());
   s.dropped_events = t.dropped_events.read();
+  s.runs_succeeded = t.runs_succeeded.read();
+  s.runs_failed = t.runs_failed.read();
+  s.runs_interrupted = t.runs_interrupted.read();
   return s;
 }
 

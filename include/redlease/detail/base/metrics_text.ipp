@@ -129,6 +129,9 @@ std::string Metrics::to_prometheus(std::string_view labels) const {
 
   out.single("dropped_events_total", "counter", "Background events that are missing in these numbers.",
              s.dropped_events);
+
+  out.counters("job_runs_total", "Runs of jobs that run once per period, by their result.", "result",
+               {{"succeeded", s.runs_succeeded}, {"failed", s.runs_failed}, {"interrupted", s.runs_interrupted}});
   return std::move(out).text();
 }
 
