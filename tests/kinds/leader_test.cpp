@@ -77,6 +77,16 @@ TEST_F(ElectionAtServer, OutageEndsTheTermButNotTheCandidacy) {
   EXPECT_EQ(seen, "a?a");
 }
 
+TEST_F(ElectionAtServer, HangEndsTheTermButNotTheCandidacy) {
+  const auto a = candidate(client, "a");
+  servers.primary().host().pause();
+  sleep_for(10s);
+  EXPECT_EQ(history, "+a-a");
+  servers.primary().host().resume();
+  sleep_for(5s);
+  EXPECT_EQ(history, "+a-a+a");
+}
+
 TEST_F(ElectionAtServer, OnlyALossStartsAnotherTerm) {
   int terms = 0;
   const auto begin = sim::now();
