@@ -20,7 +20,8 @@ struct OnceOptions {
   /// The length of a period; 10 ms to 366 days. Periods go by the server's clock, and count from Thursday, 1970-01-01
   /// 00:00 UTC.
   std::optional<Millis> period{};
-  /// Periods begin this much later; 0 or more, and less than `period`. Set it to the time at which the job is started.
+  /// Periods begin this much later; 0 or more, and less than `period`. Keep the beginning far from the time at which
+  /// the job is started: if daylight saving moves that time across it, a start finds its period done.
   Millis offset{0};
   /// A caller that comes this shortly before a period sleeps until it begins, and belongs to it; at most half of
   /// `period`. By default a quarter of it, at most 270 s.
@@ -30,8 +31,14 @@ struct OnceOptions {
   std::optional<std::string> period_id{};
   /// How many runs may start in a period, as long as none has succeeded; at least 1. Each call starts at most one.
   std::uint32_t attempts{1};
-  /// How long the server remembers the last run; longer than a period, and at most 3,650 days.
-  Millis retention{std::chrono::days(400)};
+  /// How long after a failed or interrupted run the next attempt may start; at most 24 h. The next caller sleeps for
+  /// the rest of it while it holds the lease, whatever LeaseOptions::wait says. By default 10 s, and at most a tenth of
+  /// `period`.
+  std::optional<Millis> retry_delay{};
+  /// How long the server remembers a result; longer than a period, and at most 3,650 days. By default ten periods and
+  /// at least a day, or 400 days with `period_id`. A run without a result may be hanging, so it is remembered for at
+  /// least 400 days.
+  std::optional<Millis> retention{};
 };
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
@@ -42,7 +49,7 @@ enum class RunState : std::uint8_t {
   running,      ///< it still has the lease
   succeeded,    ///< it ended with 0
   failed,       ///< it ended with another code, or threw
-  interrupted,  ///< its lease ended without a result. It may have done none, some or all of the work
+  interrupted,  ///< it ended without a result. It may have done none, some or all of the work
 };
 
 /// One run of a job.
@@ -56,6 +63,9 @@ struct RunRecord {
   std::chrono::sys_time<Millis> started_at;  ///< by the server's clock
   std::optional<Millis> duration;            ///< if it has succeeded or failed
   std::optional<int> exit_code;              ///< likewise
+  /// The latest period that had succeeded when this run started, so that the work can catch up from there. Empty if the
+  /// server remembered none.
+  std::string previous_success;
 };
 
 /// How run_once() ended. It has called the work only in the first three cases.
@@ -67,6 +77,7 @@ enum class OnceOutcome : std::uint8_t {
   failed_earlier,       ///< the period's last attempt failed
   interrupted_earlier,  ///< the period's last attempt left no result
   superseded,           ///< a later period has been started. Is a clock or a period_id wrong?
+  overrun,              ///< an earlier period is still running, so this one was not started. Does it hang?
   busy,                 ///< another holds the lease, probably to run the job
   unknown,              ///< a request got no reply. The server may count an interrupted attempt
   unavailable,          ///< no attempt was used up
@@ -90,8 +101,8 @@ struct [[nodiscard]] OnceResult {
   std::string message;                            ///< the same for people: who ran it, when, with which result
   std::string period;                             ///< of this call; empty if the server was not reached
   std::optional<RunRecord> last_run;              ///< the latest that this call knows of, which may be its own
-  /// The reason for lost, busy, unknown and unavailable. After succeeded and failed, it is set if the server has not
-  /// confirmed the result: later callers may then find the run interrupted.
+  /// The reason for lost, overrun, busy, unknown and unavailable. After succeeded and failed, it is set if the server
+  /// has not confirmed the result: later callers may then find the run interrupted.
   std::error_code error;
 };
 
@@ -99,11 +110,13 @@ struct [[nodiscard]] OnceResult {
 /// The work returns its exit code, which is 0 for success.
 ///
 /// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
-/// that record, the period runs again. If `work` throws, exit code 1 is recorded and the exception is passed on. If the
-/// guard's stop token has stopped, no result is recorded, since the work may have ended early.
+/// that record, the period runs again, except for callers that had seen it: they count the run as interrupted. If
+/// `work` throws, exit code 1 is recorded and the exception is passed on. If the guard's stop token has stopped, no
+/// result is recorded, since the work may have ended early.
 ///
 /// LeaseOptions::wait is how long to wait for the server and for a run in progress. The period is fixed by the server's
-/// first reply. `stop` ends the waiting, not the work. Recording the result is retried for up to 30 s, within the ttl.
+/// first reply. `stop` ends the waiting, and during the work it stops the guard's stop token. Recording the result is
+/// retried for up to 30 s, within the ttl.
 ///
 /// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold and a quorum.
 /// With `memory:`, a Clock of yours counts as the time since 1970, and early callers really sleep.
@@ -118,28 +131,41 @@ inline OnceResult run_once(const Client& client, const LeaseKey& key, const Once
 }
 
 /// The steps of run_once(), for a job that acquires its leases itself, such as one that needs several names. Call
-/// prepare(), acquire the exclusive lease of `key`, call begin(), do the work, call finish(), and release. If a step
-/// returns false, the job must not run, and result() says why.
+/// prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns false,
+/// the job must not run, and result() says why.
 ///
 /// The steps block. The object is neither copied nor moved, and not thread-safe.
 class REDLEASE_EXPORT OnceRun {
  public:
+  /// A step calls it on its own thread before it sleeps, and says for people what it is waiting for. It may be empty.
+  using OnWait = std::function<void(std::string_view what)>;
+
   /// Sends nothing. Throws std::invalid_argument as run_once() does.
   OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
   ~OnceRun();
 
   /// Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
   /// this took off `wait`.
-  [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {});
-  /// Records the start. Throws std::invalid_argument if the guard does not have the lease of `key`.
-  [[nodiscard]] bool begin(const Guard&);
-  bool begin(const Guard&&) = delete;  // a temporary releases its lease before the work begins
+  [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
+  /// Waits for up to `wait` by calling `request`, which must acquire the exclusive lease of `key` within the time that
+  /// it is given, keep the guard, and return BasicAcquireResult::error(). It may be called several times, because a
+  /// waiter reads the record now and then until it has seen its period start. Throws std::logic_error before prepare().
+  [[nodiscard]] bool acquire(Millis wait, const std::function<Error(Millis wait)>& request,
+                             const std::stop_token& = {});
+  /// Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
+  /// guard does not have the lease of `key`.
+  [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
+  // A temporary releases its lease before the work begins.
+  bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;
   /// Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
   /// not confirmed that. It does nothing before begin() and after finish().
   bool cancel();
   /// Records the result, where 0 means success. Call it before the release, or the next holder finds the run
   /// interrupted. Throws std::logic_error unless begin() has returned true.
   void finish(const Guard&, int exit_code);
+  /// Ends a run that was told to stop. Whatever the work has returned, it may have left something undone, so the run
+  /// keeps no result and counts as interrupted. Sends nothing. Throws as finish() does.
+  void interrupt();
 
   /// What is known so far. After begin(), OnceResult::last_run is this run.
   const OnceResult& result() const noexcept;

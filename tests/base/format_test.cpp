@@ -47,8 +47,8 @@ TEST(Format, OutcomesPrintTheirNames) {
 TEST(Format, RunStatesPrintTheirNames) {
   expect_names(RunState{}, "running succeeded failed interrupted");
   expect_names(OnceOutcome{},
-               "succeeded failed lost succeeded_earlier failed_earlier interrupted_earlier superseded busy unknown "
-               "unavailable");
+               "succeeded failed lost succeeded_earlier failed_earlier interrupted_earlier superseded overrun busy "
+               "unknown unavailable");
 }
 
 TEST(Format, ErrorCodesPrintTheirNames) {
@@ -61,7 +61,8 @@ TEST(Format, ErrorCodesPrintTheirNames) {
 TEST(Format, EventKindsAndLevelsPrintTheirNames) {
   expect_names(Event::Kind{},
                "acquired busy unknown unavailable wait_started wait_ended renewed renew_failed lost released "
-               "release_failed abandoned withdrawn withdraw_failed connected connect_failed polling stalled dropped");
+               "release_failed abandoned withdrawn withdraw_failed connected connect_failed polling stalled dropped "
+               "run_succeeded run_failed run_interrupted");
   expect_names(Logger::Level{}, "debug info warning error");
 }
 

@@ -93,6 +93,25 @@ TEST_F(OnceRules, ResultOfWorkThatWasToldToStopIsNotRecorded) {
   EXPECT_EQ(call(client).outcome, interrupted_earlier);
 }
 
+TEST_F(OnceRules, ResultLastsTenPeriodsAndAtLeastADay) {
+  const auto lasts = [&](const OnceOptions& options, std::chrono::hours time) {
+    EXPECT_EQ(call(client, options).outcome, succeeded);
+    clock.advance(time - 1min);
+    const bool remembered = last_run(client, "job").value().has_value();
+    clock.advance(2min);
+    return remembered && !last_run(client, "job").value();
+  };
+  EXPECT_TRUE(lasts({.period = 1min}, 24h));
+  EXPECT_TRUE(lasts({.period = 24h}, 240h));
+}
+
+TEST_F(OnceRules, IdThatSortsLowerAsTextIsExplained) {
+  EXPECT_EQ(call(client, {.period_id = "9"}).outcome, succeeded);
+  const OnceResult result = call(client, {.period_id = "10"});
+  EXPECT_EQ(result.outcome, superseded);
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, R"(compared as text, so "10" comes before "9")", result.message);
+}
+
 TEST_F(OnceRules, UnsoundCallsAreRefused) {
   Client quorum("quorum:redis://127.0.0.1:1,redis://127.0.0.1:2,redis://127.0.0.1:3");
   EXPECT_THROW((void)call(quorum), std::invalid_argument);
@@ -103,6 +122,7 @@ TEST_F(OnceRules, UnsoundCallsAreRefused) {
                                          {.period = 1h, .offset = 1h},
                                          {.period = 1h, .tolerance = 31min},
                                          {.period = 1h, .attempts = 0},
+                                         {.period = 1h, .retry_delay = -1ms},
                                          {.period = 1h, .retention = 1h},
                                          {.period_id = "a b"}};
   for (const OnceOptions& options : invalid) EXPECT_THROW((void)call(client, options), std::invalid_argument);
@@ -127,6 +147,7 @@ TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
   ASSERT_TRUE(run.begin(guard)) << "the cancelled start has used up the attempt";
   run.finish(guard, 0);
   EXPECT_THROW(run.finish(guard, 1), std::logic_error);
+  EXPECT_THROW(run.interrupt(), std::logic_error);
   EXPECT_TRUE(run.cancel());
   EXPECT_EQ(last_run(client, "job").value().value().state, RunState::succeeded);
 }
@@ -145,7 +166,7 @@ TEST_P(OnceInStore, ManyCallersStartOnlyTheAllowedAttempts) {
     for (auto& caller : callers)
       caller = std::jthread([&] { EXPECT_EQ(call(client, options, exit_code).done(), exit_code == 0); });
   };
-  crowd({.period_id = "1", .attempts = 3}, 7);
+  crowd({.period_id = "1", .attempts = 3, .retry_delay = 0ms}, 7);
   EXPECT_EQ(starts, 3);
   crowd({.period_id = "2", .attempts = 3}, 0);
   EXPECT_EQ(starts, 4);
@@ -177,7 +198,7 @@ TEST_P(OnceInStore, StaleHolderNeitherStartsNorOverwritesALaterRun) {
     EXPECT_TRUE(client.break_lease("job").value());
     EXPECT_FALSE(OnceRun(client, "job", {.period_id = "2028"}, patient).begin(guard));
     EXPECT_EQ(call(client).outcome, interrupted_earlier);
-    EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2}, 7).outcome, failed);
+    EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2, .retry_delay = 0ms}, 7).outcome, failed);
     return 0;
   };
   EXPECT_EQ(run_once(client, "job", today, patient, work).outcome, lost);

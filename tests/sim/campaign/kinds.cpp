@@ -62,7 +62,7 @@ struct Turn {
   }
 
   void run_job() const {
-    const OnceOptions once{.period = 300ms, .attempts = world.scenario.attempts};
+    const OnceOptions once{.period = 300ms, .attempts = world.scenario.attempts, .retention = std::chrono::days(400)};
     const auto report = [&](const std::string& period, std::string_view what) {
       report_violation("once", call.key, fmt::format("{} {}", period, what));
     };
@@ -72,7 +72,7 @@ struct Turn {
       const Checker::Holder holder(world.checker, call, options, guard.fencing_token(), deadline);
       const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
       token = guard.token().str();
-      world.checker.check_record(call, token, Ledger::Stage::start, once.retention);
+      world.checker.check_record(call, token, Ledger::Stage::start, *once.retention);
       call.record(fmt::format("starts {}, attempt {}", run.period, run.attempt));
       JobPeriod& period = world.periods[call.key + run.period];
       period.first_request = std::min(period.first_request, call.begin);
@@ -91,7 +91,7 @@ struct Turn {
     JobPeriod& period = world.periods[call.key + result.period];
     if (result.done() && !period.succeeded) report(result.period, "counts as done without a success");
     if (result.error || (result.outcome != OnceOutcome::succeeded && result.outcome != OnceOutcome::failed)) return;
-    world.checker.check_record(call, token, Ledger::Stage::result, once.retention);
+    world.checker.check_record(call, token, Ledger::Stage::result, *once.retention);
     if (result.outcome == OnceOutcome::succeeded) period.confirmed = true;
   }
 

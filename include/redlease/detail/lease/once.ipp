@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <optional>
 #include <stdexcept>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -20,31 +22,40 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   LeaseOptions lease = lease_options;
   if (!call.prepare(lease.wait, stop)) return call.result();
 
-  auto guard = client.acquire<LeaseGuard>(key, lease, stop);
-  if (!guard) {
-    OnceOutcome outcome = OnceOutcome::unavailable;
-    if (guard.outcome() == AcquireOutcome::busy) outcome = OnceOutcome::busy;
-    if (guard.outcome() == AcquireOutcome::unknown) outcome = OnceOutcome::unknown;
-    return {outcome, guard.error().detail, call.result().period, call.result().last_run, guard.error().code};
-  }
-  if (!call.begin(*guard)) return call.result();
+  BasicAcquireResult<LeaseGuard> guard;
+  const auto request = [&](Millis wait) {
+    lease.wait = wait;
+    guard = client.acquire<LeaseGuard>(key, lease, stop);
+    return guard.error();
+  };
+  if (!call.acquire(lease.wait, request, stop) || !call.begin(*guard, stop)) return call.result();
 
+  GuardState& state = *GuardState::of(*guard);
+  std::stop_source stop_work = state.renewer().stop_source(state.entry);
+  const std::stop_callback on_stop(stop, [&] { stop_work.request_stop(); });
+  const auto end_run = [&](int code) {
+    if (must_stop(*guard)) {
+      call.interrupt();
+    } else {
+      call.finish(*guard, code);
+    }
+  };
   int exit_code = 1;
   try {
     exit_code = work(*guard, *call.result().last_run);
   } catch (...) {
-    if (!must_stop(*guard)) call.finish(*guard, exit_code);
+    end_run(exit_code);
     throw;
   }
-  const bool interrupted = must_stop(*guard);
-  if (!interrupted) call.finish(*guard, exit_code);
+  end_run(exit_code);
   (void)guard->release();
+  const bool interrupted = call.result().outcome == OnceOutcome::lost;
+  if (interrupted && stop.stop_requested() && !guard->loss()) return call.result();
   // The deadline does not count: it may have passed after the work, while the server was away.
   if (!interrupted && guard->loss() != LossCause::gone && guard->loss() != LossCause::taken) return call.result();
-  RunRecord run = *call.result().last_run;
-  if (interrupted) run.state = RunState::interrupted;
+  const RunRecord& run = *call.result().last_run;
   std::string message = fmt::format("job {} lost its lease: {}", in_quotes(key.str()), run_text(run));
-  if (guard->loss()) message += fmt::format(". The {}", GuardState::of(*guard)->not_held_error().detail);
+  if (guard->loss()) message += fmt::format(". The {}", state.not_held_error().detail);
   return {OnceOutcome::lost, std::move(message), run.period, run, Errc::lost};
 }
 
@@ -53,9 +64,9 @@ Result<std::optional<RunRecord>> last_run(const Client& client, const LeaseKey& 
   const std::string key = job_key(*core, name);
   const Result<RecordReply> found = request_record(*core, {key}, core->call_limits());
   if (!found.has_value()) return named("inspect", key, found.error());
-  std::optional<RunRecord> run = decode_run(found.value());
-  if (!run && !found.value().text.empty()) return named("inspect", key, malformed_record(*core));
-  return run;
+  std::optional<JobRecord> record = decode_record(found.value());
+  if (!record) return named("inspect", key, malformed_record(*core));
+  return std::optional<RunRecord>(std::move(record->last_run));
 }
 
 Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {
@@ -63,7 +74,7 @@ Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {
   const std::string key = job_key(*core, name);
   const Result<RecordReply> found = request_record(*core, {key}, core->call_limits());
   if (!found.has_value()) return named("reset", key, found.error());
-  if (found.value().text.empty()) return false;
+  if (const std::optional<JobRecord> record = decode_record(found.value()); record && !record->last_run) return false;
   if (!found.value().held) {
     const Result<RecordReply> left = request_record(*core, {key, found.value().text}, core->call_limits());
     if (!left.has_value()) return named("reset", key, left.error());

@@ -29,7 +29,9 @@ std::optional<std::string_view> validate(const OnceOptions& o) noexcept {
     if (o.offset != zero || o.tolerance) return "period_id has no offset and no tolerance";
   }
   if (o.attempts == 0) return "attempts must be at least 1";
-  if (o.retention <= o.period.value_or(zero) || o.retention > days(3'650)) {
+  if (o.retry_delay && (*o.retry_delay < zero || *o.retry_delay > days(1)))
+    return "retry_delay must be between 0 and 24 h";
+  if (o.retention && (*o.retention <= o.period.value_or(zero) || *o.retention > days(3'650))) {
     return "retention must be longer than the period, and at most 3,650 days";
   }
   return std::nullopt;
@@ -54,6 +56,7 @@ std::string_view to_string(OnceOutcome outcome) noexcept {
     case OnceOutcome::failed_earlier: return "failed_earlier";
     case OnceOutcome::interrupted_earlier: return "interrupted_earlier";
     case OnceOutcome::superseded: return "superseded";
+    case OnceOutcome::overrun: return "overrun";
     case OnceOutcome::busy: return "busy";
     case OnceOutcome::unknown: return "unknown";
     case OnceOutcome::unavailable: return "unavailable";
@@ -66,6 +69,14 @@ namespace {
 
 // No whole number of minutes: a cron that fires just there would fall into either period by chance.
 constexpr Millis max_default_tolerance{270'000};
+constexpr Millis max_default_retry_delay{10'000};
+constexpr Millis long_retention = std::chrono::days(400);  // covers a job that runs once a year
+constexpr std::string_view cancelled_tag = "cancelled=", previous_tag = "previous=";
+
+Millis result_retention(const OnceOptions& options) {
+  if (options.retention) return *options.retention;
+  return options.period ? std::max<Millis>(10 * *options.period, std::chrono::days(1)) : long_retention;
+}
 
 bool is_before(const StoredRun& run, const Period& period) {
   return period.start ? *run.period_start < *period.start : run.period < period.name;
@@ -73,6 +84,42 @@ bool is_before(const StoredRun& run, const Period& period) {
 
 bool is_after(const StoredRun& run, const Period& period, const OnceOptions& options) {
   return period.start ? *run.period_start >= *period.start + *options.period : run.period > period.name;
+}
+
+std::optional<StoredRun> decode_run(const std::string_view whole, bool held) {
+  std::string_view text = whole;
+  StoredRun run;
+  run.token = take_word(text);
+  run.period = take_word(text);
+  if (const auto start = number_in<Millis::rep>(take_word(text))) run.period_start = ServerTime(Millis(*start));
+  run.attempt = number_in<std::uint32_t>(take_word(text)).value_or(0);
+  run.fence = FencingToken{number_in<std::uint64_t>(take_word(text)).value_or(0)};
+  run.started_at = ServerTime(Millis(number_in<Millis::rep>(take_word(text)).value_or(0)));
+  run.exit_code = number_in<int>(take_word(text));
+  const Millis duration(number_in<Millis::rep>(take_word(text)).value_or(0));
+  if (text.starts_with(previous_tag)) run.previous_success = take_word(text).substr(previous_tag.size());
+  run.holder = take_word(text);
+  run.label = text;
+  if (run.exit_code) {
+    run.duration = duration;
+    run.state = *run.exit_code == 0 ? RunState::succeeded : RunState::failed;
+  } else {
+    run.state = held ? RunState::running : RunState::interrupted;
+  }
+  if (encode_run(run) != whole) return std::nullopt;  // a field is missing or malformed
+  return run;
+}
+
+std::string start_text(const RunRecord& run) {
+  return fmt::format("started at {} by {}", utc_text(run.started_at),
+                     in_quotes(run.label.empty() ? run.holder : run.holder + ' ' + run.label));
+}
+
+std::string duration_text(Millis time) {
+  using namespace std::chrono;
+  if (time >= hours(2)) return fmt::format("{} h", round<hours>(time).count());
+  if (time >= minutes(2)) return fmt::format("{} min", round<minutes>(time).count());
+  return fmt::format("{} s", round<seconds>(std::max(time, Millis(0))).count());
 }
 
 }  // namespace
@@ -92,7 +139,7 @@ std::uint32_t next_attempt(const Period& period, const std::optional<StoredRun>&
 std::optional<OnceOutcome> reason_to_skip(const Period& period, const std::optional<StoredRun>& last, ServerTime now,
                                           const OnceOptions& options) {
   // After so long a wait, the record of this period may have expired.
-  if (period.start && now >= *period.start + options.retention) return OnceOutcome::superseded;
+  if (period.start && now >= *period.start + result_retention(options)) return OnceOutcome::superseded;
   if (!last || is_before(*last, period)) return std::nullopt;
   if (is_after(*last, period, options)) return OnceOutcome::superseded;
   if (last->state == RunState::succeeded) return OnceOutcome::succeeded_earlier;
@@ -100,35 +147,54 @@ std::optional<OnceOutcome> reason_to_skip(const Period& period, const std::optio
   return last->state == RunState::failed ? OnceOutcome::failed_earlier : OnceOutcome::interrupted_earlier;
 }
 
-// "token period start attempt fence started_at exit_code duration holder label", with "-" for a missing number.
+bool has_forgotten(const JobRecord& record, const StoredRun& seen, const Period& period) {
+  if (record.cancelled >= seen.fence) return false;
+  const std::optional<StoredRun>& last = record.last_run;
+  return !last || is_before(*last, period) || (last->period == seen.period && last->attempt < seen.attempt);
+}
+
+Millis retry_delay_left(const StoredRun& last, ServerTime now, const OnceOptions& options) {
+  const Millis delay =
+      options.retry_delay.value_or(std::min(options.period.value_or(Millis::max()) / 10, max_default_retry_delay));
+  if (!last.duration) return delay;  // nobody knows when an interrupted run has ended
+  return std::clamp(last.started_at + *last.duration + delay - now, Millis(0), delay);
+}
+
+Millis retention_of(const std::optional<StoredRun>& run, const OnceOptions& options) {
+  // If the record of a run that hangs expired, later callers would see only a busy lease, and report no overrun.
+  const bool may_hang = run && !run->exit_code;
+  return may_hang ? std::max(result_retention(options), long_retention) : result_retention(options);
+}
+
+// "token period start attempt fence started_at exit_code duration previous=PERIOD holder label", with "-" for a missing
+// number.
 std::string encode_run(const StoredRun& run) {
   const std::string start = run.period_start ? fmt::to_string(run.period_start->time_since_epoch().count()) : "-";
   const std::string result = run.exit_code ? fmt::format("{} {}", *run.exit_code, run.duration->count()) : "- -";
-  return fmt::format("{} {} {} {} {} {} {} {} {}", run.token, run.period, start, run.attempt, to_integer(run.fence),
-                     run.started_at.time_since_epoch().count(), result, run.holder, run.label);
+  return fmt::format("{} {} {} {} {} {} {} {}{} {} {}", run.token, run.period, start, run.attempt,
+                     to_integer(run.fence), run.started_at.time_since_epoch().count(), result, previous_tag,
+                     run.previous_success, run.holder, run.label);
 }
 
-std::optional<StoredRun> decode_run(const RecordReply& reply) {
+// The last run, if any. After a cancelled start, "cancelled=FENCE " comes before it.
+std::string encode_record(const JobRecord& record) {
+  std::string run = record.last_run ? encode_run(*record.last_run) : "";
+  if (record.cancelled == FencingToken{}) return run;
+  return fmt::format("{}{} {}", cancelled_tag, to_integer(record.cancelled), run);
+}
+
+std::optional<JobRecord> decode_record(const RecordReply& reply) {
   std::string_view text = reply.text;
-  StoredRun run;
-  run.token = take_word(text);
-  run.period = take_word(text);
-  if (const auto start = number_in<Millis::rep>(take_word(text))) run.period_start = ServerTime(Millis(*start));
-  run.attempt = number_in<std::uint32_t>(take_word(text)).value_or(0);
-  run.fence = FencingToken{number_in<std::uint64_t>(take_word(text)).value_or(0)};
-  run.started_at = ServerTime(Millis(number_in<Millis::rep>(take_word(text)).value_or(0)));
-  run.exit_code = number_in<int>(take_word(text));
-  const Millis duration(number_in<Millis::rep>(take_word(text)).value_or(0));
-  run.holder = take_word(text);
-  run.label = text;
-  if (run.exit_code) {
-    run.duration = duration;
-    run.state = *run.exit_code == 0 ? RunState::succeeded : RunState::failed;
-  } else {
-    run.state = reply.held ? RunState::running : RunState::interrupted;
+  JobRecord record;
+  if (text.starts_with(cancelled_tag)) {
+    const auto fence = number_in<std::uint64_t>(take_word(text).substr(cancelled_tag.size()));
+    if (!fence) return std::nullopt;
+    record.cancelled = FencingToken{*fence};
   }
-  if (encode_run(run) != reply.text) return std::nullopt;  // a field is missing or malformed
-  return run;
+  if (text.empty()) return record;
+  record.last_run = decode_run(text, reply.held);
+  if (!record.last_run) return std::nullopt;
+  return record;
 }
 
 std::string utc_text(ServerTime time) {
@@ -147,9 +213,12 @@ std::string run_text(const RunRecord& run) {
   if (run.state == RunState::running) result = "is running";
   if (run.state == RunState::failed) result = fmt::format("failed with exit code {}", *run.exit_code);
   if (run.state == RunState::interrupted) result = "was interrupted, and nobody knows how far it got";
-  return fmt::format("period {} {} (attempt {}, started at {} by {})", run.period, result, run.attempt,
-                     utc_text(run.started_at),
-                     in_quotes(run.label.empty() ? run.holder : run.holder + ' ' + run.label));
+  return fmt::format("period {} {} (attempt {}, {})", run.period, result, run.attempt, start_text(run));
+}
+
+std::string overrun_text(const RunRecord& running, const Period& period, ServerTime now) {
+  return fmt::format("period {} is still running, for {}; {} was not started (the run was {})", running.period,
+                     duration_text(now - running.started_at), period.name, start_text(running));
 }
 
 }  // namespace detail

@@ -1,3 +1,5 @@
+#include "redlease/detail/lease/once_run.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,13 +9,15 @@
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
-#include "redlease/detail/lease/once_record.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
 constexpr Millis max_finish_retries{30'000};
+// Callers that cron starts together all read the record before the winner has written it. So a waiter reads it again
+// after this time, and then at doubling intervals, since each reading costs it its place in the queue.
+constexpr Millis first_reread{1'000};
 
 // Returns false after a stop request.
 Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Limits& limits) {
@@ -26,36 +30,11 @@ bool sleep_caller(Core& core, LeaseClock::duration time, const Limits& limits) {
   return loop.run([&] { return sleep_within(loop, time, limits); });
 }
 
+Millis wait_left(Deadline deadline, Deadline now) {
+  return deadline == Deadline::max() ? Millis::max() : std::chrono::ceil<Millis>(time_left(deadline, now));
+}
+
 }  // namespace
-
-// OnceRun documents the steps.
-struct OnceRun::State {
-  State(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&);
-
-  bool prepare(Millis& wait, const std::stop_token&);
-  bool begin(const Guard&);
-  bool cancel();
-  void finish(const Guard&, int exit_code);
-  const OnceResult& result() const noexcept { return result_; }
-
- private:
-  Result<RecordReply> swap(const RecordRequest&, const Limits& retries);
-  bool is_due(const Limits& retries);
-  Limits few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
-  bool conclude(OnceOutcome, std::string_view text, std::error_code = {});
-  bool not_started(const Error&);
-
-  const std::shared_ptr<Core> core_;
-  const std::string key_, label_;
-  const OnceOptions options_;
-  const Millis op_timeout_;
-  Period period_;
-  RecordReply found_;             // by the latest read
-  std::optional<StoredRun> run_;  // that record, and after begin() this call's
-  std::string started_;           // the record that begin() may have written
-  Deadline begun_{};
-  OnceResult result_;
-};
 
 OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptions& options, const LeaseOptions& lease)
     : core_(Core::of(client)),
@@ -71,7 +50,7 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 }
 
 // Repeats the request while that may help. The error is unknown_outcome if any try may have changed the record.
-Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Limits& retries) {
+Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Limits& retries, const OnWait& on_wait) {
   bool in_doubt = false;
   for (Backoff backoff(Millis(10), Millis(250));;) {
     Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), retries.stop});
@@ -79,6 +58,7 @@ Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Lim
     Error error = reply.error();
     in_doubt = in_doubt || error.code == Errc::unknown_outcome;
     if (!error.is_final() && LeaseClock::now() < retries.deadline) {
+      if (on_wait) on_wait("the server: " + error.detail);
       if (sleep_caller(*core_, backoff.next(), retries)) continue;
       error.code = Errc::cancelled;
     }
@@ -104,42 +84,102 @@ bool OnceRun::State::not_started(const Error& error) {
                   error.code);
 }
 
-bool OnceRun::State::is_due(const Limits& retries) {
-  Result<RecordReply> reply = swap({key_}, retries);
-  if (!reply.has_value()) return not_started(reply.error());
-  found_ = std::move(reply).value();
-  if (period_.name.empty()) period_ = period_at(found_.now, options_);
-  result_.period = period_.name;
-  result_.last_run = run_ = decode_run(found_);
-  if (!run_ && !found_.text.empty()) return not_started(malformed_record(*core_));
-  if (run_ && run_->period_start.has_value() != period_.start.has_value()) {
-    return not_started(
-        {Errc::not_a_lease, fmt::format("period {} cannot be compared with the last run's, {}. To change between "
-                                        "OnceOptions::period and OnceOptions::period_id, reset the record at {}",
-                                        period_.name, run_->period, core_->server)});
-  }
-  const std::optional<OnceOutcome> reason = reason_to_skip(period_, run_, found_.now, options_);
-  if (!reason) return true;
-  const std::string last = run_ ? run_text(*run_) : "its record may have expired";
-  if (reason != OnceOutcome::superseded) return conclude(*reason, "not started again: " + last);
+bool OnceRun::State::skip(OnceOutcome reason) {
+  const std::string last = last_ ? run_text(*last_) : "its record may have expired";
+  if (reason != OnceOutcome::superseded) return conclude(reason, "not started again: " + last);
   std::string text = fmt::format("not started, since period {} is over: {}", period_.name, last);
-  if (run_ && run_->started_at > found_.now) {
+  if (last_ && options_.period_id) {
+    text += fmt::format(
+        ". Ids are compared as text, so {} comes before {}: pad numbers with zeros, and begin dates with the year",
+        in_quotes(period_.name), in_quotes(last_->period));
+  } else if (last_ && last_->started_at > found_.now) {
     text += fmt::format(". That is in the future: the clock of {} says {}, and is or was wrong", core_->server,
                         utc_text(found_.now));
   }
-  return conclude(*reason, text);
+  return conclude(reason, text);
 }
 
-bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop) {
+bool OnceRun::State::not_acquired(const Error& error) {
+  if (error.code == Errc::busy && last_ && last_->state == RunState::running && !has_started())
+    return conclude(OnceOutcome::overrun, overrun_text(*last_, period_, found_.now), error.code);
+  result_.outcome = OnceOutcome::unavailable;
+  if (error.code == Errc::busy) result_.outcome = OnceOutcome::busy;
+  if (error.code == Errc::unknown_outcome) result_.outcome = OnceOutcome::unknown;
+  result_.message = error.detail;
+  result_.error = error.code;
+  return false;
+}
+
+bool OnceRun::State::read_record(const Limits& retries, const OnWait& on_wait) {
+  Result<RecordReply> reply = swap({key_}, retries, on_wait);
+  return reply.has_value() ? on_record(std::move(reply).value()) : not_started(reply.error());
+}
+
+bool OnceRun::State::on_record(RecordReply reply) {
+  found_ = std::move(reply);
+  if (period_.name.empty()) period_ = period_at(found_.now, options_);
+  result_.period = period_.name;
+  std::optional<JobRecord> record = decode_record(found_);
+  if (!record) return not_started(malformed_record(*core_));
+  if (const auto& run = record->last_run; run && run->period_start.has_value() != period_.start.has_value()) {
+    result_.last_run = run;
+    return not_started(
+        {Errc::not_a_lease, fmt::format("period {} cannot be compared with the last run's, {}. To change between "
+                                        "OnceOptions::period and OnceOptions::period_id, reset the record at {}",
+                                        period_.name, run->period, core_->server)});
+  }
+  if (!has_started() || !has_forgotten(*record, *last_, period_)) {
+    last_ = std::move(record->last_run);
+  } else if (last_->state == RunState::running) {
+    last_->state = RunState::interrupted;
+  }
+  result_.last_run = last_;
+  const std::optional<OnceOutcome> reason = reason_to_skip(period_, last_, found_.now, options_);
+  return !reason || skip(*reason);
+}
+
+bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const OnWait& on_wait) {
   const Deadline deadline = deadline_in(wait);
-  if (!is_due({deadline, stop})) return false;
-  if (deadline != Deadline::max()) wait = std::chrono::ceil<Millis>(time_left(deadline, LeaseClock::now()));
+  if (!read_record({deadline, stop}, on_wait)) return false;
+  wait = wait_left(deadline, LeaseClock::now());
   const Millis early = period_.start.value_or(found_.now) - found_.now;
-  if (early <= Millis(0) || sleep_caller(*core_, early, {Deadline::max(), stop})) return true;
+  if (early <= Millis(0)) return true;
+  if (on_wait) on_wait(fmt::format("period {} to begin", period_.name));
+  if (sleep_caller(*core_, early, {Deadline::max(), stop})) return true;
   return not_started({Errc::cancelled, fmt::format("a stop was requested before period {} began", period_.name)});
 }
 
-bool OnceRun::State::begin(const Guard& guard) {
+bool OnceRun::State::acquire(Millis wait, const std::function<Error(Millis)>& request, const std::stop_token& stop) {
+  if (period_.name.empty()) throw std::logic_error("redlease: OnceRun::acquire needs the period that prepare() fixes");
+  const Deadline deadline = deadline_after(core_->clock.now(), wait);
+  for (Millis interval = first_reread;; interval *= 2) {
+    const bool is_last = has_started() || wait <= interval;
+    const Error error = request(is_last ? wait : interval);
+    if (!error.code) return true;
+    if (error.is_final() || stop.stop_requested()) return not_acquired(error);
+    if (error.code == Errc::busy) {
+      // If this read fails, the previous one is the best that is known.
+      Result<RecordReply> reply = request_record(*core_, {key_}, {deadline_in(op_timeout_), stop});
+      if (reply.has_value() && !on_record(std::move(reply).value())) return false;
+    }
+    wait = wait_left(deadline, core_->clock.now());
+    if (is_last || wait == Millis(0)) return not_acquired(error);
+  }
+}
+
+// Sleeps with the lease, so that the other waiters stay queued.
+bool OnceRun::State::await_retry_delay(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
+  const Millis delay = has_started() ? retry_delay_left(*last_, found_.now, options_) : Millis(0);
+  if (delay == Millis(0)) return true;
+  if (on_wait) on_wait(fmt::format("attempt {} at {}", last_->attempt + 1, utc_text(found_.now + delay)));
+  std::stop_source wake;
+  const auto end_sleep = [&] { wake.request_stop(); };
+  const std::stop_callback on_stop(stop, end_sleep), on_loss(guard.stop_token(), end_sleep);
+  // After a stop or a loss, begin() says why it does not start.
+  return !sleep_caller(*core_, delay, {Deadline::max(), wake.get_token()}) || read_record(few_retries());
+}
+
+bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
   const GuardState* name = GuardState::of(guard);
   while (name != nullptr && name->lease.context.full_key() != key_) name = name->next.get();
   if (name == nullptr || share_of(name->lease.token.str()).kind != Share::Kind::exclusive) {
@@ -147,21 +187,25 @@ bool OnceRun::State::begin(const Guard& guard) {
         fmt::format("redlease: job {} needs the exclusive lease of its name, and this guard has none",
                     in_quotes(name_under(core_->prefix, key_))));
   }
-  if (!is_due(few_retries())) return false;  // another may have run it while this caller waited
-  StoredRun run;
+  // Another may have run it while this caller waited.
+  if (!read_record(few_retries()) || !await_retry_delay(guard, stop, on_wait)) return false;
+  if (stop.stop_requested()) return not_started({Errc::cancelled, "a stop was requested"});
+  StoredRun& run = own_.emplace();
   run.period = period_.name;
   run.period_start = period_.start;
-  run.attempt = next_attempt(period_, run_);
+  run.attempt = next_attempt(period_, last_);
   run.token = name->lease.token.str();
   run.fence = name->lease.fence;
   run.holder = core_->holder.get();
   run.label = label_;
   run.started_at = found_.now;
-  started_ = encode_run(run);
-  const Result<RecordReply> reply = swap({key_, found_.text, started_, options_.retention, run.token}, few_retries());
-  const bool recorded = reply.has_value() && reply.value().text == started_;
+  if (last_) run.previous_success = last_->state == RunState::succeeded ? last_->period : last_->previous_success;
+  const std::string started = encode_run(run);
+  const Result<RecordReply> reply =
+      swap({key_, found_.text, started, retention_of(own_, options_), run.token}, few_retries());
+  const bool recorded = reply.has_value() && reply.value().text == started;
   if (recorded && reply.value().held && !must_stop(guard)) {
-    result_.last_run = run_ = std::move(run);
+    result_.last_run = own_;
     begun_ = core_->clock.now();
     return true;
   }
@@ -169,35 +213,56 @@ bool OnceRun::State::begin(const Guard& guard) {
   if (!reply.has_value()) error = reply.error();
   // A start in doubt stays in doubt, since it may arrive after its cancellation.
   if ((recorded || error.code == Errc::unknown_outcome) && !cancel()) error.code = Errc::unknown_outcome;
-  started_.clear();
+  own_.reset();
   return not_started(error);
 }
 
 bool OnceRun::State::cancel() {
-  const std::string started = std::exchange(started_, {});
-  return started.empty() || swap({key_, started, found_.text, options_.retention}, few_retries()).has_value();
+  const std::optional<StoredRun> run = std::exchange(own_, std::nullopt);
+  if (!run) return true;
+  const std::string started = encode_run(*run), restored = encode_record({last_, run->fence});
+  return swap({key_, started, restored, retention_of(last_, options_)}, few_retries()).has_value();
+}
+
+StoredRun OnceRun::State::end_run(RunState state, Event::Kind kind) {
+  if (!own_) throw std::logic_error("redlease: OnceRun can end only a run that begin() has started");
+  StoredRun run = *std::exchange(own_, std::nullopt);
+  run.state = state;
+  core_->report({.kind = kind,
+                 .key = name_under(core_->prefix, key_),
+                 .fence = run.fence,
+                 .holder = run.holder,
+                 .label = run.label,
+                 .elapsed = core_->clock.now() - begun_,
+                 .attempts = run.attempt});
+  return run;
+}
+
+void OnceRun::State::interrupt() {
+  result_.last_run = end_run(RunState::interrupted, Event::Kind::run_interrupted);
+  conclude(OnceOutcome::lost, "told to stop, so " + run_text(*result_.last_run), Errc::cancelled);
 }
 
 void OnceRun::State::finish(const Guard& guard, int exit_code) {
-  if (started_.empty()) throw std::logic_error("redlease: OnceRun::finish needs a run that begin() has started");
-  const std::string started = std::exchange(started_, {});
-  run_->exit_code = exit_code;
-  run_->duration = std::chrono::floor<Millis>(core_->clock.now() - begun_);
-  run_->state = exit_code == 0 ? RunState::succeeded : RunState::failed;
-  result_.last_run = run_;
-  const std::string finished = encode_run(*run_);
+  StoredRun run = exit_code == 0 ? end_run(RunState::succeeded, Event::Kind::run_succeeded)
+                                 : end_run(RunState::failed, Event::Kind::run_failed);
+  const std::string started = encode_run(run);
+  run.exit_code = exit_code;
+  run.duration = std::chrono::floor<Millis>(core_->clock.now() - begun_);
+  result_.last_run = run;
+  const std::string finished = encode_run(run);
   // The last try and the release must fit into the lease, or finished work would look like a loss.
   const auto spare = time_left(guard.deadline(), core_->clock.now() + 2 * op_timeout_);
   const Limits retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), {}};
   // It needs no lease: the result is true as long as no other run has started.
-  const Result<RecordReply> reply = swap({key_, started, finished, options_.retention}, retries);
+  const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries);
   Error error;
   if (!reply.has_value()) {
     error = reply.error();
   } else if (reply.value().text != finished) {
     error = {Errc::lost, fmt::format("{} no longer has the record of its start", core_->server)};
   }
-  std::string text = run_text(*run_);
+  std::string text = run_text(run);
   if (error.code) text += fmt::format(", but later callers may not learn that: {}", error.detail);
   conclude(exit_code == 0 ? OnceOutcome::succeeded : OnceOutcome::failed, text, error.code);
 }
@@ -205,10 +270,18 @@ void OnceRun::State::finish(const Guard& guard, int exit_code) {
 OnceRun::OnceRun(const Client& client, const LeaseKey& key, const OnceOptions& options, const LeaseOptions& lease)
     : state_(std::make_unique<State>(client, key, options, lease)) {}
 OnceRun::~OnceRun() = default;
-bool OnceRun::prepare(Millis& wait, const std::stop_token& stop) { return state_->prepare(wait, stop); }
-bool OnceRun::begin(const Guard& guard) { return state_->begin(guard); }
+bool OnceRun::prepare(Millis& wait, const std::stop_token& stop, const OnWait& on_wait) {
+  return state_->prepare(wait, stop, on_wait);
+}
+bool OnceRun::acquire(Millis wait, const std::function<Error(Millis)>& request, const std::stop_token& stop) {
+  return state_->acquire(wait, request, stop);
+}
+bool OnceRun::begin(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
+  return state_->begin(guard, stop, on_wait);
+}
 bool OnceRun::cancel() { return state_->cancel(); }
 void OnceRun::finish(const Guard& guard, int exit_code) { state_->finish(guard, exit_code); }
+void OnceRun::interrupt() { state_->interrupt(); }
 const OnceResult& OnceRun::result() const noexcept { return state_->result(); }
 
 }  // namespace redlease::inline v0
