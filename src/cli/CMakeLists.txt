@@ -15,6 +15,7 @@ add_library(redlease_tool_parts OBJECT
   commands/acquire.cpp
   commands/bench.cpp
   commands/command_line.cpp
+  commands/jobs.cpp
   commands/kinds.cpp
   commands/ls.cpp
   commands/once.cpp

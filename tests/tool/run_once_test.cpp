@@ -1,5 +1,7 @@
-// run --once-per and --period-id, the last run in show, and reset.
+// run --once-per and --period-id, the last run in show and ls, and reset.
+#include <chrono>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "run_support.hpp"
 
@@ -7,11 +9,12 @@ namespace redlease {
 namespace {
 
 using namespace testing_support;
+using ::testing::IsSubstring;
 
 class ToolRunOnce : public ToolRun {
  protected:
   static Words today(Words more = {}) {
-    more.insert(more.end(), {"--period-id", "2027-03-28", "--wait", "20s"});
+    more.insert(more.end(), {"--period-id", "2027-03-28", "--wait", "20s", "--retry-delay", "0"});
     return more;
   }
   ToolResult tool(const Words& words) const { return run_tool(words, with({})); }
@@ -35,8 +38,6 @@ TEST_F(ToolRunOnce, LaterCallersLearnTheResult) {
   EXPECT_EQ(script("exit 3", today({"-q"})).err, "");
   EXPECT_EQ(script("exit 3", {"--period-id", "2027-03-27"}).exit, 82);
 
-  raw_.del("nightly:{nightly}lease:meta");
-  EXPECT_EQ(tool({"ls", "--all", "--json"}).out, "[]\n") << "the record is no lease";
   EXPECT_EQ(tool({"reset", "nightly"}).exit, 64);
   EXPECT_EQ(tool({"reset", "nightly", "--yes"}).exit, 0);
   EXPECT_TRUE(script("echo $REDLEASE_PERIOD", {"--once-per", "1d", "--period-offset", "3h", "--period-tolerance", "0"})
@@ -52,8 +53,73 @@ TEST_F(ToolRunOnce, CrashedRunIsRepeatedOnlyWithAttempts) {
   EXPECT_EQ(script("exit 3", today({"--attempts", "2"})).exit, 3);
 }
 
+TEST_F(ToolRunOnce, BusyExitDoesNotHideAnOverrun) {
+  REDLEASE_RUNNING(hung, today(), "echo $$ > $D/pid; exec sleep 60");
+  const ToolResult same = script("echo ran", {"--period-id", "2027-03-28", "--busy-exit", "0"});
+  EXPECT_EQ(same.exit, 0);
+  EXPECT_EQ(same.out + same.err, "");
+  const ToolResult next = script("echo ran", {"--period-id", "2027-03-29", "--busy-exit", "0", "-q", "--json"});
+  EXPECT_EQ(next.exit, 83);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 is still running, for ", next.err);
+  EXPECT_PRED_FORMAT2(IsSubstring, "; 2027-03-29 was not started", next.err);
+  EXPECT_EQ(nlohmann::json::parse(next.out).at("error").at("code"), "overrun");
+}
+
+TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
+  REDLEASE_RUNNING(first, today(), "trap 'exit 0' TERM; echo $$ > $D/pid; while :; do sleep 1; done");
+  first.signal(SIGTERM);
+  const ToolResult result = first.wait();
+  EXPECT_EQ(result.exit, 128 + SIGTERM);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 was interrupted", result.err);
+  EXPECT_EQ(script("exit 3", today()).exit, 81);
+}
+
+TEST_F(ToolRunOnce, EachWaitSaysWhatItIsForAndEndsOnASignal) {
+  ASSERT_EQ(script("exit 3", today()).exit, 3);
+  // This period of a year begins at the next midnight but one.
+  const auto day = std::chrono::floor<std::chrono::days>(std::chrono::system_clock::now()).time_since_epoch().count();
+  Tool early({"run", "yearly", "--once-per", "365d", "--period-offset", std::to_string((day + 2) % 365) + "d",
+              "--period-tolerance", "3d", "--", "true"},
+             with({}));
+  Tool retry(line({"--period-id", "2027-03-28", "--attempts", "2", "--retry-delay", "1h"}, {"true"}), with({}));
+  Tool cut_off(line({"--period-id", "1", "--wait", "1h"}, {"true"}), {.url = "unix:///no/such/socket"});
+  for (const auto& wait :
+       {std::pair{&early, "yearly is waiting for period "}, std::pair{&retry, "nightly is waiting for attempt 2 at "},
+        std::pair{&cut_off, "nightly is waiting for the server: "}}) {
+    Tool& waiter = *wait.first;
+    EXPECT_TRUE(becomes([&] { return waiter.err().find(wait.second) != std::string::npos; })) << waiter.err();
+    waiter.signal(SIGTERM);
+    EXPECT_EQ(waiter.wait().exit, 128 + SIGTERM);
+  }
+  EXPECT_EQ(script("echo $REDLEASE_ATTEMPT", today({"--attempts", "2"})).out, "2\n");
+}
+
+TEST_F(ToolRunOnce, LsListsJobsWhoseLeaseIsForgotten) {
+  EXPECT_EQ(script("echo \"[$REDLEASE_PREVIOUS_SUCCESS]\"", {"--period-id", "2027-03-26"}).out, "[]\n");
+  EXPECT_EQ(script("echo $REDLEASE_PREVIOUS_SUCCESS; exit 3", today()).out, "2027-03-26\n");
+  raw_.del("nightly:{nightly}lease:meta");
+  ASSERT_EQ(tool({"run", "no job", "--", "true"}).exit, 0);
+  for (const Words& words : {Words{"ls"}, Words{"ls", "n*y"}, Words{"ls", "nightly"}, Words{"ls", "--all", "ni*"}}) {
+    const std::string text = tool(words).out;
+    EXPECT_TRUE(text.starts_with("JOB ")) << text;
+    EXPECT_PRED_FORMAT2(IsSubstring, "\nnightly  2027-03-28  failed (3)  ", text);
+    EXPECT_TRUE(text.ends_with("  2027-03-26\n")) << text;
+  }
+  const LeaseGuard lease(Client(server_.unix_url()), "lease");
+  raw_.set("odd:{odd}lease:once", "something else");
+  const ToolResult both = tool({"ls"});
+  EXPECT_TRUE(both.out.starts_with("KEY ") && both.out.find("\n\nJOB ") != std::string::npos) << both.out;
+  EXPECT_PRED_FORMAT2(IsSubstring, "malformed", both.err);
+  const auto json = nlohmann::json::parse(tool({"ls", "--json"}).out);
+  ASSERT_EQ(json.size(), 2U);
+  EXPECT_FALSE(json.at(0).contains("last_run"));
+  EXPECT_EQ(json.at(1).at("held"), false);
+  EXPECT_EQ(json.at(1).at("last_run").at("previous_success"), "2027-03-26");
+}
+
 TEST_F(ToolRunOnce, InvalidOptionsAreUsageErrors) {
-  for (const Words& options : {Words{"--attempts", "2"}, Words{"--period-id", ""}, today({"--min-hold", "1m"})}) {
+  for (const Words& options : {Words{"--attempts", "2"}, Words{"--period-id", ""},
+                               Words{"--period-id", "1", "--retry-delay", "2d"}, today({"--min-hold", "1m"})}) {
     const ToolResult result = run({"true"}, options);
     EXPECT_EQ(result.exit, 64);
     EXPECT_EQ(result.err.find("Options::"), std::string::npos) << result.err;

@@ -1,4 +1,4 @@
-// ls: lists the leases of a server.
+// ls: lists the leases and jobs of a server.
 #include <fmt/format.h>
 #include <unistd.h>
 #include <CLI/CLI.hpp>
@@ -6,8 +6,11 @@
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/jobs.hpp"
+#include "cli/commands/once.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/leases/lease_json.hpp"
@@ -24,42 +27,76 @@ bool is_listed(const LeaseInfo& info, bool all) {
   return is_ours(info) || (all && (info.held || info.waiters > 0 || info.fence > FencingToken{}));
 }
 
+struct Listing {
+  std::map<std::string, LeaseInfo> leases;  // also those of jobs, which may be free
+  Jobs jobs;
+};
+
+Listing find_listing(const Context& context, const std::string& pattern, bool all, const std::stop_token& stop) {
+  Client client = context.client();
+  Listing found;
+  std::set<std::string> job_names;
+  const auto add = [&](std::vector<Look> looks) {
+    for (Look& one : looks) {
+      if (one.is_job) job_names.insert(one.key);
+      if (one.info && (is_listed(*one.info, all) || job_names.contains(one.key)))
+        found.leases.insert_or_assign(one.key, *std::move(one.info));
+    }
+  };
+  if (const auto name = glob_literal(pattern)) {
+    job_names.insert(*name);
+    add(look_at(client, {*name}, stop));
+  } else {
+    scan_leases(context, client, pattern, all ? KeyFilter::all : KeyFilter::ours_and_jobs, stop, add);
+  }
+  std::erase_if(job_names, [&](const std::string& name) { return !found.leases.contains(name); });
+  if (!context.on_quorum()) found.jobs = last_runs(client, job_names, stop);
+  std::erase_if(found.leases,
+                [&](const auto& lease) { return !is_listed(lease.second, all) && !found.jobs.contains(lease.first); });
+  return found;
+}
+
+Json listing_json(const Listing& found) {
+  Json out = Json::array();
+  for (const auto& [key, info] : found.leases) {
+    out.push_back(lease_json(key, info));
+    if (const auto job = found.jobs.find(key); job != found.jobs.end()) out.back()["last_run"] = run_json(job->second);
+  }
+  return out;
+}
+
+std::string listing_text(Listing found, bool all) {
+  std::erase_if(found.leases, [&](const auto& lease) { return !is_listed(lease.second, all); });
+  const Screen screen(STDOUT_FILENO);
+  const std::size_t width = screen.terminal ? static_cast<std::size_t>(screen.columns()) : 0;
+  std::string text;
+  const auto add_table = [&](const std::vector<std::string>& lines) {
+    if (!text.empty()) text += "\n";
+    for (const std::string& line : lines) text += line + "\n";
+  };
+  if (!found.leases.empty()) add_table(lease_lines(found.leases, width, screen));
+  if (!found.jobs.empty()) add_table(job_lines(found.jobs, width, screen));
+  return text;
+}
+
 int list(const Context& context, const std::string& pattern, bool all) {
   const StopOnSignal signals;
   context.insist_on_a_server();
-  Client client = context.client();
-  std::map<std::string, LeaseInfo> leases;
-  const auto add = [&](std::vector<Look> looks) {
-    for (Look& one : looks) {
-      if (one.info && is_listed(*one.info, all)) leases.insert_or_assign(one.key, *std::move(one.info));
-    }
-  };
+  Listing found;
   try {
-    if (const auto name = glob_literal(pattern)) {
-      add(look_at(client, {*name}, signals.token()));
-    } else {
-      scan_leases(context, client, pattern, all ? KeyFilter::all : KeyFilter::ours, signals.token(), add);
-    }
+    found = find_listing(context, pattern, all, signals.token());
   } catch (const Failure&) {
     if (signals.signal() == 0) throw;
   }
   if (signals.signal() != 0) throw interrupted(signals.signal(), "while looking for leases; not all were found");
   if (context.json()) {
-    Json out = Json::array();
-    for (const auto& [key, info] : leases) out.push_back(lease_json(key, info));
-    Context::print_json(out);
-  } else if (leases.empty()) {
+    Context::print_json(listing_json(found));
+  } else if (found.leases.empty()) {
     context.remark(fmt::format("nothing is leased at {} that matches {}{}", context.server(),
                                printable(context.prefix() + pattern),
                                all ? "" : " (--all: also free names and keys of others)"));
   } else {
-    const Screen screen(STDOUT_FILENO);
-    std::string text;
-    for (const auto& line :
-         lease_lines(leases, screen.terminal ? static_cast<std::size_t>(screen.columns()) : 0, screen)) {
-      text += line + "\n";
-    }
-    print(text);
+    print(listing_text(std::move(found), all));
   }
   return number(Exit::ok);
 }
@@ -72,7 +109,7 @@ void add_ls(CLI::App& app, Context& context) {
     bool all{};
   };
   auto given = std::make_shared<Given>();
-  CLI::App* command = app.add_subcommand("ls", "List the leases that are held");
+  CLI::App* command = app.add_subcommand("ls", "List the leases that are held, and the jobs");
   command->add_option("pattern", given->pattern, "Which names: *, ?, [a-z]; default all")->type_name("PATTERN");
   command->add_flag("--all", given->all,
                     "Also names that are free but remembered or waited for, and keys of others that expire");

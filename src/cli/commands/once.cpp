@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
+#include <system_error>
 #include <vector>
 
 #include "cli/commands/commands.hpp"
@@ -14,6 +16,7 @@
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/terminal/output.hpp"
+#include "cli/terminal/progress.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -24,8 +27,15 @@ Exit exit_for_skip(const OnceResult& result) {
     case OnceOutcome::failed_earlier: return Exit::failed_earlier;
     case OnceOutcome::interrupted_earlier: return Exit::interrupted_earlier;
     case OnceOutcome::superseded: return Exit::superseded;
+    case OnceOutcome::overrun: return Exit::overrun;
     default: throw failure({result.error, printable(result.message)});
   }
+}
+
+std::string advice_for(Exit exit, const Context& context, const std::string& key) {
+  if (exit == Exit::overrun) return "If it hangs, end it, or: " + context.command_line({"break", "--yes"}, key);
+  return (exit == Exit::superseded ? "If that record is wrong: " : "To repeat it, raise --attempts, or: ") +
+         context.command_line({"reset", "--yes"}, key);
 }
 
 int reset_one(const Context& context, const LeaseKey& key, bool yes) {
@@ -55,13 +65,18 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
   const std::vector<const CLI::Option*> options{
       add_duration(app, "--once-per", given->period,
                    "Run at most once in each period of this length, by the server's clock"),
-      add_duration(app, "--period-offset", given->offset, "Periods begin so long after 00:00 UTC; default 0"),
+      add_duration(app, "--period-offset", given->offset,
+                   "Periods begin so long after 00:00 UTC; default 0. Keep that far from cron's time"),
       add_duration(app, "--period-tolerance", given->tolerance,
                    "Wait for a period that begins within this time; default a quarter of it, at most 270s"),
-      app.add_option_function<std::string>("--period-id", set_id,
-                                           "Run at most once for this id; later ids must sort higher")
+      app.add_option_function<std::string>(
+             "--period-id", set_id,
+             "Run at most once for this id, such as the date; later ids must sort higher as text")
           ->type_name("TEXT"),
-      add_duration(app, "--period-retention", given->retention, "How long the last run is remembered; default 400d"),
+      add_duration(app, "--period-retention", given->retention,
+                   "How long a result is remembered; default ten periods and at least 1d, or 400d for ids"),
+      add_duration(app, "--retry-delay", given->retry_delay,
+                   "The time between two attempts; default 10s, at most a tenth of the period"),
       app.add_option("--attempts", given->attempts, "How many runs may start in a period until one succeeds; default 1")
           ->check(missing_number)
           ->type_name("NUMBER")};
@@ -72,20 +87,52 @@ std::function<std::optional<OnceOptions>()> add_once_options(CLI::App& app) {
 }
 
 OnceSteps::OnceSteps(const Context& context, const Client& client, const LeaseKey& key,
-                     const std::optional<OnceOptions>& options, const LeaseOptions& lease)
-    : context_(context), key_(key.str()) {
+                     const std::optional<OnceOptions>& options, const LeaseOptions& lease, bool reports_waits)
+    : context_(context), key_(key.str()), reports_waits_(reports_waits) {
   if (options) call_.emplace(client, key, *options, lease);
 }
 
-std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals) {
-  if (!call_ || call_->prepare(wait, signals.token())) return std::nullopt;
-  if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key_));
-  return report_skip();
+bool OnceSteps::with_progress(const std::function<bool(const OnceRun::OnWait&)>& step) const {
+  if (!reports_waits_) return step({});
+  std::mutex mutex;
+  std::string line;
+  const auto describe = [&](bool) {
+    const std::scoped_lock lock(mutex);
+    return line;
+  };
+  std::optional<Progress> progress;
+  return step([&](std::string_view what) {
+    const std::scoped_lock lock(mutex);
+    line = fmt::format("{} is waiting for {}", printable(key_), printable(with_flags(what)));
+    try {
+      if (!progress) progress.emplace(context_, describe);
+    } catch (const std::system_error&) {
+      // Without a thread for it, the wait goes on in silence.
+    }
+  });
 }
 
-std::optional<int> OnceSteps::begin(const Guard& guard) {
-  if (!call_ || call_->begin(guard)) return std::nullopt;
-  return report_skip();
+std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals) {
+  const auto step = [&](const OnceRun::OnWait& on_wait) { return call_->prepare(wait, signals.token(), on_wait); };
+  if (!call_ || with_progress(step)) return std::nullopt;
+  return report_skip(signals);
+}
+
+std::optional<int> OnceSteps::acquire(Millis wait, const std::function<Error(Millis)>& request,
+                                      const StopOnSignal& signals) {
+  if (!call_) {
+    (void)request(wait);
+    return std::nullopt;
+  }
+  if (call_->acquire(wait, request, signals.token()) || call_->result().outcome == OnceOutcome::busy)
+    return std::nullopt;
+  return report_skip(signals);
+}
+
+std::optional<int> OnceSteps::begin(const Guard& guard, const StopOnSignal& signals) {
+  const auto step = [&](const OnceRun::OnWait& on_wait) { return call_->begin(guard, signals.token(), on_wait); };
+  if (!call_ || with_progress(step)) return std::nullopt;
+  return report_skip(signals);
 }
 
 void OnceSteps::cancel() {
@@ -93,13 +140,19 @@ void OnceSteps::cancel() {
   print_error(fmt::format("the start of {} could not be taken back, and may count as interrupted", printable(key_)));
 }
 
-void OnceSteps::finish(const Guard& guard, int exit_code) {
-  if (!call_) return;
-  call_->finish(guard, exit_code);
+int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
+  if (!call_) return exit_code;
+  if (stop_signal != 0) {
+    call_->interrupt();
+  } else {
+    call_->finish(guard, exit_code);
+  }
   if (call_->result().error) print_error(printable(with_flags(call_->result().message)));
+  return stop_signal != 0 && exit_code == 0 ? 128 + stop_signal : exit_code;
 }
 
-int OnceSteps::report_skip() const {
+int OnceSteps::report_skip(const StopOnSignal& signals) const {
+  if (signals.signal() != 0) throw interrupted(signals.signal(), "while waiting for " + printable(key_));
   const OnceResult& result = call_->result();
   const Exit exit = exit_for_skip(result);
   const std::string outcome(to_string(result.outcome));
@@ -108,8 +161,7 @@ int OnceSteps::report_skip() const {
   if (exit == Exit::ok) {
     context_.remark(message);
   } else {
-    message += exit == Exit::superseded ? ". If that record is wrong: " : ". To repeat it, raise --attempts, or: ";
-    message += context_.command_line({"reset", "--yes"}, key_);
+    message += ". " + advice_for(exit, context_, key_);
     print_error(message);
     out["error"] = {{"code", outcome}, {"message", message}};
   }
@@ -134,7 +186,8 @@ Json run_json(const std::optional<RunRecord>& run) {
           {"label", run->label},
           {"started_at", utc_text(run->started_at)},
           {"duration_ms", run->duration ? Json(run->duration->count()) : Json()},
-          {"exit_code", run->exit_code ? Json(*run->exit_code) : Json()}};
+          {"exit_code", run->exit_code ? Json(*run->exit_code) : Json()},
+          {"previous_success", run->previous_success.empty() ? Json() : Json(run->previous_success)}};
 }
 
 void add_reset(CLI::App& app, Context& context) {

@@ -1,5 +1,5 @@
 #pragma once
-// Jobs that run once per period: what `run` and `show` need for them.
+// Jobs that run once per period: what `run`, `show` and `ls` need for them.
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -15,24 +15,32 @@ namespace redlease::cli {
 /// nothing if none was given.
 std::function<std::optional<OnceOptions>()> add_once_options(CLI::App&);
 
-/// The steps of OnceRun, with the tool's messages. Without options they do nothing. A step that returns an
+/// The steps of OnceRun, with the tool's messages. Without options they only acquire. A step that returns an
 /// exit code has said why the command is not to run. They throw Failure.
 class OnceSteps {
  public:
-  OnceSteps(const Context&, const Client&, const LeaseKey&, const std::optional<OnceOptions>&, const LeaseOptions&);
+  /// `reports_waits`: whether to say what a long step is waiting for.
+  OnceSteps(const Context&, const Client&, const LeaseKey&, const std::optional<OnceOptions>&, const LeaseOptions&,
+            bool reports_waits);
 
   std::optional<int> prepare(Millis& wait, const StopOnSignal&);
-  std::optional<int> begin(const Guard&);
+  /// Calls `request` at least once. Returns nothing also if the lease is merely busy, which the caller reports.
+  std::optional<int> acquire(Millis wait, const std::function<Error(Millis)>& request, const StopOnSignal&);
+  std::optional<int> begin(const Guard&, const StopOnSignal&);
   void cancel();
-  void finish(const Guard&, int exit_code);
+  /// `stop_signal`: the signal that told the command to end, or 0. Returns the tool's exit code, which is never 0 for a
+  /// run that was interrupted.
+  int finish(const Guard&, int exit_code, int stop_signal);
   /// After begin(). Null without options.
   const RunRecord* run() const { return call_ ? &*call_->result().last_run : nullptr; }
 
  private:
-  int report_skip() const;
+  bool with_progress(const std::function<bool(const OnceRun::OnWait&)>& step) const;
+  int report_skip(const StopOnSignal&) const;
 
   const Context& context_;
   const std::string key_;
+  const bool reports_waits_;
   std::optional<OnceRun> call_;
 };
 

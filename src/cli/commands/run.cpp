@@ -63,6 +63,7 @@ std::vector<std::string> environment_of(const Context& context, std::map<std::st
   if (run != nullptr) {
     ours["REDLEASE_PERIOD"] = run->period;
     ours["REDLEASE_ATTEMPT"] = fmt::format("{}", run->attempt);
+    ours["REDLEASE_PREVIOUS_SUCCESS"] = run->previous_success;
   }
   std::vector<std::string> out;
   for (char** entry = ::environ; *entry != nullptr; ++entry) {
@@ -100,12 +101,12 @@ struct NotBegun {
 int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, OnceSteps& once,
          const Request& request, const RunInput& given) {
   NotBegun work{guard, once};
+  if (const auto skipped = once.begin(guard, signals)) return *skipped;
   if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
   Events events;
   TimeLimits limits = limits_of(given);
   if (given.max_hold) limits.cap = deadline_in(*given.max_hold);
   limits.renewal = given.options.op_timeout_or_default(context.on_disk());
-  if (const auto exit = once.begin(guard)) return *exit;
   guard.ensure_held();
   const std::string names = names_of(guard);
   Watchdog watchdog(context.inherited, guard.deadline(), names);
@@ -119,11 +120,11 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
-  if (!supervisor.cut_short()) once.finish(guard, status);
+  const int exit = supervisor.cut_short() ? number(Exit::lost) : once.finish(guard, status, supervisor.stop_signal());
   const ReleaseOutcome released = guard.release();
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
-    return number(Exit::lost);
+    return exit;
   }
   if (released == ReleaseOutcome::not_held) {
     print_error(
@@ -140,7 +141,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const int signal = command.killed_by(); signal == SIGINT || signal == SIGQUIT) {
     (void)::kill(supervisor.had_terminal() ? 0 : ::getpid(), signal);
   }
-  return status;
+  return exit;
 }
 
 int run(const Context& context, const Request& request, const RunInput& given) {
@@ -161,11 +162,18 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   options.stop_before = limits.stop;  // so that the lease is renewed early enough
   // Not the stop token: it fires only once, and may have fired for stop_before already.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
-  OnceSteps once(context, client, request.keys.front(), given.once, options);
+  OnceSteps once(context, client, request.keys.front(), given.once, options, reports_busy(given.busy_exit));
   if (const auto exit = once.prepare(options.wait, signals)) return *exit;
-  auto guard = report->acquire(client, request.target, options, signals);
-  if (!guard) return given.busy_exit;
-  return hold(context, *guard, signals, *renewals, once, request, given);
+  BasicAcquireResult<Guard> guard;
+  const auto acquire = [&](Millis wait) {
+    options.wait = wait;
+    guard = report->request(client, request.target, options, signals);
+    return guard.error();
+  };
+  if (const auto exit = once.acquire(options.wait, acquire, signals)) return *exit;
+  if (guard) return hold(context, *guard, signals, *renewals, once, request, given);
+  report->explain(guard.outcome(), guard.error(), guard.busy(), signals.signal());
+  return given.busy_exit;
 }
 
 }  // namespace

@@ -6,7 +6,7 @@ _redlease_options() { # command
     run)
       echo --ttl --wait --stop-before --grace --max-hold --min-hold --label --fence-floor --busy-exit
       echo --limit --permits --shared --also
-      echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts
+      echo --once-per --period-offset --period-tolerance --period-id --period-retention --attempts --retry-delay
       ;;
     acquire) echo --ttl --wait --label --fence-floor --busy-exit ;;
     renew) echo --token --ttl ;;
@@ -56,7 +56,7 @@ _redlease() {
     --wait) COMPREPLY=($(compgen -W "0 10s 1m forever" -- "$current")) && return ;;
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
     --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
-    --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts) return ;;
+    --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts | --retry-delay) return ;;
     --permits | --also | --fence) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac

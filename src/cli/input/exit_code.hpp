@@ -24,6 +24,7 @@ enum class Exit : std::uint8_t {
   failed_earlier = 80,
   interrupted_earlier = 81,
   superseded = 82,
+  overrun = 83,
 };
 
 constexpr int number(Exit e) { return static_cast<int>(e); }

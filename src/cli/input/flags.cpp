@@ -31,6 +31,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"OnceOptions::period_id", "--period-id"},
     {"OnceOptions::period", "--once-per"},
     {"OnceOptions::retention", "--period-retention"},
+    {"OnceOptions::retry_delay", "--retry-delay"},
     {"OnceOptions::tolerance", "--period-tolerance"},
     {"Put the password into the URL", "Give the password with --password-file or REDLEASE_PASSWORD"},
     {"TlsOptions::ca_file", "--tls-ca"},

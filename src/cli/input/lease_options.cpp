@@ -18,9 +18,6 @@
 namespace redlease::cli {
 namespace {
 
-// With --busy-exit 0 a busy lease is no news, and cron would mail the message.
-bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
-
 std::string busy_text(const std::string& key, const Busy& busy, const Error& error) {
   if (busy.shares > 0) return user_message(error);  // the library says why the share does not fit
   const std::string holder = busy.holder.empty() ? "another" : participant(busy.holder);
@@ -32,6 +29,8 @@ std::string busy_text(const std::string& key, const Busy& busy, const Error& err
 }
 
 }  // namespace
+
+bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
 
 void AcquireReport::on_event(const Event& event) noexcept {
   if (event.kind == Event::Kind::busy) key_ = event.key;

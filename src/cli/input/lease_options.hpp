@@ -18,6 +18,9 @@ void add_lease_options(CLI::App&, LeaseOptions&);
 /// --busy-exit N.
 void add_busy_exit(CLI::App&, int& into);
 
+/// Whether to report waits and a busy lease. With --busy-exit 0 they are no news, and cron would mail the messages.
+bool reports_busy(int busy_exit);
+
 /// Acquires, and tells the user about it: during a long wait who holds the lease, and then why it has failed. With
 /// --busy-exit 0 it does so only on a terminal. It must be an observer of the Client, to learn which name is requested.
 class AcquireReport final : public Observer {
@@ -29,19 +32,26 @@ class AcquireReport final : public Observer {
   template <class Holder>
   std::optional<Holder> acquire(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
                                 const StopOnSignal& signals) {
-    client_ = &client;
-    key_ = target.keys().front().str();
-    auto result = client.acquire(target, options, signals.token());
+    auto result = request(client, target, options, signals);
     if (!result) explain(result.outcome(), result.error(), result.busy(), signals.signal());
     return std::move(result).lease();
   }
 
-  /// Reads only the events of acquire(), which come on its thread.
+  /// The first half of acquire(): it reports the wait, but not its outcome.
+  template <class Holder>
+  BasicAcquireResult<Holder> request(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
+                                     const StopOnSignal& signals) {
+    client_ = &client;
+    key_ = target.keys().front().str();
+    return client.acquire(target, options, signals.token());
+  }
+  /// The second half, for a request that has failed. It returns or throws as acquire() does.
+  void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;
+
+  /// Reads only the events of request(), which come on its thread.
   void on_event(const Event&) noexcept override;
 
  private:
-  void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;
-
   const Context& context_;
   const int busy_exit_;
   const Client* client_{nullptr};

@@ -160,20 +160,24 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
   // The server then sends only helper keys, not the million others. They do not match the pattern itself, so we apply
   // it.
   if (wanted == KeyFilter::ours) match += meta_suffix;
+  if (wanted == KeyFilter::ours_and_jobs) match += "lease:????";  // meta_suffix and once_suffix, in one pass
   const auto fits = [&](std::string_view key) {
     return key.size() > prefix.size() && key.size() <= LeaseKey::max_size && key.starts_with(prefix) &&
            !is_helper_name(key) && glob_matches(pattern, key.substr(prefix.size()));
   };
   Pass pass(context, match, stop);
-  std::vector<std::string> keys, others, names;
+  std::vector<std::string> keys, others, names, jobs;
   for (bool more = true; more && !stop.stop_requested();) {
     more = pass.page(keys);
     others.clear();
     names.clear();
+    jobs.clear();
     const auto add = [&](const std::string& key) { names.push_back(key.substr(prefix.size())); };
     for (std::string& key : keys) {
       if (const auto lease = lease_of_helper(key)) {
-        if (fits(*lease)) add(*lease);
+        if (!fits(*lease)) continue;
+        add(*lease);
+        if (key.ends_with(once_suffix)) jobs.push_back(names.back());
       } else if (wanted == KeyFilter::all && fits(key)) {
         others.push_back(std::move(key));
       }
@@ -182,7 +186,9 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
     for (const std::string& key : others) add(key);
     std::ranges::sort(names);
     names.erase(std::unique(names.begin(), names.end()), names.end());
-    page(pass.inspect(names));
+    std::vector<Look> looks = pass.inspect(names);
+    for (Look& look : looks) look.is_job = std::ranges::find(jobs, look.key) != jobs.end();
+    page(std::move(looks));
   }
 }
 
@@ -198,7 +204,9 @@ void scan_leases(const Context& context, Client& client, const std::string& patt
     for (Look& look : looks) {
       // These keys belong to other programs, and a look at them would fail.
       if (context.on_cluster() && !fits_one_slot(context.prefix() + look.key)) continue;
-      if (wanted == KeyFilter::ours && look.info && !look.info->held && look.info->waiters == 0) continue;
+      if (look.is_job && !look.info) known.push_back(look);  // look_at() below does not know that it is a job
+      if (wanted != KeyFilter::all && !look.is_job && look.info && !look.info->held && look.info->waiters == 0)
+        continue;
       if (look.info && !context.on_quorum()) {
         known.push_back(std::move(look));
       } else if (!answered.contains(look.key)) {

@@ -1,4 +1,5 @@
 #pragma once
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <stop_token>
@@ -11,9 +12,10 @@
 namespace redlease::cli {
 
 /// Which names scan_leases() finds.
-enum class KeyFilter : bool {
-  ours,  ///< leases with a meta key of this library that are held or waited for
-  all,   ///< also free names with a helper key, and other keys that expire
+enum class KeyFilter : std::uint8_t {
+  ours,           ///< leases with a meta key of this library that are held or waited for
+  ours_and_jobs,  ///< also names that have the record of a job
+  all,            ///< also free names with a helper key, and other keys that expire
 };
 
 /// One look at one key.
@@ -22,6 +24,7 @@ struct Look {
   Deadline at;                    ///< the approximate time of the reply
   std::optional<LeaseInfo> info;  ///< empty: the key holds another type, or a stop was requested
   LeaseClock::duration margin{};  ///< of look_at(): the server read the key at most so long before or after `at`
+  bool is_job{false};             ///< scan_leases() has come across the record of a job with this name
 };
 
 /// Looks at all names, several in parallel. Returns the results in the order of the names. Throws Failure.

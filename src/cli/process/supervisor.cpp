@@ -185,6 +185,7 @@ void Supervisor::take(int signal) {
     case SIGHUP:
     case SIGQUIT:
       if (ignored(signal)) return;
+      if (stop_signal_ == 0) stop_signal_ = signal;
       if (!leader_ended_) passed_on_ = passed_on_ || signal == SIGINT || signal == SIGQUIT;
       if (!command_.status()) return command_.signal_all(signal);
       // Processes that the command left behind may ignore Ctrl-C (`job &` in a script).

@@ -59,6 +59,8 @@ class Supervisor {
   int run();
   /// Whether the command was stopped or killed because of the lease.
   bool cut_short() const { return cut_short_; }
+  /// The first signal to this process that told the command to end, or 0.
+  int stop_signal() const { return stop_signal_; }
   /// Whether the command had the terminal when it ended, so that only the command got Ctrl-C.
   bool had_terminal() const { return had_terminal_ && !passed_on_; }
 
@@ -87,6 +89,7 @@ class Supervisor {
   const TimeLimits limits_;
   const bool in_foreground_;
   bool cut_short_{false}, leader_ended_{false}, had_terminal_{false};
+  int stop_signal_{0};
   bool passed_on_{false};           // this process got SIGINT or SIGQUIT itself
   bool stood_still_{false};         // this process ran so late that SIGTERM was already due
   Deadline term_deferred_until_{};  // SIGTERM waits so long for the renewal of a process that stood still

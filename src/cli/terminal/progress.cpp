@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <utility>
 
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
@@ -23,6 +24,12 @@ std::string cause(const Error& error) {
   const std::string text = user_message(error);
   const auto begin = text.find("\": ");
   return begin == text.npos || !text.starts_with("inspect ") ? text : text.substr(begin + 3);
+}
+
+std::string lease_wait_line(const Client& client, const LeaseKey& key, bool errors_only) {
+  const auto info = client.inspect(key);
+  if (!info.has_value()) return fmt::format("waiting for {}; {}", printable(key.str()), printable(cause(info.error())));
+  return errors_only ? "" : wait_line("waiting", key, info.value(), this_process());
 }
 
 }  // namespace
@@ -57,7 +64,10 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   return info.waiters > 0 ? fmt::format("{}; {} in the queue", line, info.waiters) : line;
 }
 
-Progress::Progress(const Context& context, const Client& client, const LeaseKey& key) : client_(client), key_(key) {
+Progress::Progress(const Context& context, const Client& client, const LeaseKey& key)
+    : Progress(context, [client, key](bool errors_only) { return lease_wait_line(client, key, errors_only); }) {}
+
+Progress::Progress(const Context& context, Describe describe) : describe_(std::move(describe)) {
   if (context.quiet()) return;
   reporter_ = std::jthread([this](const std::stop_token& over) {
     auto delay = 1'000ms;
@@ -77,11 +87,8 @@ Progress::~Progress() {
 }
 
 void Progress::report(bool errors_only) {
-  const auto info = client_.inspect(key_);
-  if (errors_only && info.has_value()) return;
-  const std::string line =
-      info.has_value() ? wait_line("waiting", key_, info.value(), this_process())
-                       : fmt::format("waiting for {}; {}", printable(key_.str()), printable(cause(info.error())));
+  const std::string line = describe_(errors_only);
+  if (line.empty()) return;
   if (!line_.works()) return print_error(line);
   line_.draw(line);
 }

@@ -1,4 +1,5 @@
 #pragma once
+#include <functional>
 #include <string>
 #include <thread>
 
@@ -14,11 +15,16 @@ std::string wait_line(std::string_view what, const LeaseKey&, const LeaseInfo&, 
 /// "host:pid", the library's name for this process as holder or waiter.
 std::string this_process();
 
-/// While it lives, reports on stderr whom a long wait is for. On a terminal it redraws one line each second. Otherwise
+/// While it lives, reports on stderr what a long wait is for. On a terminal it redraws one line each second. Otherwise
 /// it prints a line after 5 s (after 1 s if the server cannot be reached) and then every minute. Prints nothing with
 /// --quiet.
 class Progress {
  public:
+  /// Returns the line, or an empty text if there is nothing to report. It is called on another thread.
+  using Describe = std::function<std::string(bool errors_only)>;
+
+  Progress(const Context&, Describe);
+  /// Reports who holds this lease.
   Progress(const Context&, const Client&, const LeaseKey&);
   ~Progress();
   Progress(const Progress&) = delete;
@@ -28,8 +34,7 @@ class Progress {
   void report(bool errors_only);
 
   StatusLine line_;
-  const Client client_;
-  const LeaseKey key_;
+  const Describe describe_;
   std::jthread reporter_;
 };
 
