@@ -1,13 +1,23 @@
 // A nightly job that cron starts on several machines. One runs it, and the others learn how it went.
+#include <array>
 #include <chrono>
 #include <cstdlib>
+#include <ctime>
 #include <exception>
 #include <iostream>
 #include <redlease/redlease.hpp>
+#include <string>
 
 using namespace std::chrono_literals;
 
 namespace {
+
+std::string local_date() {
+  const std::time_t now = std::time(nullptr);
+  std::tm local{};
+  std::array<char, 16> date{};
+  return {date.data(), std::strftime(date.data(), date.size(), "%F", localtime_r(&now, &local))};
+}
 
 int send_invoices(const redlease::LeaseGuard& lease, const redlease::RunRecord& run) {
   for (int number = 1; number <= 3; ++number) {
@@ -23,8 +33,8 @@ int main() {
   const char* url = std::getenv("REDLEASE_URL");
   try {
     redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
-    // Days begin at 03:00 UTC, and a machine may be 5 s early. The wait is longer than the job takes.
-    const redlease::OnceOptions nightly{.period = 24h, .offset = 3h, .tolerance = 5s};
+    const redlease::OnceOptions nightly{.period_id = local_date()};
+    // The wait is longer than the job takes.
     const auto result = redlease::run_once(redis, "cron:invoices", nightly, {.wait = 10s}, send_invoices);
     if (result.done()) return EXIT_SUCCESS;  // here or on another machine
     std::cerr << result.message << '\n';

@@ -6,7 +6,7 @@ tool_packages="libcli11-dev:- nlohmann-json3-dev:-"
 server_packages="redis-server:redis-server"
 peer_packages="python3-redis:- php-cli:php php-redis:- php-symfony-lock:-"
 packaging_packages="dpkg-dev:dpkg-shlibdeps file:file git:git lowdown:lowdown"
-test_packages="libgtest-dev:- liblua5.1-0-dev:- openssl:openssl"
+test_packages="libgtest-dev:- liblua5.1-0-dev:- openssl:openssl tzdata:-"
 example_packages="libsqlite3-dev:-"
 cookbook_packages="libpq-dev:- libuv1-dev:- postgresql:-"
 # Debian 12's default Boost is too old.
