@@ -88,8 +88,11 @@ target_compile_features(redlease PUBLIC cxx_std_20)
 target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
 target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
+# Inlining across the layers saves instructions in each call. Without optimization, the parts build in parallel.
+string(REGEX MATCH "Rel" is_optimized "${CMAKE_BUILD_TYPE}")
+string(COMPARE NOTEQUAL "${is_optimized}" "" as_one_unit)
 set_target_properties(redlease PROPERTIES
-  UNITY_BUILD OFF
+  UNITY_BUILD ${as_one_unit}
   CXX_EXTENSIONS OFF
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
@@ -98,12 +101,14 @@ set_target_properties(redlease PROPERTIES
   SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
   INTERFACE_HEADER_SETS_TO_VERIFY HEADERS
   VERIFY_INTERFACE_HEADER_SETS ${REDLEASE_BUILD_TESTS})
+if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
+  target_compile_options(redlease PRIVATE -fno-semantic-interposition -fno-plt)  # calls need no table of stubs
+endif()
 if(BUILD_SHARED_LIBS AND CMAKE_SYSTEM_NAME MATCHES "Linux|FreeBSD")  # other linkers lack these options
   # Visibility alone lets through what std instantiates and what a static hiredis brings along.
   target_link_options(redlease PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/cmake/exports.map)
   set_property(TARGET redlease PROPERTY LINK_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/cmake/exports.map)
   # Its own calls need not go through a table for symbols that a program might replace.
-  target_compile_options(redlease PRIVATE -fno-semantic-interposition)
   target_link_options(redlease PRIVATE LINKER:-Bsymbolic-functions)
 endif()
 

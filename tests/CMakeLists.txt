@@ -6,6 +6,15 @@ if(NOT tls_libraries)
   message(FATAL_ERROR "redlease's tests need OpenSSL. Install it, or set REDLEASE_BUILD_TESTS=OFF.")
 endif()
 include(GoogleTest)
+# The default linker took a tenth of the build's time. Sanitizers keep the one that their compiler expects.
+include(CheckLinkerFlag)
+foreach(linker mold lld gold)
+  check_linker_flag(CXX -fuse-ld=${linker} REDLEASE_HAS_${linker})
+  if(REDLEASE_HAS_${linker} AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
+    add_link_options(-fuse-ld=${linker})
+    break()
+  endif()
+endforeach()
 add_subdirectory(package)
 
 set(left_out "")
@@ -38,13 +47,12 @@ endif()
 add_subdirectory(support)
 
 # The headers that most tests include, compiled once: reading them was a third of the time that building the tests took.
-# None of ours, so that a change of those leaves it as it is. A test includes what it uses all the same.
+# A test includes what it uses all the same.
 add_library(redlease_test_main OBJECT support/main.cpp)
 target_include_directories(redlease_test_main PRIVATE .)
-target_compile_features(redlease_test_main PRIVATE cxx_std_20)
-target_link_libraries(redlease_test_main PRIVATE GTest::gtest)
+target_link_libraries(redlease_test_main PRIVATE redlease::under_test fmt::fmt GTest::gtest)
 target_precompile_headers(redlease_test_main PRIVATE
-  <gtest/gtest.h>
+  <fmt/format.h> <gtest/gtest.h> <redlease/redlease.hpp> <future> <map> <set> <sstream>
   <algorithm> <array> <atomic> <chrono> <condition_variable> <filesystem> <fstream> <functional> <memory> <mutex> <optional>
   <random> <stop_token> <string> <string_view> <thread> <variant> <vector>)
 

@@ -2,11 +2,11 @@
 --
 -- KEYS: lease, record. ARGV: expected, desired, retention in ms, the token that must hold the lease or ""
 -- Replies: {the record now, 1 if its token holds the lease or else 0, server time in ms}
-local key, record_key = KEYS[1], KEYS[2]
-local expected, desired, retention, token = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
--- import server_time
+local key, record_key = keys[1], keys[2]
+local expected, desired, retention, token = args[1], args[2], args[3], args[4]
+-- import server_time, read_key
 local now = server_time()
-local holder = must('GET', key)
+local holder = read_key('')
 local record = must('GET', record_key) or ''
 if record == expected and record ~= desired and (token == '' or token == holder) then
   if desired == '' then

@@ -1,8 +1,8 @@
 -- Releases a lease or a share, and admits the next waiters. A waiter leaves the queue.
 --
 -- KEYS: lease, meta, queue, seen
--- ARGV: token, retention in ms
---   unless the lease was taken without a fence, also: the server's millisecond at which meta may expire ("": unknown)
+-- ARGV: token, retention in ms, the server's millisecond at which meta may expire ("": unknown)
+--   of a lease that was taken without a fence only: token, and the retention if it matters to write_meta
 --   of a waiter also: its entry in the queue (else "")
 --   with min_hold also: that in ms. 0: release at once, unless it was released with a min_hold before. Shares ignore it
 -- Replies: 1 released; 2 released, and a waiter could not be notified; 3 released before, and stands only for its
@@ -16,7 +16,7 @@ if meta_expiry ~= '' and call('GET', key) == token and call('ZCARD', queue_key) 
   return request_id
 end
 -- frame
-local meta_key, seen_key, retention, entry, min_hold = keys[2], keys[4], args[2], args[4], args[5]
+local meta_key, seen_key, retention, entry, min_hold = keys[2], keys[4], args[2] or '0', args[4], args[5]
 -- import server_time, read_key, open_lease
 local is_read, value, totals, share = pcall(read_key, token, string.find(token, '+', 1, true))
 local lease, was_held

@@ -50,6 +50,34 @@ TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
   EXPECT_GT(fence_of(taken(client, key)), fence);
 }
 
+TEST_F(ClusterSlotMigration, WaiterFollowsItsSlotAtOnce) {
+  LeaseGuard holder(client, key);
+  std::atomic<bool> served{false};
+  const std::jthread waiter([&] { served = LeaseGuard(client, key, {.wait = 1min}).key() == key; });
+  std::this_thread::sleep_for(100ms);
+  const std::vector<std::string> channels = cluster.primary(0).redis().channels();
+  ASSERT_EQ(channels.size(), 1U);
+  EXPECT_EQ(detail::slot_of(channels[0]), detail::slot_of(key));
+  move_slot(1);
+  std::this_thread::sleep_for(200ms);
+  EXPECT_EQ(cluster.primary(1).redis().channels(), channels);
+  holder.release();
+  std::this_thread::sleep_for(10ms);
+  EXPECT_TRUE(served);
+}
+
+TEST_F(ClusterSlotMigration, WaiterUsesAnOrdinaryChannelIfShardChannelsAreRefused) {
+  cluster.primary(0).redis().command({"ACL", "SETUSER", "default", "-ssubscribe", "-spublish"});
+  LeaseGuard holder(client, key);
+  std::atomic<bool> served{false};
+  const std::jthread waiter([&] { served = LeaseGuard(client, key, {.wait = 1min}).key() == key; });
+  std::this_thread::sleep_for(3s);
+  EXPECT_EQ(cluster.primary(0).redis().channels().size(), 1U);
+  holder.release();
+  std::this_thread::sleep_for(5ms);
+  EXPECT_TRUE(served);
+}
+
 // The slot is between two nodes for longer than several ttls: with the lease's keys at the first, then at the second.
 TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   const std::string names[]{key, "{" + key + "}:a", "{" + key + "}:b"};

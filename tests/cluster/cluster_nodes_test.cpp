@@ -1,6 +1,7 @@
 // What only real nodes show: MIGRATE, permissions, and a node without a cluster.
 #include <array>
 #include <atomic>
+#include <future>
 #include <iostream>
 #include <vector>
 
@@ -29,6 +30,28 @@ class ClusterNodes : public ::testing::Test {
   TestCluster& cluster{shared()};
   const std::string key{cluster.key_at(0)};
 };
+
+TEST_F(ClusterNodes, HandOverStaysInItsShardAndFollowsItsSlot) {
+  RawClient first(cluster.node(0).unix_url()), second(cluster.node(1).unix_url()), third(cluster.node(2).unix_url());
+  const auto shard_channels = [](RawClient& node) { return node.command({"PUBSUB", "SHARDCHANNELS"}); };
+  if (shard_channels(first).kind == RawReply::Kind::error) GTEST_SKIP() << "the server has no shard channels";
+  const auto broadcasts = [&] {
+    const std::string info = third.command({"CLUSTER", "INFO"}).text;
+    const std::size_t at = info.find("messages_publish_received");
+    return at == info.npos ? std::string() : info.substr(at, info.find('\r', at) - at);
+  };
+  const std::string before = broadcasts();
+  const Client client(cluster.url());
+  Lease holder = *client.try_acquire(key, limited(10s));
+  auto waiter = std::async(std::launch::async, [&] { return client.acquire(key, {.wait = 1min, .op_timeout = 10s}); });
+  EXPECT_TRUE(eventually([&] { return shard_channels(first).elements.size() == 1; }, 20s));
+  cluster.move(key, 1);
+  EXPECT_TRUE(eventually([&] { return shard_channels(second).elements.size() == 1; }, 20s));
+  EXPECT_EQ(holder.release(), ReleaseOutcome::released);
+  EXPECT_EQ(outcome_of(waiter.get()), AcquireOutcome::acquired);
+  EXPECT_EQ(broadcasts(), before);
+  cluster.move(key, 0);
+}
 
 // Each holder stores its fence and compares it with the last one. All leases are in one slot, which moves all the time.
 TEST_F(ClusterNodes, RepeatedMigrationNeitherDuplicatesNorLosesLeases) {

@@ -58,6 +58,7 @@ void make_documented_user() {
     for (const Words& command : documented_commands(channels)) {
       if (node.command(command).text != "OK") throw std::runtime_error("a node refuses a rule of the pages");
     }
+    node.command({"ACL", "SETUSER", "billing", "+spublish", "+ssubscribe", "+sunsubscribe"});  // refused before 7.0
     node.command({"ACL", "LOG", "RESET"});
   }
 }

@@ -16,9 +16,8 @@ const std::string rules =
     "on >pw ~* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin +zrange "
     "+zrank +zrem +zscore "
     "+hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping +client|setname";
-const std::vector<std::string> users{
-    "user minimal " + rules + " +hello",
-    "user documented " + rules + " +cluster|slots +asking +spublish +ssubscribe +sunsubscribe"};
+const std::vector<std::string> users{"user minimal " + rules + " +hello",
+                                     "user documented " + rules + " +cluster|slots +asking"};
 
 std::string url_of(const std::vector<std::uint16_t>& ports, std::string_view user = "documented") {
   std::string url = fmt::format("redis+cluster://{}:pw@", user);

@@ -55,6 +55,6 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::string entry = "what was there before";
   QueueEntry::write(entry, token, request, Millis(number), channel_id);
   check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
-  check(HolderText(" " + who_asks(request)).who == who, "a holder can be read", who);
+  check(HolderText(" " + std::string(RequesterText(request))).who == who, "a holder can be read", who);
   return 0;
 }

@@ -20,11 +20,14 @@ TEST(RequestId, IsRemovedFromEachKindOfResult) {
   EXPECT_EQ(integer.integer, -1);
   EXPECT_EQ(text.text, "a b");
   EXPECT_EQ(array.elements, 1U);
+  Reply one = parsed("$2\r\n42\r\n");
+  ASSERT_TRUE(strip_request_id(one, 42));
+  EXPECT_EQ(one.integer, 1);
 }
 
 TEST(RequestId, ReplyToAnotherRequestIsNoticed) {
   for (const char* const bytes :
-       {"$4\r\n41:1\r\n", "$5\r\n421:1\r\n", "$4\r\n41 a\r\n", "$2\r\n42\r\n", "$4\r\n42:x\r\n", "$4\r\n42x1\r\n",
+       {"$4\r\n41:1\r\n", "$5\r\n421:1\r\n", "$4\r\n41 a\r\n", "$2\r\n41\r\n", "$4\r\n42:x\r\n", "$4\r\n42x1\r\n",
         "*2\r\n:0\r\n$2\r\n41\r\n", "*0\r\n", ":42\r\n", "+42:1\r\n", "$-1\r\n",
         "-ERR unknown command 'next', with args beginning with: 'job'\r\n", "-ERR unknown command `next`\r\n"}) {
     Reply reply = parsed(bytes);

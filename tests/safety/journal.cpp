@@ -11,7 +11,7 @@
 namespace redlease::inline v0 {
 namespace {
 
-struct Event {
+struct Moment {
   std::int64_t time;
   int process;
   const char* type;
@@ -36,8 +36,8 @@ class Historian {
     for (auto& [name, client] : clients) end(client, now, now);
   }
 
-  std::vector<Event> events() && {
-    std::ranges::stable_sort(events_, {}, &Event::time);
+  std::vector<Moment> events() && {
+    std::ranges::stable_sort(events_, {}, &Moment::time);
     return std::move(events_);
   }
 
@@ -108,7 +108,7 @@ class Historian {
   }
 
   int processes_{0};
-  std::vector<Event> events_;
+  std::vector<Moment> events_;
 };
 
 }  // namespace
@@ -116,10 +116,10 @@ class Historian {
 void write_history(const std::string& folder, const std::string& file) {
   Historian historian;
   for (const auto& journal : std::filesystem::directory_iterator(folder)) historian.read(journal.path());
-  const std::vector<Event> events = std::move(historian).events();
+  const std::vector<Moment> events = std::move(historian).events();
   std::ofstream out(file);
   for (std::size_t i = 0; i < events.size(); ++i) {
-    const Event& event = events[i];
+    const Moment& event = events[i];
     out << "{:process " << event.process << ", :type :" << event.type << ", :f :" << event.call
         << (event.lost ? ", :lost true" : "") << ", :key \"" << event.key << "\", :value "
         << (event.fence == 0 ? "nil" : std::to_string(event.fence)) << ", :time " << event.time - events.front().time

@@ -9,7 +9,7 @@
 --
 -- What a script has before a line "frame" in a comment is its shortcut for the common case. That runs before any function
 -- exists, so it adds the ID to its reply itself, and leaves each refusal to the rest of the script.
-local keys, args, type = KEYS, ARGV, type
+local keys, args = KEYS, ARGV
 local request_id = args[#args]
 
 -- Runs a command that may fail. A refusal is returned as {err = text}.
@@ -17,22 +17,23 @@ local call = redis.pcall
 
 -- shortcut
 args[#args] = nil
+local type = type
 
 -- Runs a command. A refusal ends the script with the reply {-2, command, error, key}. Earlier writes stay.
 local function must(command, ...)
   local reply = call(command, ...)
-  if reply and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or keys[1] or ''}) end
+  if reply and reply ~= 0 and type(reply) == 'table' and reply.err then error({-2, command, reply.err, ... or keys[1] or ''}) end
   return reply
 end
 
 local finished, script_reply = pcall(function()
 -- script
 end)
+if script_reply == 1 then return request_id end
 local reply_type = type(script_reply)
 if reply_type == 'table' then
   script_reply[#script_reply + 1] = request_id
   return script_reply
 end
 if not finished then error(script_reply, 0) end
-if script_reply == 1 then return request_id end
 return request_id .. (reply_type == 'number' and ':' or ' ') .. script_reply

@@ -23,5 +23,5 @@ local function take_permit(token, ttl, clock, fence, meta, meta_life, details, n
   local totals = struct.pack(TOTALS_FORMAT, kind, holders + 1, permits + 1, limit, at_limit + 1,
     expiry < earliest and expiry or earliest, clock, full)
   local added = call('HSET', key, TOTALS, totals, token, string.format('%d ', expiry) .. grant, grant, details, field, block)
-  return type(added) == 'number' and grant
+  return (added == 2 or added == 3) and grant  -- the share, its details, and perhaps a block
 end

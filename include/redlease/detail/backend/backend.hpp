@@ -41,9 +41,11 @@ class Backend {
   virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) = 0;
   virtual Task<Renewal> renew(const RenewRequest&, const Limits&) = 0;
   virtual Task<Released> release(const ReleaseRequest&, const Limits&) = 0;
-  // Releases a lease within one op_timeout. `may_defer`: if its server has just left another release unanswered,
-  // nothing is sent, and the caller leaves it to the background. So a program with many leases ends in time.
-  Task<Released> release_within(const ReleaseRequest&, Millis op_timeout, bool may_defer);
+  // Whether the key's server has just left a release unanswered. A destructor then leaves its own to the background, so
+  // that a program with many leases ends in time.
+  bool is_silent(std::string_view key);
+  // A release that began at this time, with this timeout, has left the lease on its server.
+  void on_release_failed(std::string_view key, Deadline begun, Millis timeout);
 
   // The further steps of a wait. A waiter that tries only once takes none of them, except for leave().
   virtual bool has_queue() const noexcept { return true; }

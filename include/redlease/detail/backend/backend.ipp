@@ -25,25 +25,18 @@ Error not_sent(std::string_view server, bool stopped) {
   return {Errc::timed_out, fmt::format("the limit had passed before anything was sent to {}", server)};
 }
 
-Task<Released> Backend::release_within(const ReleaseRequest& request, Millis op_timeout, bool may_defer) {
-  const auto silent = silent_servers_.empty() ? silent_servers_.end() : silent_servers_.find(server_of(request.key));
-  if (silent != silent_servers_.end()) {
-    if (loop_.now() >= silent->second.until || has_replied_since(request.key, silent->second.since)) {
-      silent_servers_.erase(silent);
-    } else if (may_defer) {
-      const Error error{
-          Errc::timed_out,
-          fmt::format("{} has just not answered another release. This one is sent in the background", server_)};
-      co_return Released{.error = named("release", request.key, error)};
-    }
-  }
-  const Deadline begun = loop_.cached_now();
-  const Limits limits{begun + op_timeout, {}};
-  Released released = co_await release(request, limits);
-  // A server that refuses connections delays each release too, by the reconnect backoff.
-  if (!nothing_left(released.outcome) && loop_.now() >= begun + std::min(op_timeout, slow_failure))
-    silent_servers_[server_of(request.key)] = {loop_.cached_now(), loop_.cached_now() + op_timeout};
-  co_return std::move(released);
+bool Backend::is_silent(std::string_view key) {
+  const auto silent = silent_servers_.empty() ? silent_servers_.end() : silent_servers_.find(server_of(key));
+  if (silent == silent_servers_.end()) return false;
+  if (loop_.now() < silent->second.until && !has_replied_since(key, silent->second.since)) return true;
+  silent_servers_.erase(silent);
+  return false;
+}
+
+// A server that refuses connections delays each release too, by the reconnect backoff.
+void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
+  if (loop_.now() >= begun + std::min(timeout, slow_failure))
+    silent_servers_[server_of(key)] = {loop_.cached_now(), loop_.cached_now() + timeout};
 }
 
 Task<Released> Backend::leave(Waiter& waiter, const Limits& limits) {

@@ -25,11 +25,13 @@ void randomize(std::span<unsigned char> bytes) {
 }
 
 char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (const unsigned char byte : bytes) {
-    *to++ = digits[byte >> 4];
-    *to++ = digits[byte & 15];
-  }
+  static constexpr auto pairs = [] {
+    constexpr std::string_view digits = "0123456789abcdef";
+    std::array<std::array<char, 2>, 256> all{};
+    for (std::size_t byte = 0; byte < all.size(); ++byte) all[byte] = {digits[byte >> 4], digits[byte & 15]};
+    return all;
+  }();
+  for (const unsigned char byte : bytes) to = std::copy_n(pairs[byte].data(), 2, to);
   return to;
 }
 

@@ -153,7 +153,7 @@ class Loop {
   template <class T>
   Task<void> complete(Task<T> task, std::optional<T>& result, Caller& caller) {
     try {
-      T value = co_await task;
+      T&& value = co_await task.in_place();
       result.emplace(std::move(value));
     } catch (...) {
       caller.exception = std::current_exception();

@@ -12,6 +12,14 @@
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
+// clang keeps the address of a thread_local across a suspension, and frames change threads. So it must not inline what
+// reads one. With g++, inlining makes a frame's size class a constant.
+#ifdef __clang__
+#define REDLEASE_FRAME_INLINING [[gnu::noinline]]
+#else
+#define REDLEASE_FRAME_INLINING
+#endif
+
 namespace redlease::inline v0::detail {
 
 struct Caller;
@@ -26,9 +34,8 @@ class FramePool {
 
   // Sets the pool that this thread uses, and returns the former one. Null: the heap.
   static FramePool* use(FramePool*) noexcept;
-  // Not inlined: clang keeps the address of a thread_local across a suspension, and frames change threads.
-  [[gnu::noinline]] static void* allocate(std::size_t size);
-  [[gnu::noinline]] static void deallocate(void* frame, std::size_t size) noexcept;
+  REDLEASE_FRAME_INLINING static void* allocate(std::size_t size);
+  REDLEASE_FRAME_INLINING static void deallocate(void* frame, std::size_t size) noexcept;
 
  private:
   struct Block {
@@ -48,8 +55,10 @@ struct PromiseBase {
     void await_resume() const noexcept {}
   };
 
-  static void* operator new(std::size_t size) { return FramePool::allocate(size); }
-  static void operator delete(void* frame, std::size_t size) noexcept { FramePool::deallocate(frame, size); }
+  [[gnu::flatten]] static void* operator new(std::size_t size) { return FramePool::allocate(size); }
+  [[gnu::flatten]] static void operator delete(void* frame, std::size_t size) noexcept {
+    FramePool::deallocate(frame, size);
+  }
   std::suspend_always initial_suspend() const noexcept { return {}; }
   FinalAwaiter final_suspend() const noexcept { return {*this}; }
   void unhandled_exception() noexcept {
@@ -116,6 +125,21 @@ class [[nodiscard]] Task {
     if (handle_.promise().exception) std::rethrow_exception(handle_.promise().exception);
     return handle_.promise().take();
   }
+
+  // co_await returns a reference to the result, which is valid as long as this object. That saves a move.
+  struct InPlace {
+    const Task& task;
+    bool await_ready() const noexcept { return false; }
+    template <class Parent>
+    bool await_suspend(std::coroutine_handle<Parent> parent) const noexcept {
+      return task.await_suspend(parent);
+    }
+    decltype(auto) await_resume() const {
+      if (task.handle_.promise().exception) std::rethrow_exception(task.handle_.promise().exception);
+      return *std::move(task.handle_.promise().result);
+    }
+  };
+  InPlace in_place() const noexcept { return {*this}; }
 
  private:
   friend class TaskGroup;

@@ -1,6 +1,5 @@
 #pragma once
 #include <chrono>
-#include <cmath>
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -45,7 +44,9 @@ struct Core : std::enable_shared_from_this<Core> {
   // How much earlier than the server the holder counts the lease as expired, since the two clocks may run at slightly
   // different rates.
   LeaseClock::duration margin(Millis ttl) const noexcept {
-    return std::chrono::nanoseconds(std::llround(static_cast<double>(ttl.count()) * drift * 1e6)) + Millis(2);
+    return std::chrono::duration_cast<std::chrono::nanoseconds>(ttl * drift +
+                                                                std::chrono::duration<double, std::nano>(0.5)) +
+           Millis(2);
   }
 
   // The time for events. Without an observer the clock is not read.

@@ -46,11 +46,15 @@ struct LeaseState {
 
   // A release between begin_release() and end_release().
   struct Releasing {
+    Releasing(Deadline at, bool held, bool late, bool overtakes, bool defers) noexcept
+        : begun(at), was_held(held), too_late(late), may_overtake(overtakes), may_defer(defers) {}
+
     ReleaseRequest request;
     Deadline begun;
     bool was_held, too_late;
     bool may_overtake;  // an unanswered acquire of this token
-    bool may_defer;     // see Backend::release_within
+    bool may_defer;     // see Backend::is_silent
+    Limits limits{};    // once it is sent
     Released result{};
   };
 
@@ -83,7 +87,7 @@ struct LeaseState {
 
   // The steps of release(), for a caller that runs the request itself. Empty: nothing is to be sent.
   std::optional<Releasing> begin_release(bool at_the_end) noexcept;
-  Task<Released> send_release(const Releasing&) const;
+  Task<Released> send_release(Releasing&) const;
   ReleaseOutcome end_release(Releasing&) noexcept;
 
   LeaseContext context;

@@ -1,12 +1,23 @@
 #include "redlease/detail/lease/lease_state.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <utility>
 
 #include "redlease/detail/base/loss.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
 
 namespace redlease::inline v0::detail {
+namespace {
+
+Task<Released> defer_release(Backend& backend, std::string_view key) {
+  const Error error{
+      Errc::timed_out,
+      fmt::format("{} has just not answered another release. This one is sent in the background", backend.server())};
+  co_return Released{.error = named("release", key, error)};
+}
+
+}  // namespace
 
 LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, const LeaseOptions& options)
     : core(std::move(client)),
@@ -134,9 +145,10 @@ ReleaseOutcome LeaseState::release(bool at_the_end) noexcept {
 }
 
 std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) noexcept {
+  std::optional<Releasing> releasing;
   if (context.in_forked_child() || (phase != Phase::held && phase != Phase::adopted)) {
     remember(not_held_error());
-    return std::nullopt;
+    return releasing;
   }
   const Deadline begun = now();
   const bool was_held = phase == Phase::held;
@@ -154,18 +166,29 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) 
   std::optional<Millis> release_hold;
   if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
   const ReleaseKind kind = contended && !release_hold ? ReleaseKind::hand_over : ReleaseKind::release;
-  ReleaseRequest request{context.full_key(), token.str(), kind, release_hold};
-  if (knows_grant) request.fence = fence;
-  if (knows_grant) request.held_for = std::chrono::ceil<Millis>(begun - acquired);
-  return Releasing{request, begun, was_held, too_late, may_overtake, at_the_end};
+  ReleaseRequest& request = releasing.emplace(begun, was_held, too_late, may_overtake, at_the_end).request;
+  request = {.key = context.full_key(), .token = token.str(), .kind = kind, .min_hold = release_hold};
+  if (knows_grant) {
+    request.fence = fence;
+    request.held_for = std::chrono::duration_cast<Millis>(begun - acquired);
+  }
+  return releasing;
 }
 
-Task<Released> LeaseState::send_release(const Releasing& releasing) const {
-  return core().backend().release_within(releasing.request, context.op_timeout, releasing.may_defer);
+Task<Released> LeaseState::send_release(Releasing& releasing) const {
+  Backend& backend = core().backend();
+  if (backend.is_silent(releasing.request.key) && releasing.may_defer)
+    return defer_release(backend, releasing.request.key);
+  releasing.limits.deadline = backend.loop().cached_now() + context.op_timeout;
+  return backend.release(releasing.request, releasing.limits);
 }
 
 ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
-  auto& [request, begun, was_held, too_late, may_overtake, may_defer, released] = releasing;
+  auto& [request, begun, was_held, too_late, may_overtake, may_defer, limits, released] = releasing;
+  if (!nothing_left(released.outcome) && limits.deadline != Deadline::max()) {
+    const std::scoped_lock lock(core().backend().loop());
+    core().backend().on_release_failed(request.key, limits.deadline - context.op_timeout, context.op_timeout);
+  }
   std::optional<Millis> release_hold = request.min_hold;
   const Deadline answered = core().reported_at();
   if (may_overtake || released.outcome == ReleaseOutcome::unknown || released.outcome == ReleaseOutcome::unavailable) {

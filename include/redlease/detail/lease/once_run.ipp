@@ -43,6 +43,11 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
       options_(options),
       op_timeout_(checked(lease).op_timeout_or_default(core_->on_disk)) {
   if (const auto what = validate(options)) throw std::invalid_argument(fmt::format("redlease: OnceOptions::{}", *what));
+  if (!lease.fenced) {
+    throw std::invalid_argument(
+        "redlease: LeaseOptions::fenced = false is not for a job that runs once per period, whose record has its "
+        "fence");
+  }
   if (lease.min_hold) {
     throw std::invalid_argument(
         "redlease: LeaseOptions::min_hold is not for a job that runs once per period, whose record stops late callers");

@@ -40,7 +40,8 @@ class Wait {
   bool may_wait() const noexcept { return give_up_ > begun_; }
 
   Task<void> await_turn(Waiter&);
-  Task<bool> request(Waiter&, WaitPlan&, QueueMode, LeaseClock::duration grace);
+  LeaseClock::duration next_timeout(LeaseClock::duration grace) noexcept;
+  Task<bool> on_refusal(WaitReply&, WaitPlan&, LeaseClock::duration timeout, Deadline);
   void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);

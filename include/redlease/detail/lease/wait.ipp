@@ -63,9 +63,10 @@ Deadline Wait::deadline_of(const Granted& granted) const noexcept {
 
 LeaseState Wait::take_lease() {
   const Granted& granted = std::get<Granted>(latest_);
-  LeaseState lease(context_, token_, options_);
+  LeaseState lease(context_, no_token(), options_);
   if (doubt_.refused_after != Deadline::min() && doubt_.refused_after > LeaseClock::now())
     lease.need_extras().doubt = doubt_;
+  lease.token = std::move(token_);  // only now, since the destructor needs it after an exception
   lease.phase = LeaseState::Phase::held;
   lease.acquired = granted.counted_from;
   lease.deadline = deadline_of(granted);
@@ -121,7 +122,16 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
     if (next.step == WaitPlan::Step::give_up) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
-      done = co_await request(waiter, plan, next.how, grace);
+      const LeaseClock::duration timeout = next_timeout(grace);
+      const Limits limits{backend_.loop().now() + timeout, stop_};
+      const Task<WaitReply> request = backend_.acquire(waiter, next.how, plan.lifetime(), limits);
+      WaitReply&& reply = co_await request.in_place();
+      if (const auto* const granted = std::get_if<Granted>(&reply.outcome)) {
+        latest_.emplace<Granted>(*granted);
+        done = true;
+      } else {
+        done = co_await on_refusal(reply, plan, timeout, limits.deadline);
+      }
       if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
       listened = notified = false;
     } else if (next.step == WaitPlan::Step::subscribe) {
@@ -167,22 +177,19 @@ Task<void> Wait::await_turn(Waiter& waiter) {
   }
 }
 
-// True: the wait is over.
-Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClock::duration grace) {
-  // A wait lasts at least one op_timeout for its first request; later ones end with the wait.
+// Counts a request, and returns its timeout. A wait lasts at least one op_timeout for its first request; later ones end
+// with the wait.
+LeaseClock::duration Wait::next_timeout(LeaseClock::duration grace) noexcept {
   const LeaseClock::duration whole = context_.op_timeout;
-  auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
-  if (attempts_++ == 0)
-    timeout = std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
-  const Limits limits{backend_.loop().now() + timeout, stop_};
-  WaitReply reply = co_await backend_.acquire(waiter, how, plan.lifetime(), limits);
-  if (std::holds_alternative<Granted>(reply.outcome)) {
-    latest_ = std::move(reply.outcome);
-    co_return true;
-  }
+  const auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
+  if (attempts_++ > 0) return timeout;
+  return std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
+}
 
+// A request with this timeout and deadline has not got the lease. True: the wait is over.
+Task<bool> Wait::on_refusal(WaitReply& reply, WaitPlan& plan, LeaseClock::duration timeout, Deadline deadline) {
   contended_ = true;
-  const bool is_late = backend_.loop().cached_now() >= limits.deadline;
+  const bool is_late = backend_.loop().cached_now() >= deadline;
   const auto* const busy = std::get_if<Busy>(&reply.outcome);
   const auto* const error = std::get_if<Error>(&reply.outcome);
   const bool is_timeout = error != nullptr && (error->code == Errc::timed_out || error->code == Errc::overloaded);
@@ -199,7 +206,7 @@ Task<bool> Wait::request(Waiter& waiter, WaitPlan& plan, QueueMode how, LeaseClo
   }
   const bool final = error != nullptr && error->is_final();
   // If the wait ended before this request was sent, its error says nothing about the lease.
-  const bool cut_short = is_timeout && timeout < whole && attempts_ > 1;
+  const bool cut_short = is_timeout && timeout < context_.op_timeout && attempts_ > 1;
   if (!cut_short || std::holds_alternative<InDoubt>(latest_)) latest_ = std::move(reply.outcome);
   co_return final;
 }

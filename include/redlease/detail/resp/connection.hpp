@@ -46,6 +46,7 @@ class Request : public ListHook<Request> {
 
   // If set, gets each reply as it arrives. Otherwise only the last one counts.
   FunctionRef<void(const Reply&)> on_reply;
+  bool is_idempotent{false};  // see Connection::catch_up
 
  private:
   friend class Connection;
@@ -96,7 +97,8 @@ class Connection final : public Pollable {
   Task<Result<std::vector<Reply>>> call(Request::Encode, const Limits&);
 
   // Reads what has arrived while nobody polled. A request to a server that has closed the connection would be in doubt.
-  void catch_up() noexcept;
+  // `is_idempotent`: the request would be sent again then, so only a longer pause is worth a system call.
+  void catch_up(bool is_idempotent = false) noexcept;
 
   bool is_open() const noexcept { return stream_ != nullptr; }
   bool is_idle() const noexcept { return in_flight_.empty(); }

@@ -24,6 +24,7 @@ constexpr int max_reads_per_turn = 32;
 constexpr Millis min_stall{50};
 // What happens to a connection in so short a time may as well happen while the request is on its way.
 constexpr std::chrono::microseconds just_read{15};
+constexpr std::chrono::microseconds lately_read{1'000};
 
 std::uint64_t next_connection_id() noexcept {
   static constinit std::atomic<std::uint64_t> last{0};
@@ -37,7 +38,7 @@ Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string s
     : Pollable(loop),
       server_(std::move(server)),
       stream_(std::move(stream)),
-      state_{.id = next_connection_id(), .next_command = 100'000 + loop.random() % 800'000},
+      state_{.id = next_connection_id(), .next_command = 10'000'000 + loop.random() % 80'000'000},
       next_reply_(state_.next_command) {
   watch(stream_->descriptor(), POLLIN);
 }
@@ -151,8 +152,9 @@ Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const 
   co_return std::move(replies);
 }
 
-void Connection::catch_up() noexcept {
-  if ((is_idle() || !loop().is_driven()) && loop().cached_now() - read_at_ > just_read) read();
+void Connection::catch_up(bool is_idempotent) noexcept {
+  if ((is_idle() || !loop().is_driven()) && loop().cached_now() - read_at_ > (is_idempotent ? lately_read : just_read))
+    read();
 }
 
 void Connection::on_ready(short events) noexcept {

@@ -30,8 +30,9 @@ struct ConnectionState {
 // Writes the commands of one request straight into a connection's output buffer.
 struct REDLEASE_EXPORT Encoder {
   void command(std::initializer_list<std::string_view> words);
-  // EVALSHA, or EVAL if the server may lack the script. The first `keys` words are keys.
-  void script(const Script&, std::size_t keys, std::span<const std::string_view> words);
+  // EVALSHA, or EVAL if the server may lack the script. The first `keys` words, at most nine, are keys.
+  void script(const Script&, std::size_t keys, std::span<const std::string_view> words,
+              std::span<const std::string_view> more_words = {});
   void script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
     script(which, keys, std::span(words.begin(), words.size()));
   }

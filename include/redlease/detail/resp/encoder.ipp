@@ -9,9 +9,10 @@ void Encoder::command(std::initializer_list<std::string_view> words) {
   ++replies;
 }
 
-void Encoder::script(const Script& which, std::size_t keys, std::span<const std::string_view> words) {
+void Encoder::script(const Script& which, std::size_t keys, std::span<const std::string_view> words,
+                     std::span<const std::string_view> more_words) {
   if (asking) command({"ASKING"});
-  const Decimal count(static_cast<std::int64_t>(keys));
+  const std::string_view count = std::string_view("0123456789").substr(keys, 1);
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
   const std::uint32_t missing = must_run ? ~connection.cached_scripts : connection.missing_scripts;
   if (by_text || (missing & which.bit()) != 0) {
@@ -21,7 +22,7 @@ void Encoder::script(const Script& which, std::size_t keys, std::span<const std:
   const std::uint64_t id = connection.next_command + replies;
   const Decimal id_text(static_cast<std::int64_t>(id));
   const std::string_view last = id_text;
-  append_command_parts(output, {head, words, {&last, 1}});
+  append_command_parts(output, {head, words, more_words, {&last, 1}});
   connection.script_ids.push_back(id);
   ++replies;
   scripts |= which.bit();

@@ -63,7 +63,7 @@ class Link final : private Connection::Handler {
   }
 
   // The connection that a request would use now, or null. Reads the replies that have arrived.
-  Connection* connection() noexcept;
+  Connection* connection(bool for_idempotent_request = false) noexcept;
   // The open connection with this id, or null.
   Connection* find(std::uint64_t id) const noexcept;
   // Connects for a request with this deadline, unless an attempt is running that may still succeed in that time.
@@ -89,6 +89,7 @@ class Link final : private Connection::Handler {
   // Requests: link.ipp.
   void on_progress() noexcept override;
   void on_message(const Connection&, std::string_view channel, std::string_view message) override;
+  [[gnu::noinline]] void update() noexcept;
   bool has_backlog() const noexcept;
   Request* next_request() const noexcept;
   Deadline latest_deadline() const noexcept;

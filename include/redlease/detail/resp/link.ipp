@@ -14,8 +14,8 @@ Connection* Link::find(std::uint64_t id) const noexcept {
   return found != draining_.end() ? found->get() : nullptr;
 }
 
-Connection* Link::connection() noexcept {
-  if (current_) current_->catch_up();
+Connection* Link::connection(bool for_idempotent_request) noexcept {
+  if (current_) current_->catch_up(for_idempotent_request);
   on_progress();
   return is_usable() ? current_.get() : nullptr;
 }
@@ -26,7 +26,7 @@ void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
     if (earlier->is_open()) return earlier->send(request);
   }
   // connection() has sent all of the backlog that may be sent, so this request overtakes only what is held back.
-  Connection* const usable = connection();
+  Connection* const usable = connection(request.is_idempotent);
   if (usable != nullptr && (priority == Priority::acquire ? usable->admits(request.time_, true) : !usable->is_full()))
     return usable->send(request);
 
@@ -77,7 +77,8 @@ Task<Response> Link::call(Request::Encode encode, Priority priority, const Limit
 }
 
 bool Link::has_backlog() const noexcept {
-  return std::ranges::any_of(backlogs_, [](const Backlog& backlog) { return backlog.size > 0; });
+  const auto& [renewals, releases, acquires] = backlogs_;
+  return renewals.size + releases.size + acquires.size > 0;
 }
 
 // Null: the backlog is empty, or all of it is held back.
@@ -118,7 +119,13 @@ void Link::send_backlog() noexcept {
   }
 }
 
+// It runs three times for each request, mostly with nothing to do.
 void Link::on_progress() noexcept {
+  if (!is_usable() || !draining_.empty() || last_error_.code || has_backlog()) update();
+  if (options_.on_progress) options_.on_progress();
+}
+
+void Link::update() noexcept {
   if (current_ && current_->is_retired()) retire();
   if (!draining_.empty()) std::erase_if(draining_, [](const auto& each) { return each->is_idle(); });
   if (is_usable()) {
@@ -128,7 +135,6 @@ void Link::on_progress() noexcept {
     if (current_ && !last_error_.code) last_error_ = no_reply(server());
     if (has_backlog() && !is_connecting()) start_attempt(Deadline::min());
   }
-  if (options_.on_progress) options_.on_progress();
 }
 
 void Link::on_message(const Connection& from, std::string_view channel, std::string_view message) {

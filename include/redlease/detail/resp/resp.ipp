@@ -4,7 +4,9 @@
 #include <hiredis/hiredis.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
+#include <cstring>
 #include <new>
 #include <stdexcept>
 
@@ -12,42 +14,55 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-constexpr std::size_t header_room = 24;
+// A line end, then the line that announces a word of this size.
+struct WordHeader {
+  std::array<char, 7> text;
+  std::uint8_t size;
+};
 
-char* put_line_end(char* to) noexcept {
-  *to++ = '\r';
-  *to++ = '\n';
-  return to;
-}
-
-char* put_header(char* to, char sign, std::size_t n) noexcept {
-  *to++ = sign;
-  if (n < 100) {  // nearly always
-    if (n >= 10) *to++ = static_cast<char>('0' + n / 10);
-    *to++ = static_cast<char>('0' + n % 10);
-    return put_line_end(to);
+// Nearly all words are short, and copying their header takes a third of the time of writing it.
+constexpr auto short_word_headers = [] {
+  std::array<WordHeader, 100> all{};
+  for (std::size_t n = 0; n < all.size(); ++n) {
+    const char tens = static_cast<char>('0' + n / 10), ones = static_cast<char>('0' + n % 10);
+    all[n] = n < 10 ? WordHeader{{'\r', '\n', '$', ones, '\r', '\n'}, 6}
+                    : WordHeader{{'\r', '\n', '$', tens, ones, '\r', '\n'}, 7};
   }
-  return put_line_end(std::to_chars(to, to + header_room, n).ptr);
+  return all;
+}();
+
+constexpr std::size_t max_digits = 10;  // of a size; a server takes at most 512 MiB
+constexpr std::size_t word_room = sizeof(WordHeader) + short_word_headers.size();
+
+// The frame has word_room for the word, and grows for a long one. Returns the position behind the word.
+char* put_word(std::string& frame, char* to, std::string_view word) {
+  if (word.size() < short_word_headers.size()) {
+    std::memcpy(to, &short_word_headers[word.size()], sizeof(WordHeader));
+    to += short_word_headers[word.size()].size;
+  } else {
+    const std::ptrdiff_t offset = to - frame.data();
+    frame.resize(frame.size() + word.size());
+    to = std::copy_n("\r\n$", 3, frame.data() + offset);
+    to = std::copy_n("\r\n", 2, std::to_chars(to, to + max_digits, word.size()).ptr);
+  }
+  return std::copy(word.begin(), word.end(), to);
 }
 
 }  // namespace
 
 void append_command_parts(std::string& frame, std::initializer_list<std::span<const std::string_view>> parts) {
   const std::size_t before = frame.size();
-  std::size_t room = header_room, count = 0;
+  std::size_t count = 0;
+  for (const auto part : parts) count += part.size();
+  frame.resize(before + (count + 1) * word_room);
+  char* to = frame.data() + before;
+  *to++ = '*';
+  to = std::to_chars(to, to + max_digits, count).ptr;
   for (const auto part : parts) {
-    count += part.size();
-    for (const std::string_view word : part) room += header_room + word.size() + 2;
+    for (const std::string_view word : part) to = put_word(frame, to, word);
   }
-  frame.resize(before + room);
-  char* to = put_header(frame.data() + before, '*', count);
-  for (const auto part : parts) {
-    for (const std::string_view word : part) {
-      to = put_header(to, '$', word.size());
-      to = put_line_end(std::copy(word.begin(), word.end(), to));
-    }
-  }
-  frame.resize(static_cast<std::size_t>(to - frame.data()));
+  to = std::copy_n("\r\n", 2, to);
+  frame.erase(static_cast<std::size_t>(to - frame.data()));
 }
 
 // hiredis calls these functions while it parses. They fill the reader's Reply in place. If they return null, hiredis

@@ -103,7 +103,9 @@ Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priorit
     result = {};
     result.error = servers_[server].node.commands.last_error();
   } else {
-    result = co_await execute(servers_[server], command, limits_);
+    Execution execution;
+    co_await execute(servers_[server], command, limits_, execution);
+    result = std::move(execution);
   }
   running_ &= ~only(server);
 

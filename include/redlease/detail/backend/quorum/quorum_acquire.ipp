@@ -187,7 +187,7 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Dou
 
     if (outcome == Outcome::acquired) {
       grants_.put(request.token,
-                  {.who = who_asks(request),
+                  {.who = std::string(RequesterText(request)),
                    .fence = votes.fence(),
                    .until = now + request.ttl,
                    .ordered_since = connected,

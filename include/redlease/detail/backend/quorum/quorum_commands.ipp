@@ -12,10 +12,10 @@ namespace redlease::inline v0::detail {
 void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
                            std::int64_t proposed_time) {
   const HelperNames names(request.key);
-  out.script(
-      Scripts::quorum_acquire, 2,
-      {request.key, names.meta(), request.token, Decimal(request.ttl), out.not_after(deadline),
-       Decimal(request.floor.value_or(FencingToken{})), who_asks(request), Decimal(proposed_time), Decimal(retention)});
+  out.script(Scripts::quorum_acquire, 2,
+             {request.key, names.meta(), request.token, Decimal(request.ttl), out.not_after(deadline),
+              Decimal(request.floor.value_or(FencingToken{})), RequesterText(request), Decimal(proposed_time),
+              Decimal(retention)});
 }
 
 void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {

@@ -153,7 +153,8 @@ Task<Released> QuorumBackend::DeferredReleases::withdraw(Orphan& orphan, const L
   const QuorumRelease release{.key = orphan.key, .token = orphan.token, .min_hold = orphan.min_hold};
   const auto encode = [&](Encoder& out) { encode_quorum_release(out, router_.config().retention, release); };
   const Command command{.encode = encode, .late_until = orphan.expires_by};
-  Execution execution = co_await execute(router_, command, limits);
+  Execution execution;
+  co_await execute(router_, command, limits, execution);
   co_return decode_release(execution, ReleaseKind::withdraw);
 }
 

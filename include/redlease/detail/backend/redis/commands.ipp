@@ -12,12 +12,15 @@
 namespace redlease::inline v0::detail {
 namespace {
 
+// A grant gives meta hours to spare, which cover this: see lua/lib/write_meta.lua.
+constexpr Millis max_spared_retention{9'999'999};
+
 // The server's millisecond at which meta may expire. A fence is no earlier than the server's time at its grant: see
-// lua/lib/next_fence.lua. So this time is safe even if the server's clock has jumped since.
+// lua/lib/next_fence.lua. So this time, rounded up, is safe even if the server's clock has jumped since.
 Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
   constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
   const std::uint64_t number = to_integer(fence);
-  return Millis(number / per_second * 1'000 + number % per_second / 1'000 + 1) + held_for + retention;
+  return Millis(number / per_second * 1'000 + number % per_second / 1'000 + 2) + held_for + retention;
 }
 
 }  // namespace
@@ -25,14 +28,15 @@ Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexce
 void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
                     const WaiterWords* waiter) {
   const HelperNames names(request.key);
-  const WaiterWords as = waiter != nullptr ? *waiter : WaiterWords{};
   const Decimal ttl(request.ttl), not_after = out.not_after(deadline), floor(request.floor.value_or(FencingToken{}));
-  const Decimal keep(retention), arrival(as.arrival), lifetime(as.lifetime);
-  const std::string who = who_asks(request);
-  const std::array<std::string_view, 15> words{request.key, names.meta(),   names.queue(), names.seen(), request.token,
-                                               ttl,         not_after,      floor,         who,          keep,
-                                               as.how,      as.queue_entry, arrival,       lifetime,     as.channel};
-  out.script(Scripts::acquire, 4, std::span(words).first(waiter != nullptr ? 15 : 10));
+  const Decimal keep(retention);
+  const RequesterText who(request);
+  const std::array<std::string_view, 10> words{request.key, names.meta(), names.queue(), names.seen(), request.token,
+                                               ttl,         not_after,    floor,         who,          keep};
+  if (waiter == nullptr) return out.script(Scripts::acquire, 4, words);
+  const Decimal arrival(waiter->arrival), lifetime(waiter->lifetime);
+  const std::array<std::string_view, 5> more{waiter->how, waiter->queue_entry, arrival, lifetime, waiter->channel};
+  out.script(Scripts::acquire, 4, words, more);
 }
 
 // The reply "OK" could answer any request, but only this one can have stored its token. Unlike ECHO, GET passes
@@ -65,15 +69,20 @@ void encode_release(Encoder& out, Millis retention, const ReleaseRequest& reques
   if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
 
   const HelperNames names(request.key);
-  const Decimal keep(retention), min_hold(request.min_hold.value_or(Millis(0)));
-  const Decimal expiry(meta_expiry(request.fence.value_or(FencingToken{}), request.held_for, retention));
+  std::array<std::string_view, 9> words{request.key, names.meta(), names.queue(), names.seen(), request.token};
   const bool is_known = request.fence && !request.min_hold;
-  const std::string_view expiry_text = is_known ? std::string_view(expiry) : "";
-  const std::array<std::string_view, 9> words{request.key,  names.meta(),        names.queue(),
-                                              names.seen(), request.token,       keep,
-                                              expiry_text,  request.queue_entry, min_hold};
-  std::size_t count = request.min_hold ? 9 : request.queue_entry.empty() ? 7 : 8;
-  if (is_known && request.fence == FencingToken{}) count = 6;
+  const bool has_meta = !is_known || request.fence != FencingToken{};
+  // Each argument costs the server 4 % of a plain lock. Without meta, the retention is only for that of the next
+  // holder.
+  if (!has_meta && retention <= max_spared_retention) return out.script(Scripts::release, 4, std::span(words).first(5));
+
+  const Decimal keep(retention), min_hold(request.min_hold.value_or(Millis(0)));
+  const Decimal expiry(is_known ? meta_expiry(*request.fence, request.held_for, retention) : Millis(0));
+  words[5] = keep;
+  if (is_known) words[6] = expiry;
+  words[7] = request.queue_entry;
+  words[8] = min_hold;
+  const std::size_t count = request.min_hold ? 9 : !request.queue_entry.empty() ? 8 : has_meta ? 7 : 6;
   out.script(Scripts::release, 4, std::span(words).first(count));
 }
 

@@ -32,6 +32,7 @@ struct Execution : Response {
 
 // The one way to a server for every command of every topology. It follows MOVED and ASK, sends a script's text after
 // NOSCRIPT, replaces a broken connection, and backs off, all within the limits. Error replies are interpreted.
-Task<Execution> execute(Router&, const Command&, const Limits&);
+// It fills in the caller's Execution, which is too large to be passed up from frame to frame.
+Task<void> execute(Router&, const Command&, const Limits&, Execution&);
 
 }  // namespace redlease::inline v0::detail

@@ -186,9 +186,8 @@ Task<bool> await_until_replaced(Request& request, const Execution& execution, Li
 
 }  // namespace
 
-Task<Execution> execute(Router& router, const Command& command, const Limits& limits) {
+Task<void> execute(Router& router, const Command& command, const Limits& limits, Execution& execution) {
   Loop& loop = router.loop();
-  Execution execution;
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
   const RequestTime time{loop.cached_now(), limits.deadline};
@@ -210,6 +209,7 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
     execution.node = node;
     execution.server = link.server();
     Request request(loop, encode, time, execution);
+    request.is_idempotent = command.idempotent;
     link.submit(request, command.priority, command.behind);
     const bool may_be_late = command.late_until > limits.deadline;
     bool done = false;
@@ -235,7 +235,6 @@ Task<Execution> execute(Router& router, const Command& command, const Limits& li
   }
   if (refusal) execution.error = *std::move(refusal);
   attempts.conclude(execution);
-  co_return std::move(execution);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -5,7 +5,7 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view acquire_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
@@ -59,7 +59,7 @@ local grant=fence..string.format('/%d',slot)
 local totals=struct.pack(TOTALS_FORMAT,kind,holders+1,permits+1,limit,at_limit+1,
 expiry<earliest and expiry or earliest,clock,full)
 local added=call('HSET',key,TOTALS,totals,token,string.format('%d ',expiry)..grant,grant,details,field,block)
-return type(added)=='number' and grant
+return (added==2 or added==3) and grant
 end
 grant=take_permit(token,ttl,clock,fence,meta,life,now_text..' '..who,(now - now % 1000)/1000)
 end
@@ -67,9 +67,10 @@ if grant then return request_id..' '..grant..' '..now_text end
 end
 end
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -609,24 +610,25 @@ end
 local ahead,arrival=join_queue(waiter,retention,now,now_text)
 return {0,remaining,holder,now_text,ahead,arrival,subscription_state(waiter),usage}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "9ba295606f09352969018f85fc6f29950ffdf992";
+inline constexpr std::string_view acquire_sha = "d89df99efd1b6fd2d479737c36acd84c47002601";
 
-inline constexpr std::string_view adopt_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -731,24 +733,25 @@ if not share and value~=token then return {loss_of(token,value,totals)} end
 local grant=repeat_grant(share,{token=token,floor='0',who=''},ttl,retention,server_time())
 return grant and {1,string.match(grant,'^%d+')} or {0}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "b9fe922bce0698e645e73b0b273d208b8a337918";
+inline constexpr std::string_view adopt_sha = "6a8be983bf1d1c207067d84e7107c595ce0b180a";
 
-inline constexpr std::string_view break_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1145,24 +1148,25 @@ local last=fence and parse_meta(must('GET',meta_key),value)
 if last and not (last.since and last.fence==fence) then return 0 end
 return hand_over(value,retention)
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "d2b98f3e80d50ca6824e0ff25080e4cc11a0855f";
+inline constexpr std::string_view break_sha = "7cf8f4de6b4049b6dd2d03b6963486f423dedbe1";
 
-inline constexpr std::string_view fenced_get_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1172,24 +1176,25 @@ local value=must('HGET',key,'fence') and must('HGET',key,'value')
 if value then return {FOUND,value} end
 return {must('EXISTS',key)==1 and OTHER or MISSING}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view fenced_get_sha = "e9f4d9188c64ffc443d0d26ca557682c7b849f68";
+inline constexpr std::string_view fenced_get_sha = "2c9fef1bc2f629aa4ccb7b0b367978560d153c44";
 
-inline constexpr std::string_view fenced_set_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view fenced_set_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1206,24 +1211,25 @@ end
 must('HSET',key,'fence',fence,'value',args[2])
 return {WRITTEN,fence}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view fenced_set_sha = "96e8766facaad7ee827caa8e9f7cf48761f1bde9";
+inline constexpr std::string_view fenced_set_sha = "8e52b45ca451db5995067ba41f185c005aabf73a";
 
-inline constexpr std::string_view free_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view free_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1375,24 +1381,25 @@ local lease,was_held=open_lease(totals,token,share,nil,server_time())
 if lease.holders==0 then must('DEL',key) end
 return was_held and 1 or 0
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view free_sha = "7053762d537703bcb18e8c5524d3971c05d32ea6";
+inline constexpr std::string_view free_sha = "c637e051c3f73b00c8a22a13eaa1dd5ded5cbce0";
 
-inline constexpr std::string_view inspect_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view inspect_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1459,24 +1466,25 @@ local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
 return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,lines}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "b0288ce467bc40e939a5430e66ae360bbc46035f";
+inline constexpr std::string_view inspect_sha = "859ef58c5ee8303d4eb5ce276985bc6f04b0caf0";
 
-inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1551,24 +1559,25 @@ write_meta(fence,lead,token,now_text,who,ttl,retention)
 if not value and not must('SET',key,token,'NX','PX',ttl) then return {BUSY,0,'',''} end
 return {GRANTED,fence,now_text,fence_time}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "5674fbf0a6cf18e796156fc7a54a8dcf48069cf7";
+inline constexpr std::string_view quorum_acquire_sha = "8088af7db191284187611b952a9d93e364514935";
 
-inline constexpr std::string_view quorum_break_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view quorum_break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1621,24 +1630,25 @@ announce_free()
 expire_meta(token,ends_in,retention)
 return 1
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_break_sha = "43c979e96766a25887d3a399ba08b41d38d0956d";
+inline constexpr std::string_view quorum_break_sha = "1a6cbfc7ec2878a290e68aa79697698a37ed0a18";
 
-inline constexpr std::string_view quorum_raise_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view quorum_raise_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1653,24 +1663,25 @@ local life=string.format('%.0f',math.max(must('PTTL',meta_key),43200000)+(wanted
 must('SET',meta_key,wanted..string.sub(meta,#old_fence+1),'PX',life)
 return {1,wanted}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "89a5f143755484496dd76a24c2d4ce1c2bb06084";
+inline constexpr std::string_view quorum_raise_sha = "3557626ccbdb022282aa23308b167971af8c77b9";
 
-inline constexpr std::string_view quorum_release_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view quorum_release_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1745,24 +1756,25 @@ return true
 end
 return announce_free() and 2 or 1
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_release_sha = "85d18cfa8675907b06e61c218f53380275d6c959";
+inline constexpr std::string_view quorum_release_sha = "02ff11ce6c7caa495948c001eeb746e0ceab3f69";
 
-inline constexpr std::string_view quorum_renew_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view quorum_renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -1819,37 +1831,53 @@ local lead=math.max(0,fence - math.floor(now/1000000)*1048576)
 write_meta(fence,lead,token,string.format('%.0f',now - age*1000),who,ttl,retention)
 return must('SET',key,token,'NX','PX',ttl) and 2 or -1
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "54ccbb1e67b84083fb3e489b2d73b5cb3d14cc35";
+inline constexpr std::string_view quorum_renew_sha = "785a01e31044ef66f89fca75d2c7bb1b47f0edb1";
 
-inline constexpr std::string_view record_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view record_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,record_key=KEYS[1],KEYS[2]
-local expected,desired,retention,token=ARGV[1],ARGV[2],ARGV[3],ARGV[4]
+local key,record_key=keys[1],keys[2]
+local expected,desired,retention,token=args[1],args[2],args[3],args[4]
 local function server_time(time)
 time=time or must('TIME')
 local micros=time[2]..''
 if #micros<6 then micros=string.format('%06d',micros) end
 return time[1]*1000000+micros,time[1]..micros
 end
+local TOTALS='redlease:shares:1'
+local TOTALS_FORMAT='<sdddddds'
+local function read_key(token,expects_hash)
+local fields=expects_hash and call('HMGET',key,TOTALS,token)
+if fields and fields[1] then return true,fields[1],fields[2] end
+local value=call('GET',key)
+local is_other_type=value and value.err
+if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
+if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if not is_other_type then return value end
+if fields[1] then return true,fields[1],fields[2] end
+if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
+must('GET',key)
+end
 local now=server_time()
-local holder=must('GET',key)
+local holder=read_key('')
 local record=must('GET',record_key) or ''
 if record==expected and record~=desired and (token=='' or token==holder) then
 if desired=='' then
@@ -1862,18 +1890,18 @@ record=desired
 end
 return {record,holder==string.match(record,'^[^ ]+') and 1 or 0,math.floor(now/1000)}
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view record_sha = "e32e64c8382fe9d194ffff825d041d09d7fdf53a";
+inline constexpr std::string_view record_sha = "f5b61e89e06373fdc7f88eb3d2ca9d8459d1eb19";
 
-inline constexpr std::string_view release_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view release_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 local key,queue_key,token=keys[1],keys[3],args[1]
@@ -1883,13 +1911,14 @@ if meta_expiry then call('PEXPIREAT',keys[2],meta_expiry) end
 return request_id
 end
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
-local meta_key,seen_key,retention,entry,min_hold=keys[2],keys[4],args[2],args[4],args[5]
+local meta_key,seen_key,retention,entry,min_hold=keys[2],keys[4],args[2] or '0',args[4],args[5]
 local function server_time(time)
 time=time or must('TIME')
 local micros=time[2]..''
@@ -2320,24 +2349,25 @@ end
 if not is_read then error(value,0) end
 return reply
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "5d2de8699e5a3e1124c1a148d08f2dee662eac11";
+inline constexpr std::string_view release_sha = "1bfcb8a9a8879536b584f163fb6a57ccd240a2f4";
 
-inline constexpr std::string_view renew_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -2408,47 +2438,49 @@ end
 if share and extend_share(token,share,ttl,retention,(server_time())) then return 1 end
 return loss_of(token,value,totals)
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view renew_sha = "e50bdd02308df163f69f76b67530130445bed0e8";
+inline constexpr std::string_view renew_sha = "4afb3293662afa7536f8700989d7daaa38ccaa6d";
 
-inline constexpr std::string_view time_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view time_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
 return must('TIME')
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view time_sha = "6ff895f4e61297580e42ebcd0ef57a024df29fdd";
+inline constexpr std::string_view time_sha = "b7fd816136cbe6dd70adc8bfcbe0f05a0884fe7b";
 
-inline constexpr std::string_view touch_script = R"lua(local keys,args,type=KEYS,ARGV,type
+inline constexpr std::string_view touch_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
 local call=redis.pcall
 args[#args]=nil
+local type=type
 local function must(command,...)
 local reply=call(command,...)
-if reply and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
+if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
 return reply
 end
 local finished,script_reply=pcall(function()
@@ -2487,15 +2519,15 @@ if left<0 and share then must('HSET',key,token,share) end
 if left<0 and not share then must('SET',key,value) end
 return share_left or left
 end)
+if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
 if reply_type=='table' then
 script_reply[#script_reply+1]=request_id
 return script_reply
 end
 if not finished then error(script_reply,0) end
-if script_reply==1 then return request_id end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view touch_sha = "639e2167c5a4fe8e4d27df2762ddf8663c4a057d";
+inline constexpr std::string_view touch_sha = "ddd05ed90571a3a9f0fb12dc0b358307f3ad7d97";
 
 }  // namespace redlease::inline v0::detail::lua

@@ -1,6 +1,7 @@
 #pragma once
 // The texts that this side and the scripts exchange: a holder, an entry of the queue, a message to a waiter's channel.
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -25,10 +26,21 @@ inline Millis elapsed(std::int64_t since, std::int64_t now) noexcept {
   return std::max(Millis(0), std::chrono::duration_cast<Millis>(std::chrono::microseconds(now - since)));
 }
 
-// "host:pid label", as scripts store it.
-inline std::string who_asks(const AcquireRequest& request) {
-  return std::string(request.holder).append(" ").append(request.label);
-}
+// "host:pid label", as scripts store it. It allocates nothing.
+class RequesterText {
+ public:
+  explicit RequesterText(const AcquireRequest& request) noexcept {
+    size_ = request.holder.copy(text_.data(), max_holder_size);
+    text_[size_++] = ' ';
+    size_ += request.label.copy(text_.data() + size_, text_.size() - size_);
+  }
+  operator std::string_view() const noexcept { return {text_.data(), size_}; }
+
+ private:
+  static constexpr std::size_t max_holder_size = 300, max_label_size = 256;  // a host name has at most 255 bytes
+  std::array<char, max_holder_size + 1 + max_label_size> text_;
+  std::size_t size_;
+};
 
 // A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was released.
 struct HolderText {

@@ -37,12 +37,12 @@ class RedisBackend final : public Backend {
  private:
   struct Attempt {
     AcquireReply reply;
-    Node* node;
+    Node* node{nullptr};
     bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
   };
 
-  Task<Attempt> send_acquire(const AcquireRequest&, const WaiterWords*, bool plain, Doubt&, std::uint64_t behind,
-                             Link::Priority, const Limits&);
+  Task<void> send_acquire(Attempt&, const AcquireRequest&, const WaiterWords*, bool plain, Doubt&, std::uint64_t behind,
+                          Link::Priority, const Limits&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&, bool probed);
   // Notifies the observer, once, that waiters cannot be notified, and why.

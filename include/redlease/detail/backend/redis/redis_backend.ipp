@@ -49,9 +49,9 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 // One request for the lease, by a waiter or not. A grant counts once enough replicas have it. `plain`: the script runs
 // only if SET NX does not get the lease.
-Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& request, const WaiterWords* waiter,
-                                                       bool plain, Doubt& doubt, std::uint64_t behind,
-                                                       Link::Priority priority, const Limits& limits) {
+Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request, const WaiterWords* waiter,
+                                      bool plain, Doubt& doubt, std::uint64_t behind, Link::Priority priority,
+                                      const Limits& limits) {
   // If GET is redirected, it may find what an earlier SET has written. So such a lease counts from the first one.
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
@@ -62,13 +62,17 @@ Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& req
   Command command{.key = request.key, .encode = encode, .priority = priority, .behind = behind};
   for (int count = 1;; ++count) {
     command.expires = !plain;
-    Execution execution = co_await execute(*router_, command, limits);
-    if (plain) execution.counted_from = first_set;
-    std::optional<AcquireReply> decoded =
-        plain ? decode_plain_acquire(execution, request.token) : decode_acquire(execution);
-    plain = false;
-    if (!decoded) continue;
-    Attempt attempt{*std::move(decoded), execution.node};
+    Execution execution;
+    co_await execute(*router_, command, limits, execution);
+    if (std::exchange(plain, false)) {
+      execution.counted_from = first_set;
+      std::optional<Acquisition> outcome = decode_plain_acquire(execution, request.token);
+      if (!outcome) continue;
+      attempt.reply.outcome = *std::move(outcome);
+    } else {
+      attempt.reply = decode_acquire(execution);
+    }
+    attempt.node = execution.node;
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
     execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
@@ -83,7 +87,7 @@ Task<RedisBackend::Attempt> RedisBackend::send_acquire(const AcquireRequest& req
       if (error) reply.outcome = *std::move(error);
     }
     if (Error* const error = error_in(reply.outcome)) *error = named("acquire", request.key, std::move(*error));
-    co_return std::move(attempt);
+    co_return;
   }
 }
 
@@ -99,7 +103,8 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
                         .idempotent = true,
                         .late_until = request.late_until,
                         .single_key_from = Deadline::min()};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   recycle_reply(execution);
 
@@ -129,7 +134,8 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
     command.single_key_from =
         now + std::min<LeaseClock::duration>(time_left(limits.deadline, now) / 2, max_hand_over_delay);
   }
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   Released released = decode_release(execution, request.kind);
 
   if (request.doubt != nullptr) {
@@ -159,10 +165,12 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits
   bool is_large = false;
   const auto encode = [&](Encoder& out) { encode_inspect(out, key, is_large); };
   Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   if (has_too_many_shares(execution.reply)) {
     command.is_bulk = is_large = true;
-    execution = co_await execute(*router_, command, limits);
+    execution = {};
+    co_await execute(*router_, command, limits, execution);
   }
   co_return named_result("inspect", key, decode_inspect(execution));
 }
@@ -171,7 +179,8 @@ Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional
                                              const Limits& limits) {
   const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, only); };
   const Command command{.key = key, .encode = encode};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   co_return named_result("break", key, decode_break(execution));
 }
 
@@ -184,7 +193,8 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
                         .is_lease = false,
                         .single_key_from = Deadline::min(),
                         .is_bulk = value.size() >= min_bulk_size};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   co_return named_result("fenced_set", key, decode_fenced_set(execution));
 }
 
@@ -197,7 +207,8 @@ Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_vi
                         .is_lease = false,
                         .single_key_from = Deadline::min(),
                         .is_bulk = true};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   co_return named_result("fenced_get", key, decode_fenced_get(execution));
 }
 
@@ -208,7 +219,8 @@ Task<Result<Unit>> RedisBackend::ping(const Limits& limits) {
   const std::vector<Node*> nodes = router_->nodes();
   for (Node* const node : nodes) {
     const Command command{.encode = encode, .is_lease = false, .node = node};
-    const Execution execution = co_await execute(*router_, command, limits);
+    Execution execution;
+    co_await execute(*router_, command, limits, execution);
     const std::string& text = execution.reply.text;
     if (execution.reply.is_error())
       co_return advised({classify(text).code, fmt::format("{} answered PING with {}", execution.server, text)}, text);

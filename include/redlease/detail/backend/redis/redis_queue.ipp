@@ -137,7 +137,8 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   const Link::Priority priority =
       std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
   const bool plain = !waiter.request.fenced && !waiter.has_requested;
-  Attempt attempt = co_await send_acquire(waiter.request, as_waiter, plain, doubt, behind, priority, limits);
+  Attempt attempt;
+  co_await send_acquire(attempt, waiter.request, as_waiter, plain, doubt, behind, priority, limits);
   Acquisition& outcome = attempt.reply.outcome;
   if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter.has_requested = true;
   Error* const error = error_in(outcome);

@@ -29,7 +29,8 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
                         .encode = encode,
                         .priority = writes ? Link::Priority::release : Link::Priority::acquire,
                         .idempotent = true};
-  Execution execution = co_await execute(*router_, command, limits);
+  Execution execution;
+  co_await execute(*router_, command, limits, execution);
   if (!understood(execution, is_record_reply)) co_return writes ? failure_of(execution) : execution.error;
   auto& items = execution.reply.items;
   RecordReply reply{std::move(items[0].text), items[1].integer == 1, ServerTime(Millis(items[2].integer))};

@@ -22,7 +22,7 @@ struct AcquireReply {
 
 AcquireReply decode_acquire(Response&);
 // Nothing: the lease was not free, and the script must say more.
-std::optional<AcquireReply> decode_plain_acquire(Response&, std::string_view token);
+std::optional<Acquisition> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
 Renewal decode_adopt(Response&);
 Released decode_release(Response&, ReleaseKind);

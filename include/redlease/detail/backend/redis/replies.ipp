@@ -50,8 +50,7 @@ LeaseInfo::Holder read_share(std::string_view line, std::int64_t now) {
   return holder;
 }
 
-bool is_acquire_reply(const Reply& reply) noexcept {
-  if (reply.kind == Reply::Kind::text) return GrantText(reply.text).valid();
+bool is_acquire_refusal(const Reply& reply) noexcept {
   using Form = std::pair<int, std::string_view>;
   static constexpr std::array forms{Form{0, "iit"},      Form{0, "iita"}, Form{0, "iittiti"},
                                     Form{0, "iittitia"}, Form{-1, "it"},  Form{-3, "i"}};
@@ -123,13 +122,14 @@ Error no_higher_fence(std::string_view server) {
 }
 
 AcquireReply decode_acquire(Response& response) {
-  if (!understood(response, is_acquire_reply)) return not_acquired(response);
   const Reply& reply = response.reply;
-  if (reply.kind == Reply::Kind::text) {
-    const GrantText grant(reply.text);
-    return {Granted{.fence = grant.fence, .counted_from = response.counted_from, .slot = grant.slot.value_or(0)},
-            grant.server_time};
+  if (response.has_reply() && reply.kind == Reply::Kind::text) {
+    if (const GrantText grant(reply.text); grant.valid()) {
+      return {Granted{.fence = grant.fence, .counted_from = response.counted_from, .slot = grant.slot.value_or(0)},
+              grant.server_time};
+    }
   }
+  if (!understood(response, is_acquire_refusal)) return not_acquired(response);
   switch (reply.items[0].integer) {
     case 0: {
       AcquireReply busy{busy_of(reply)};
@@ -147,14 +147,14 @@ AcquireReply decode_acquire(Response& response) {
   }
 }
 
-std::optional<AcquireReply> decode_plain_acquire(Response& response, std::string_view token) {
+std::optional<Acquisition> decode_plain_acquire(Response& response, std::string_view token) {
   const auto fits = [](const Reply& reply) {
     return reply.kind == Reply::Kind::text || reply.kind == Reply::Kind::nil;
   };
   if (response.error.code == Errc::not_a_lease) return std::nullopt;  // it may be the hash of shares
-  if (!understood(response, fits)) return not_acquired(response);
+  if (!understood(response, fits)) return not_acquired(response).outcome;
   if (response.reply.text != token) return std::nullopt;
-  return AcquireReply{Granted{.counted_from = response.counted_from}};
+  return Granted{.counted_from = response.counted_from};
 }
 
 Renewal decode_renew(Response& response) {

@@ -1,0 +1,145 @@
+// Leases with LeaseOptions::fenced = false.
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+#include "redlease/once.hpp"
+#include "sim/kernel/network.hpp"
+#include "support/scripted_server.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using Unfenced = EachStore;
+INSTANTIATE_TEST_SUITE_P(, Unfenced, all_stores, store_name);
+
+TEST_P(Unfenced, GuardIsRenewedAndLostAsUsualButHasNoFence) {
+  const LeaseGuard guard{client, "cache", {.ttl = 1s, .fenced = false}};
+  EXPECT_TRUE(says(thrown_by<std::logic_error>([&] { (void)guard.fencing_token(); }), "fenced = false"));
+  EXPECT_EQ(guard.grants().at(0).fence, 0U);
+  sleep_for(5s);
+  EXPECT_NO_THROW(guard.ensure_held());
+  break_lease("cache");
+  sleep_for(1s);
+  EXPECT_TRUE(guard.stop_token().stop_requested());
+}
+
+TEST_P(Unfenced, FencedAndUnfencedCallersExcludeEachOtherAndHandOver) {
+  std::string history;
+  const auto take_turn = [&](bool fenced) {
+    return start([&, fenced] {
+      const LeaseGuard guard{other, "cache", {.wait = 1min, .fenced = fenced}};
+      history += fenced ? "[" : "(";
+      sleep_for(10ms);
+      history += fenced ? "]" : ")";
+    });
+  };
+  Lease first = *client.try_acquire("cache", {.fenced = false});
+  EXPECT_FALSE(first.fencing_token());
+  const AcquireResult refused = other.try_acquire("cache", {.fenced = false});
+  ASSERT_NE(refused.busy(), nullptr);
+  EXPECT_GT(refused.busy()->remaining, 20s);
+  const auto second = take_turn(true), third = take_turn(false), fourth = take_turn(true);
+  EXPECT_EQ(history, "");
+  EXPECT_EQ(first.release(), ReleaseOutcome::released);
+  sleep_for(GetParam() == "quorum" ? 1s : 50ms);
+  EXPECT_EQ(history, "[]()[]");
+}
+
+TEST_P(Unfenced, LeaseCanBeAdopted) {
+  Lease giver = *client.try_acquire("cache", {.fenced = false});
+  giver.abandon();
+  Lease taker = other.adopt("cache", giver.token(), {.fenced = false});
+  EXPECT_EQ(taker.renew(), RenewOutcome::renewed);
+  EXPECT_FALSE(taker.fencing_token());
+  EXPECT_EQ(taker.release(), ReleaseOutcome::released);
+}
+
+class UnfencedRequests : public OneServer {
+ protected:
+  UnfencedRequests() {
+    servers.primary().redis().observe([this](std::string_view, auto words, std::string_view) {
+      commands.push_back(fmt::format("{}", fmt::join(words, " ")));
+    });
+  }
+  ~UnfencedRequests() override { servers.primary().redis().observe(nullptr); }
+  std::size_t keys() { return servers.primary().redis().snapshot().keys.size(); }
+
+  std::vector<std::string> commands;
+};
+
+TEST_F(UnfencedRequests, FreeLeaseIsTakenBySetAndLeavesNothing) {
+  ASSERT_TRUE(client.ping().has_value());
+  commands.clear();
+  {
+    const LeaseGuard guard{client, "cache", {.wait = 1s, .fenced = false}};
+    EXPECT_EQ(commands, (std::vector<std::string>{"SET cache " + guard.token().str() + " NX PX 30000", "GET cache"}));
+    sleep_for(2h);
+  }
+  EXPECT_EQ(keys(), 0U);
+}
+
+TEST_F(UnfencedRequests, AsynchronousCallSendsTheSame) {
+  testing_support::AsyncCaller caller(client);
+  std::optional<AsyncResult> pending;
+  caller.leases->acquire("cache", {.fenced = false}, {}, testing_support::into(pending));
+  const AsyncResult result = caller.loop.await(pending);
+  ASSERT_TRUE(result);
+  EXPECT_EQ(commands.back(), "GET cache");
+  EXPECT_EQ(keys(), 1U);
+}
+
+TEST_F(UnfencedRequests, WaiterDoesNotPollBehindSuchAHolder) {
+  const LeaseGuard guard{client, "cache", {.fenced = false}};
+  const auto waiter = start([&] { (void)other.acquire("cache", {.wait = 4s}); });
+  commands.clear();
+  sleep_for(3s);
+  EXPECT_TRUE(commands.empty()) << commands.size();
+}
+
+TEST_F(UnfencedRequests, LostReplyIsUnknownAndWithdrawn) {
+  ASSERT_TRUE(client.ping().has_value());
+  sim::block(servers.primary().host(), sim::Host::current());
+  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::unknown);
+  sim::unblock(servers.primary().host(), sim::Host::current());
+  sleep_for(5s);
+  EXPECT_EQ(keys(), 0U);
+}
+
+TEST_F(UnfencedRequests, RefusalOfSetIsReportedAndSharesAreBusy) {
+  const SharedLeaseGuard reader{other, "catalog"};
+  EXPECT_TRUE(says(thrown_by([&] { (void)LeaseGuard(client, "catalog", {.fenced = false}); }), "no holder is left"));
+  servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
+  EXPECT_EQ(thrown_by([&] { (void)LeaseGuard(client, "cache", {.fenced = false}); }).code(), Errc::not_ready);
+}
+
+TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
+  const auto refused = thrown_by<std::invalid_argument>;
+  for (const LeaseOptions& options :
+       {LeaseOptions{.min_hold = 1s, .fenced = false}, LeaseOptions{.fence_floor = FencingToken{7}, .fenced = false},
+        LeaseOptions{.fenced = false, .label = "x"}})
+    EXPECT_TRUE(says(refused([&] { (void)client.try_acquire("cache", options); }), "fenced = false"));
+  const LeaseOptions plain{.fenced = false};
+  const auto work = [](const LeaseGuard&, const RunRecord&) { return 0; };
+  EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "cache", plain); }), "fenced = false"));
+  EXPECT_TRUE(says(refused([&] { (void)run_once(client, "cache", {.period = 1h}, plain, work); }), "fenced = false"));
+  EXPECT_TRUE(commands.empty());
+  Lease lease = *client.try_acquire("cache", plain);
+  EXPECT_TRUE(says(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }), "fenced = false"));
+}
+
+TEST(UnfencedReplies, SurplusOkIsNoGrant) {
+  const ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
+    if (command.at(0) == "SET") return "+OK\r\n$-1\r\n";
+    return command.at(0) == "GET" ? "$5\r\nother\r\n" : "+OK\r\n";
+  });
+  const Client client{server.url()};
+  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  EXPECT_NE(result.outcome(), AcquireOutcome::acquired);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
