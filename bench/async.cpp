@@ -12,13 +12,13 @@ namespace {
 using redlease::AsyncClient;
 using redlease::AsyncResult;
 
-void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, Tally& tally) {
-  leases.acquire(key, {}, [&](AsyncResult result) {
+void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, bool fenced, Tally& tally) {
+  leases.acquire(key, {.fenced = fenced}, [&, fenced](AsyncResult result) {
     auto guard = std::move(result).guard();
     if (!guard) return tally.add(false);
-    leases.release(*std::move(guard), [&](redlease::ReleaseOutcome outcome) {
+    leases.release(*std::move(guard), [&, fenced](redlease::ReleaseOutcome outcome) {
       tally.add(outcome == redlease::ReleaseOutcome::released);
-      repeat_cycle(leases, key, tally);
+      repeat_cycle(leases, key, fenced, tally);
     });
   });
 }
@@ -32,12 +32,12 @@ void delayed_async(State& state) {
   for (std::size_t i = 0; i < many_callers; ++i) keys.emplace_back(key_name(i));
   Tally tally;
   const std::jthread thread([&](std::stop_token stop) {
-    for (const LeaseKey& key : keys) repeat_cycle(leases, key, tally);
+    for (const LeaseKey& key : keys) repeat_cycle(leases, key, state.range(0) != 0, tally);
     loop.run_until(stop);
   });
   measure_rate(state, tally);
 }
-BENCHMARK(delayed_async)->Iterations(2)->UseRealTime();
+BENCHMARK(delayed_async)->ArgName("fenced")->DenseRange(0, 1)->Iterations(2)->UseRealTime();
 
 // Waits for up to 100 held names. The time is that from cancelling all until they have completed and the queues are
 // empty.

@@ -88,7 +88,12 @@ inline std::string load_compare_and(Connection& connection, std::string_view com
 using Cycle = std::vector<std::string>;
 
 // A refused cycle is cheaper than a real one, and would be no baseline.
-inline void require_released(const Reply& reply) { require(reply->integer == 1, "a baseline's cycle was refused"); }
+inline void require_released(const Reply& reply) {
+  // The library's scripts reply with the request's ID alone for 1, and with "ID:integer" for any other number.
+  const bool released =
+      reply->str != nullptr ? std::string_view(reply->str).find(':') == std::string_view::npos : reply->integer == 1;
+  require(released, "a baseline's cycle was refused");
+}
 
 inline void replay(Connection& connection, const Cycle& cycle) {
   for (std::size_t i = 0; i + 1 < cycle.size(); ++i) connection.round_trip(cycle[i]);

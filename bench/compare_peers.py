@@ -1,4 +1,4 @@
-"""compare_peers.py PROGRAMS MACHINE ROUNDS: measures the drivers in peers/, and writes docs/peers.md and its picture.
+"""compare_peers.py PROGRAMS MACHINE ROUNDS: measures the drivers in peers/, and writes them into docs/performance.md.
 
 PROGRAMS is the folder with peer_floor and peer_redlease. Each driver times itself: see peers/README.md.
 """
@@ -55,12 +55,11 @@ class Library:
             for _ in range(5):  # for JIT compilers
                 ask([driver], "cycles 1000")
         self.cycles, self.gaps = [], []  # all samples
-        self.medians, self.longest_waits, self.rates, self.fewest, self.most = [], [], [], [], []  # one per round
+        self.longest_waits, self.rates, self.fewest, self.most = [], [], [], []  # one per round
 
     def measure_cycles(self):
         [times] = ask(self.drivers[:1], "cycles 200")
         self.cycles += times
-        self.medians.append(median(times))
 
     def measure_turns(self):
         begin = time.monotonic_ns()
@@ -84,13 +83,12 @@ class Library:
 
 
 def publish(libraries, machine):
-    cycles = table(["one client: acquire and release", "median", "99th percentile", "ratio to hiredis"], [
-        [each.name, duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98]),
-         number(median(a / b for a, b in zip(each.medians, libraries[0].medians)))] for each in libraries])
+    cycles = table(["one cycle over TCP", "median", "99th percentile"], [
+        [each.name, duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])] for each in libraries])
     turns = table([f"{CLIENTS} clients, one key", "hand-off", "longest wait", "turns a second", "turns per client"], [
         [each.name, duration(median(each.gaps)), duration(median(each.longest_waits)), number(median(each.rates)),
          f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
-    replace_section("peers.md", "figures", "\n\n".join([machine, cycles, turns]))
+    replace_section("performance.md", "peers", "\n\n".join([machine, cycles, turns]))
     draw("peers.svg", "What a lock costs (shorter is better; bare hiredis is the baseline)", [
         ("Acquire and release a free key, median", duration, [(each.name, median(each.cycles)) for each in libraries]),
         (f"Longest wait of {CLIENTS} clients for one key", duration,

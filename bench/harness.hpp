@@ -35,13 +35,13 @@ inline std::string url_of(std::span<const RedisServer> servers) {
   return url;
 }
 
-[[nodiscard]] inline bool try_cycle(Client& client, const LeaseKey& key) {
-  auto lease = client.try_acquire(key).lease();
+[[nodiscard]] inline bool try_cycle(Client& client, const LeaseKey& key, bool fenced = true) {
+  auto lease = client.try_acquire(key, {.fenced = fenced}).lease();
   return lease && lease->release() == redlease::ReleaseOutcome::released;
 }
 
-inline void run_cycle(Client& client, const LeaseKey& key) {
-  require(try_cycle(client, key), "acquire or release of a free name failed");
+inline void run_cycle(Client& client, const LeaseKey& key, bool fenced = true) {
+  require(try_cycle(client, key, fenced), "acquire or release of a free name failed");
 }
 
 inline constexpr std::size_t few_callers = 16, many_callers = 256;
@@ -56,6 +56,14 @@ struct DelayedServer {
   RedisServer server;
   redlease::FaultProxy proxy{server.url()};
 };
+
+inline double cpu_seconds(Connection& server) { return server.info("used_cpu_sys:") + server.info("used_cpu_user:"); }
+
+// Reports how many cycles the server has served for each second of its CPU time. Every library ends one with DEL.
+inline void report_server_rate(State& state, const RedisServer& server) {
+  Connection control(server.socket_path());
+  state.counters["per_server_core"] = control.info("cmdstat_del:calls=") / cpu_seconds(control);
+}
 
 // Not the resident size, which would hide the reuse of what earlier benchmarks have freed.
 inline double allocated_bytes() {

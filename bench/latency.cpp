@@ -54,10 +54,9 @@ void lone_cycle(State& state) {
   const auto library = [&](std::size_t) { run_cycle(client, key); };
   const auto recorded = record_cycles(server, cycles_per_round, library);
   const Cycle plain = plain_lock(connection, key_name(1));
-  Client renewing_client(server.unix_url());
-  const redlease::LeaseGuard guard(renewing_client, key_name(2));
   measure_medians(state, {{"redlease", library},
-                          {"with guard", [&](std::size_t) { run_cycle(renewing_client, key); }},
+                          {"no fence", [&](std::size_t) { run_cycle(client, key, false); }},
+                          {"guard", [&](std::size_t) { const redlease::LeaseGuard guard(client, key); }},
                           {"replay", [&](std::size_t i) { replay(connection, recorded[i]); }},
                           {"plain lock", [&](std::size_t) { replay(connection, plain); }}});
 }

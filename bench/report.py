@@ -13,48 +13,63 @@ def rate(value):
     return f"{number(value)}/s"
 
 
+def ratio(ours, theirs):
+    """Of the medians, and in brackets from the worst pair of repetitions to the best."""
+    spread = f" ({min(ours) / max(theirs):.2f}–{max(ours) / min(theirs):.2f})" if len(ours) > 1 else ""
+    return f"**{median(ours) / median(theirs):.2f}**{spread}"
+
+
 def compare(work, show, ours, baseline, theirs):
-    ratios = [a / b for a, b in zip(ours, theirs)]
-    spread = f" ({min(ratios):.2f}–{max(ratios):.2f})" if len(ratios) > 1 else ""
-    return [work, show(median(ours)), baseline, show(median(theirs)), f"**{median(ratios):.2f}**{spread}"]
+    return [work, show(median(ours)), baseline, show(median(theirs)), ratio(ours, theirs)]
 
 
 def panel(heading, show, bars):
     return heading, show, [(label, median(samples)) for label, samples in bars.items()]
 
 
-cycle = {side: values("lone_cycle", side) for side in ("redlease", "replay", "plain lock")}
+cycle = {side: values("lone_cycle", side) for side in ("redlease", "guard", "no fence", "replay", "plain lock")}
 quorum = [{side: values(f"quorum_cycle/stopped:{n}", side) for side in ("redlease", "replay")} for n in range(3)]
 renewal = {side: values(f"renewal_{side}", "cpu_per_renewal") for side in ("redlease", "pipelined")}
 threads = {side: values(f"threads_{side}") for side in ("redlease", "replay")}
-delayed = {side: values(f"delayed_{side.replace('-', '_')}") for side in ("redlease", "replay", "redis-semaphore")}
+FENCED, UNFENCED, PEER = "delayed_redlease/fenced:1", "delayed_redlease/fenced:0", "delayed_redis_semaphore"
+delayed = {"redlease": values(FENCED), "redlease, async": values("delayed_async/fenced:1"),
+           "redlease, no fence": values(UNFENCED), "redlease, async, no fence": values("delayed_async/fenced:0"),
+           "redis-semaphore": values(PEER)}
+per_core = {"redlease": values(FENCED, "per_server_core"), "redlease, no fence": values(UNFENCED, "per_server_core"),
+            "redis-semaphore": values(PEER, "per_server_core")}
 handoff = {side: values(f"handoff_{side.lower()}") for side in ("redlease", "BLPOP")}
 grants = {servers: values(f"many_waiters/servers:{servers}") for servers in (1, 5)}
 fairness = {servers: values(f"fairness/servers:{servers}") for servers in (1, 5)}
 memory = {name: median(values("server_memory", name)) for name in ("bytes_per_name", "retention", "steady_bytes")}
 
+overview = table(["leases a second", "with a fence", "without", "redis-semaphore", "ratio with a fence", "ratio without"], [
+    [label, *(number(median(each)) for each in (fenced, unfenced, peer)), ratio(fenced, peer), ratio(unfenced, peer)]
+    for label, fenced, unfenced, peer in (
+        ("one core of the server", *per_core.values()),
+        ("one `Client`, 256 threads", delayed["redlease"], delayed["redlease, no fence"], delayed["redis-semaphore"]),
+        ("one `AsyncClient`, 256 callers", delayed["redlease, async"], delayed["redlease, async, no fence"],
+         delayed["redis-semaphore"]))
+])
 columns = ["redlease", "baseline", "its result", "ratio"]
 times = table(["time: lower is better", *columns], [
-    compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
+    compare("one cycle without a fence", duration, cycle["no fence"], "plain lock", cycle["plain lock"]),
     compare("one cycle", duration, cycle["redlease"], "plain lock", cycle["plain lock"]),
-    compare("one cycle while a guard is held", duration, values("lone_cycle", "with guard"), "replay", cycle["replay"]),
+    compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
+    compare("one cycle of a `LeaseGuard`", duration, cycle["guard"], "replay", cycle["replay"]),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
       for n, sides in enumerate(quorum)),
     compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
 ])
 rates = table(["rate: higher is better", *columns], [
     compare("cycles, 16 threads", rate, threads["redlease"], "replay, a connection each", threads["replay"]),
-    *(compare("cycles, 256 callers, 1 ms delay", rate, delayed["redlease"], f"{side}, pipelined", delayed[side])
-      for side in ("replay", "redis-semaphore")),
-    *(compare("the same from one thread, `AsyncClient`", rate, values("delayed_async"), f"{side}, pipelined", delayed[side])
-      for side in ("replay", "redis-semaphore")),
+    compare("cycles, 256 threads, 1 ms delay", rate, delayed["redlease"], "replay, pipelined", values("delayed_replay")),
     compare("hand-offs, 32 processes", rate, handoff["redlease"], "`BLPOP` and `LPUSH`", handoff["BLPOP"]),
     compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
     compare("the same in 4 processes", rate, fairness[5], "redlease, one server", fairness[1]),
 ])
 client = table(["in a busy client", "redlease"], [
     ["p99 of a cycle, 256 callers", duration(median(values("undelayed_redlease", "p99")))],
-    ["the same with 1 ms delay", duration(median(values("delayed_redlease", "p99")))],
+    ["the same with 1 ms delay", duration(median(values(FENCED, "p99")))],
     ["waiters never served in 20 s, of 200 in 4 processes", "{:.0f} (quorum: {:.0f})".format(
         *(max(values(f"fairness/servers:{servers}", "never_served")) for servers in (1, 5)))],
     ["heap per lease, 100,000 leases", f"{median(values('renewal_redlease', 'bytes_per_lease')):.0f} bytes"],
@@ -75,23 +90,33 @@ semaphore = table(["semaphore: 64 clients, limit 8, 5 ms holds", "permits in use
     for label, name in (("redlease", "semaphore_redlease"), ("redis-semaphore", "semaphore_peer/node"),
                         ("symfony/semaphore", "semaphore_peer/php"))
 ])
+tasks = {at_once: values(f"shares_tasks/at_once:{at_once}", "real_time") for at_once in (300, 10000)}
+shares = table(["many holders and waiters", "redlease"], [
+    ["10,000 tasks of 50 ms at a limit of 200, 300 at a time (2.5 s are the least)", duration(median(tasks[300]))],
+    ["the same, all at once", f"{duration(median(tasks[10000]))}, ratio {ratio(tasks[10000], tasks[300])}"],
+    ["turns of 50 and of 300 readers that read for 20 ms", " and ".join(
+        rate(median(values(f"shares_readers/readers:{readers}"))) for readers in (50, 300))],
+    ["readers that hold together, of 2,000", f"{values('shares_idle', 'holders')[0]:,.0f}"],
+    ["the server's core while 1,000 writers wait for them", f"{values('shares_idle', 'server_cpu')[0]:.0%}"],
+    ["what a renewal of one of them replicates", f"{values('shares_idle', 'renewal_bytes')[0]:.0f} bytes"],
+])
 failed = {run["name"].split("/iterations")[0] for run in results.runs if run.get("failed")}
 failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
 
 replace_section("performance.md", "overview", f"""\
-- Acquiring and releasing a free lease takes **{duration(median(cycle["redlease"]))}** at a local server.
+{overview}
+
+- Acquiring and releasing a free lease takes **{duration(median(cycle["redlease"]))}** at a local server, and **{duration(median(cycle["no fence"]))}** without a fence.
 - Keeping 100,000 leases takes **{median(renewal["redlease"]) * 100_000 / 10:.1%}** of a core in the client.
-- With the server 1 ms away, one `Client` acquires and releases **{number(median(delayed["redlease"]))}** leases a second.
 - A released name occupies **{memory["bytes_per_name"]:.0f} bytes** on the server for {memory["retention"] / 60:,.0f} minutes.""")
 replace_section("performance.md", "figures",
-                "\n\n".join([sys.argv[2], times, rates, semaphore, client, load, f"Failed calls and lost leases: {failures}."]))
+                "\n\n".join([sys.argv[2], times, rates, semaphore, shares, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
-    panel("Time to acquire and release", duration, cycle),
-    panel("Cycles a second, 16 threads", rate, threads),
+    panel("Leases a second for one core of the server", rate, per_core),
+    panel("Leases a second, 256 callers, 1 ms delay", rate, delayed),
+    panel("Time to acquire and release", duration, {
+        "redlease": cycle["redlease"], "redlease, no fence": cycle["no fence"], "plain lock": cycle["plain lock"]}),
     panel("The same at a quorum of 5", duration, quorum[0]),
-    panel("Cycles a second, 256 callers, 1 ms delay", rate, {"redlease, async": values("delayed_async"), **delayed}),
-    panel("The same with 2 of the 5 stopped", duration, quorum[2]),
     panel("Hand-offs a second, 32 processes", rate, handoff),
     panel("CPU time per renewal, 100,000 leases", duration, renewal),
-    panel("Grants a second, 200 waiters", rate, {"redlease, quorum of 5": grants[5], "redlease, one server": grants[1]}),
 ])

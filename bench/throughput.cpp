@@ -8,7 +8,7 @@
 namespace bench {
 namespace {
 
-void measure_callers(State& state, const std::string& url, std::size_t count) {
+void measure_callers(State& state, const std::string& url, std::size_t count, bool fenced = true) {
   Client client(url);
   std::vector<LeaseKey> keys;
   for (std::size_t i = 0; i < count; ++i) keys.emplace_back(key_name(i));
@@ -17,7 +17,7 @@ void measure_callers(State& state, const std::string& url, std::size_t count) {
     const auto warm_at = std::chrono::steady_clock::now() + default_warm_up;
     const Workers callers(count, [&](std::size_t i, std::stop_token) {
       const auto start = std::chrono::steady_clock::now();
-      const bool success = try_cycle(client, keys[i]);
+      const bool success = try_cycle(client, keys[i], fenced);
       if (const auto end = std::chrono::steady_clock::now(); end > warm_at) times[i].emplace_back(end - start);
       return success;
     });
@@ -60,9 +60,10 @@ BENCHMARK(undelayed_redlease)->Iterations(2)->UseRealTime();
 
 void delayed_redlease(State& state) {
   const DelayedServer delayed;
-  measure_callers(state, delayed.proxy.url(), many_callers);
+  measure_callers(state, delayed.proxy.url(), many_callers, state.range(0) != 0);
+  report_server_rate(state, delayed.server);
 }
-BENCHMARK(delayed_redlease)->Iterations(2)->UseRealTime();
+BENCHMARK(delayed_redlease)->ArgName("fenced")->DenseRange(0, 1)->Iterations(2)->UseRealTime();
 
 // One thread and one connection. Each caller has one request in flight, and its reply triggers the next.
 void delayed_replay(State& state) {
@@ -106,6 +107,7 @@ void delayed_redis_semaphore(State& state) {
     state.SetIterationTime(seconds);
     state.SetItemsProcessed(cycles);
   }
+  report_server_rate(state, delayed.server);
 }
 BENCHMARK(delayed_redis_semaphore)->Iterations(1)->UseManualTime();
 

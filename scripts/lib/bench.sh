@@ -12,11 +12,7 @@ fi
 
 programs=build/bench/bench
 
-build_benchmarks() {
-  cmake -S . -B build/bench --log-level=WARNING -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON \
-    -DREDLEASE_BUILD_BENCH=ON -DREDLEASE_BUILD_TOOL=OFF -DREDLEASE_BUILD_TESTS=OFF -DREDLEASE_BUILD_EXAMPLES=OFF
-  cmake --build build/bench --parallel "$jobs" --target redlease_bench peer_floor peer_redlease
-}
+build_benchmarks() { build_optimized redlease_bench peer_floor peer_redlease; }
 
 # The load average still shows the build, so the idle time of one second is recorded too.
 describe_machine() { # versions of more programs

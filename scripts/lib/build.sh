@@ -25,6 +25,13 @@ build() { # preset [cmake arguments]
   if [ -t 1 ]; then "${compile[@]}"; else "${compile[@]}" | show_build; fi
 }
 
+# In build/bench.
+build_optimized() { # targets
+  cmake -S . -B build/bench --log-level=WARNING -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON \
+    -DREDLEASE_BUILD_BENCH=ON -DREDLEASE_BUILD_TOOL=OFF -DREDLEASE_BUILD_TESTS=OFF -DREDLEASE_BUILD_EXAMPLES=OFF >/dev/null
+  cmake --build build/bench --parallel "$jobs" --target "$@"
+}
+
 build_and_test() { # preset [cmake arguments]
   build "$@" && run_tests "build/$1" --preset "$1"
 }

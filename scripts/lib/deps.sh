@@ -14,6 +14,7 @@ boost_package=$(grep -qsx VERSION_CODENAME=bookworm /etc/os-release && echo libb
 asio_packages="libasio-dev:- $boost_package:-"
 optional_test_packages="$asio_packages $peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
   libbenchmark-dev:- libspdlog-dev:- prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
+count_packages="valgrind:valgrind strace:strace"
 docs_packages="doxygen:doxygen"
 coverage_packages="llvm:llvm-cov"
 clang_packages="clang:clang++ libclang-rt-dev:-"

@@ -57,7 +57,7 @@ local waiters = lease and call('ZCARD', queue_key)
 local has_waiters = waiters ~= 0 and type(waiters) == 'number'
 if lease and not has_waiters and fits(lease, request) then
   count_holder(lease, request.permits, request.limit, kind)
-  return commit_grants(lease, {request}) and request.grant .. ' ' .. now_text or {0, 0, ''}
+  return commit_grants(lease, {request}, must) and request.grant .. ' ' .. now_text or {0, 0, ''}
 end
 
 local waiter = {token = token, how = args[7], entry = args[8], arrival = args[9], lifetime = args[10], channel_id = args[11]}

@@ -57,11 +57,18 @@ TEST(Commands, CommandsEncodeKeysAndArguments) {
       frame_of(encode_adopt, 9s, RenewRequest{"k", "t", 30s}).find("$1 2 $1 k $15 k:{k}lease:meta $1 t $5 30000 "),
       std::string::npos);
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release})
-                  .ends_with("$15 k:{k}lease:seen $1 t $4 9000 $1 0 "));
+                  .ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $1 0 "));
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::withdraw, {}, "entry"})
-                  .ends_with("$1 t $4 9000 $5 entry $1 0 "));
+                  .ends_with("$1 t $4 9000 $0  $5 entry $1 0 "));
   EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release, 5s})
-                  .ends_with("$1 t $4 9000 $0  $4 5000 $1 0 "));
+                  .ends_with("$1 t $4 9000 $0  $0  $4 5000 $1 0 "));
+  const FencingToken at_ten_seconds{10 << 20};
+  EXPECT_TRUE(
+      frame_of(encode_release, 9s, ReleaseRequest{.key = "k", .token = "t", .fence = at_ten_seconds, .held_for = 3s})
+          .ends_with("$1 t $4 9000 $5 22002 $1 0 "));
+  const ReleaseRequest unfenced{.key = "k", .token = "t", .fence = FencingToken{0}};
+  EXPECT_TRUE(frame_of(encode_release, 9s, unfenced).ends_with("lease:seen $1 t $1 0 "));
+  EXPECT_TRUE(frame_of(encode_release, 24h, unfenced).ends_with("$1 t $8 86400000 $1 0 "));
   EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v $1 0 "));
 }
 

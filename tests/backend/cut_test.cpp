@@ -217,6 +217,7 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
       const Deadline before = lease.deadline();
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
+      std::this_thread::sleep_for(2ms);  // after a pause, the Client notices a closed connection before it sends
       const RenewOutcome outcome = lease.renew();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];
@@ -256,6 +257,7 @@ TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
       lease = lease_of(cut_off.try_acquire(of, options));
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
+      std::this_thread::sleep_for(2ms);  // as above
       const ReleaseOutcome outcome = lease.release();
       ASSERT_TRUE(proxy.settled());
       ++outcomes[static_cast<std::size_t>(outcome)];

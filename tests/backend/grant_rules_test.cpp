@@ -107,13 +107,23 @@ TEST_F(GrantRules, HighestFenceIsGrantedOnce) {
   }
 }
 
+TEST_F(GrantRules, NothingIsGrantedUnlessMetaAndKeyAreWritten) {
+  for (const char* const which : {"KEYS[1]", "KEYS[2]"}) {
+    const std::string refuse =
+        std::string("if command == 'SET' and ... == ") + which + " then return {err = 'OOM'} end";
+    const std::string reply = run(paths(0).front(), 0, 0, refuse);
+    EXPECT_TRUE(reply.starts_with("[-2, SET,")) << reply;
+    EXPECT_EQ(holder(), "");
+  }
+}
+
 // As on a server whose scripts are not atomic.
 TEST_F(GrantRules, KeyTakenDuringTheScriptIsNotOverwritten) {
   const std::string rival = "if command == 'SET' then redis.call('SET', KEYS[1], 'rival', 'NX', 'PX', 60000) end";
   for (const Path& path : paths(0)) {
     if (!path.holder.empty()) continue;
     const std::string reply = run(path, 0, 0, rival);
-    EXPECT_TRUE(reply.starts_with("[0, 0, ")) << path.name << ": " << reply;
+    EXPECT_TRUE(reply.starts_with("[0, ")) << path.name << ": " << reply;
     EXPECT_EQ(holder(), "rival") << path.name;
     EXPECT_EQ(members().size(), path.queued ? 1U : 0U) << path.name;
   }

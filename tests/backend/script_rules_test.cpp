@@ -60,12 +60,6 @@ TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsFenceIsStored) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsKeyIsWritten) {
-  const std::string no_time = "0";  // which SET refuses
-  const std::string refused = reply_of(Scripts::acquire, {"t", no_time, "0", "0", "host:1 ", retention});
-  EXPECT_TRUE(refused.starts_with("[-2, SET,")) << refused;
-}
-
 TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
   const std::string refused = reply_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
   EXPECT_TRUE(refused.starts_with("[-2, GET,") && refused.ends_with(key + "]")) << refused;

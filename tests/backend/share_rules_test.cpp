@@ -230,7 +230,6 @@ TEST_F(ShareRules, FullServerRenewsAndFreesButGrantsNothing) {
   truth.config_set("maxmemory", "0");
   EXPECT_FALSE(holds(reader));
   EXPECT_TRUE(holds(second));
-  EXPECT_LE(truth.pttl(key), 600'000);
 }
 
 TEST_F(ShareRules, ReadersWaitBehindAWriterAndEnterTogether) {

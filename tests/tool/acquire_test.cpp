@@ -174,7 +174,7 @@ TEST_F(ToolAcquire, ReleaseFreesLeaseOnce) {
   EXPECT_FALSE(raw_.exists("nightly"));
   const auto again = run({"release", "nightly", "--token", token});
   EXPECT_EQ(again.exit, 79);
-  EXPECT_NE(again.err.find("it is free"), std::string::npos) << again.err;
+  EXPECT_NE(again.err.find("it has expired, or was released"), std::string::npos) << again.err;
 }
 
 TEST_F(ToolAcquire, OtherHoldersLeaseIsNeitherRenewedNorReleased) {

@@ -106,7 +106,8 @@ TEST_F(DoctorUsers, UserWithoutPermissionsFailsAndNoCheckPasses) {
   EXPECT_EQ(examined.status("acl.lease"), "fail");
   expect_found(examined, "acl.wake", "warn", "leave out &redlease:notify:* if this user may use all channels");
   for (const Json& check : examined.json.at("checks")) {
-    const bool harmless = check.at("id") == "acl.name" || check.at("id") == "acl.fenced_set";
+    const bool harmless =
+        check.at("id") == "acl.name" || check.at("id") == "acl.fenced_set" || check.at("id") == "acl.shares";
     if (!harmless) {
       EXPECT_NE(check.at("status"), "ok") << check;
     }

@@ -78,17 +78,18 @@ TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
     const std::string name = line.name();
     asked.insert(name == "CONFIG" || name == "CLIENT" || name == "PUBSUB" ? name + " " + line.argv.at(1) : name);
     const bool writes =
-        std::set<std::string>{"SET", "DEL", "PEXPIRE", "ZADD", "ZREM", "ZPOPMIN", "HSET", "HDEL"}.contains(name);
+        std::set<std::string>{"SET", "DEL", "PEXPIRE", "PEXPIREAT", "ZADD", "ZREM", "ZPOPMIN", "HSET", "HDEL"}.contains(
+            name);
     if (!writes) continue;
     EXPECT_TRUE(line.argv.at(1) == "billing:tried" ||
                 line.argv.at(1).starts_with("billing:tried:{billing:tried}lease:"))
         << line.line;
   }
   const std::set<std::string> known{
-      "CLIENT SETNAME", "CONFIG GET",    "DEL",     "EVAL",   "EVALSHA",   "EXISTS", "GET",
-      "HDEL",           "HGET",          "HSET",    "INFO",   "PEXPIRE",   "PING",   "PTTL",
-      "PUBLISH",        "PUBSUB NUMSUB", "SCAN",    "SET",    "SUBSCRIBE", "TIME",   "UNSUBSCRIBE",
-      "ZADD",           "ZCARD",         "ZPOPMIN", "ZRANGE", "ZRANK",     "ZREM",   "ZSCORE"};
+      "CLIENT SETNAME", "CONFIG GET", "DEL",       "EVAL",    "EVALSHA",     "EXISTS", "GET",      "HDEL",
+      "HGET",           "HSET",       "INFO",      "PEXPIRE", "PING",        "PTTL",   "PUBLISH",  "PUBSUB NUMSUB",
+      "SCAN",           "SET",        "SUBSCRIBE", "TIME",    "UNSUBSCRIBE", "ZADD",   "ZCARD",    "ZPOPMIN",
+      "ZRANGE",         "ZRANK",      "ZREM",      "ZSCORE",  "HGETALL",     "HMGET",  "PEXPIREAT"};
   for (const std::string& name : asked) EXPECT_TRUE(known.contains(name)) << name;
   EXPECT_TRUE(asked.contains("SCAN"));
   EXPECT_EQ(raw_.keys(), Words{});

@@ -78,7 +78,7 @@ TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   raw_.set("lasting", "someone");
   Tool waiter({"acquire", "lasting", "--wait", "forever"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return raw_.command({"KEYS", "lasting:*lease:queue"}).elements.size() == 1; }));
-  EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "lasting", "nightly", "released"}));
+  EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "hash", "lasting", "nightly", "released"}));
   EXPECT_EQ(names({"--all", "l*"}), std::vector<std::string>{"lasting"});
   const auto text = run({"ls", "--all"}).out;
   EXPECT_NE(text.find("(not ours)"), std::string::npos) << text;

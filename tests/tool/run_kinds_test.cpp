@@ -25,18 +25,41 @@ class ToolKinds : public ToolRun {
 };
 
 TEST_F(ToolKinds, ShareNeverGetsAnExclusiveFenceEvenFromAnOuterRun) {
-  const SemaphoreGuard first(client_, "nightly", {.limit = 3});
+  SemaphoreGuard first(client_, "nightly", {.limit = 3});
   const std::string echo =
       "echo ${REDLEASE_FENCE-no} ${REDLEASE_FENCE_2-no} ${REDLEASE_SLOT-no} ${REDLEASE_SLOT_FENCE-no} "
       "$REDLEASE_SHARED_FENCE";
   const ToolSetup outer{.env = {{"REDLEASE_FENCE", "7"}, {"REDLEASE_FENCE_2", "7"}, {"REDLEASE_SLOT", "7"}}};
   const auto single = script(echo, {"--limit", "3"}, outer);
   EXPECT_TRUE(says(single, 0, fmt::format("no no 1 {0} {0}\n", to_integer(info().fence))));
-  for (const Words& options : {Words{"--limit", "3", "--permits", "2"}, Words{"--shared"}}) {
-    const auto result = script(echo, options, outer);
-    EXPECT_TRUE(says(result, 0, fmt::format("no no no no {}\n", to_integer(info().fence))));
-  }
+  const auto several = script(echo, {"--limit", "3", "--permits", "2"}, outer);
+  EXPECT_TRUE(says(several, 0, fmt::format("no no no no {}\n", to_integer(info().fence))));
   EXPECT_EQ(info().holders.size(), 1U);
+  first.release();
+  const auto reader = script(echo, {"--shared"}, outer);
+  EXPECT_TRUE(says(reader, 0, fmt::format("no no no no {}\n", to_integer(info().fence))));
+  EXPECT_TRUE(says(script(echo, {"--no-fence"}, outer), 0, "no no no no\n"));
+}
+
+TEST_F(ToolKinds, PermitIsHeldAcrossCommands) {
+  const auto tool = [&](const Words& words) { return run_tool(words, with({})); };
+  const auto acquired = tool({"acquire", "nightly", "--limit", "3", "--permits", "2"});
+  ASSERT_TRUE(says(acquired, 0, "+2/3"));
+  const std::string token = acquired.out.substr(0, acquired.out.size() - 1);
+  EXPECT_TRUE(says(tool({"acquire", "nightly", "--limit", "3", "--permits", "2"}), 75, "2 permits are in use"));
+  EXPECT_TRUE(says(tool({"acquire", "nightly", "--shared"}), 75, "give them different names"));
+  EXPECT_TRUE(says(tool({"renew", "nightly", "--token", token}), 0, ""));
+  const SemaphoreGuard other(client_, "nightly", {.limit = 3});
+  EXPECT_TRUE(says(tool({"release", "nightly", "--token", token}), 0, ""));
+  EXPECT_TRUE(says(tool({"renew", "nightly", "--token", token}), 79, "released or broken"));
+}
+
+TEST_F(ToolKinds, NoFenceExcludesWhatNeedsIt) {
+  for (const Words& more : {Words{"--label", "x"}, Words{"--shared"}, Words{"--period-id", "1"}}) {
+    Words options{"--no-fence"};
+    options.insert(options.end(), more.begin(), more.end());
+    EXPECT_TRUE(says(run({"true"}, options), 64, "--no-fence"));
+  }
 }
 
 TEST_F(ToolKinds, BusyMessageGivesTheReason) {
@@ -50,7 +73,7 @@ TEST_F(ToolKinds, BusyMessageGivesTheReason) {
   EXPECT_TRUE(says(run({"true"}), 75, "until no holder is left"));
   const Tool writer(line({"--wait", "forever"}, {"true"}), with({}));
   ASSERT_TRUE(becomes([&] { return info().waiters == 1; }));
-  EXPECT_TRUE(says(run({"true"}, {"--shared"}), 75, "nobody may pass an earlier waiter"));
+  EXPECT_TRUE(says(run({"true"}, {"--limit", "9"}), 75, "nobody may pass an earlier waiter"));
 }
 
 TEST_F(ToolKinds, SeveralNamesAreAllOrNoneWithAFenceEach) {

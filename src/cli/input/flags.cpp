@@ -19,6 +19,8 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::tls needs", "TLS needs"},
     {"ClientOptions::tls.cert_file and tls.key_file", "--tls-cert and --tls-key"},
     {"LeaseOptions::fence_floor", "--fence-floor"},
+    {"LeaseOptions::fenced = false", "--no-fence"},
+    {"fenced = false", "--no-fence"},
     {"LeaseOptions::label", "--label"},
     {"LeaseOptions::max_hold", "--max-hold"},
     {"LeaseOptions::min_hold", "--min-hold"},

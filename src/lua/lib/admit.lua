@@ -93,7 +93,7 @@ local function admit(lease, caller, asks)
   local granted, heartbeats, notify_failed = {}, {}, false
   local callers_turn, blocked = pop_waiters(lease, granted, caller, asks, heartbeats)
   if granted[1] then
-    local ok, written = pcall(commit_grants, lease, granted)
+    local ok, written = pcall(commit_grants, lease, granted, call)
     if ok and written then
       for index = 1, #granted do notify_failed = not publish_grant(lease, granted[index]) or notify_failed end
     else

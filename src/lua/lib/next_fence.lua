@@ -1,8 +1,8 @@
 -- import to_text
 
--- Returns the fence at the beginning of meta; 0 if there is none.
+-- Returns the fence at the beginning of meta, which is any reply to GET; 0 if there is none.
 local function last_fence(meta)
-  return (meta and string.match(meta, '^%d+') or 0) + 0
+  return (meta and not meta.err and string.match(meta, '^%d+') or 0) + 0
 end
 
 -- The next fence is higher than the last one and than the floor, and no lower than the clock, which counts

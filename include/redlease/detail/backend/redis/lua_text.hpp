@@ -153,7 +153,7 @@ local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -296,7 +296,7 @@ local low=number % 10000000
 return string.format('%d%07d',(number - low)/10000000,low)
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -345,8 +345,8 @@ end
 if lease.type~='hash' then must('PEXPIRE',key,ttl) end
 lease.type='hash'
 end
-local function commit_grants(lease,granted)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+local function commit_grants(lease,granted,run)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
 for index=1,#granted do
 local holder=granted[index]
 fence,lead=next_fence(fence,holder.floor,lease.now)
@@ -371,7 +371,7 @@ local waiters=lease and call('ZCARD',queue_key)
 local has_waiters=waiters~=0 and type(waiters)=='number'
 if lease and not has_waiters and fits(lease,request) then
 count_holder(lease,request.permits,request.limit,kind)
-return commit_grants(lease,{request}) and request.grant..' '..now_text or {0,0,''}
+return commit_grants(lease,{request},must) and request.grant..' '..now_text or {0,0,''}
 end
 local waiter={token=token,how=args[7],entry=args[8],arrival=args[9],lifetime=args[10],channel_id=args[11]}
 local function without_channel(entry)
@@ -470,7 +470,7 @@ local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lea
 local granted,heartbeats,notify_failed={},{},false
 local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
 if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted)
+local ok,written=pcall(commit_grants,lease,granted,call)
 if ok and written then
 for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
@@ -507,7 +507,7 @@ local leaves=waiter.how=='l' and not enters or waiter.how and has_waiters and en
 if leaves then leave_queue(request.token,waiter.entry) end
 if enters then
 count_holder(lease,request.permits,request.limit,request.kind)
-if not commit_grants(lease,{request}) then return 0,'' end
+if not commit_grants(lease,{request},must) then return 0,'' end
 end
 if has_waiters and (enters or leaves) then admit(lease,request.token,false) end
 if enters then return end
@@ -619,7 +619,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "d89df99efd1b6fd2d479737c36acd84c47002601";
+inline constexpr std::string_view acquire_sha = "8b47d0501c72c667c4e6caaaf81e296ac9374134";
 
 inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -696,7 +696,7 @@ local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
 return {fence=fence,since=since,spent=mark=='-',who=who}
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -742,7 +742,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "6a8be983bf1d1c207067d84e7107c595ce0b180a";
+inline constexpr std::string_view adopt_sha = "6722508112959c15a22e51f774a2a70e82b186de";
 
 inline constexpr std::string_view break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -918,7 +918,7 @@ local low=number % 10000000
 return string.format('%d%07d',(number - low)/10000000,low)
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -967,8 +967,8 @@ end
 if lease.type~='hash' then must('PEXPIRE',key,ttl) end
 lease.type='hash'
 end
-local function commit_grants(lease,granted)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+local function commit_grants(lease,granted,run)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
 for index=1,#granted do
 local holder=granted[index]
 fence,lead=next_fence(fence,holder.floor,lease.now)
@@ -1074,7 +1074,7 @@ local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lea
 local granted,heartbeats,notify_failed={},{},false
 local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
 if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted)
+local ok,written=pcall(commit_grants,lease,granted,call)
 if ok and written then
 for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
@@ -1157,7 +1157,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "7cf8f4de6b4049b6dd2d03b6963486f423dedbe1";
+inline constexpr std::string_view break_sha = "b3a9c91750cda75e77cb81be22a6d9f7f67bb50a";
 
 inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1514,7 +1514,7 @@ local low=number % 10000000
 return string.format('%d%07d',(number - low)/10000000,low)
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -1568,7 +1568,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "8088af7db191284187611b952a9d93e364514935";
+inline constexpr std::string_view quorum_acquire_sha = "12a0451601da2af41ca2e57eb5fc9669d05759c3";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2084,7 +2084,7 @@ local low=number % 10000000
 return string.format('%d%07d',(number - low)/10000000,low)
 end
 local function last_fence(meta)
-return (meta and string.match(meta,'^%d+') or 0)+0
+return (meta and not meta.err and string.match(meta,'^%d+') or 0)+0
 end
 local function next_fence(last,floor,now)
 local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
@@ -2133,8 +2133,8 @@ end
 if lease.type~='hash' then must('PEXPIRE',key,ttl) end
 lease.type='hash'
 end
-local function commit_grants(lease,granted)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(must('GET',meta_key)),0,1
+local function commit_grants(lease,granted,run)
+local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
 for index=1,#granted do
 local holder=granted[index]
 fence,lead=next_fence(fence,holder.floor,lease.now)
@@ -2240,7 +2240,7 @@ local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lea
 local granted,heartbeats,notify_failed={},{},false
 local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
 if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted)
+local ok,written=pcall(commit_grants,lease,granted,call)
 if ok and written then
 for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
 else
@@ -2358,7 +2358,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "1bfcb8a9a8879536b584f163fb6a57ccd240a2f4";
+inline constexpr std::string_view release_sha = "d0ddd93f31b36c71e92037d0e3c61decdf0401cd";
 
 inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
