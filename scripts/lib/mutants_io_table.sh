@@ -4,9 +4,9 @@
 script() { mutant "$1" "lua/$2.lua" "${@:3}"; }
 
 # --- Acquiring ---
-script 'an error of GET is reported and not taken for a free key' acquire "s/value = must('GET'/value = call('GET'/" \
+script 'an error of GET is reported and not taken for a free key' lib/read_key "s/then must('GET', key) end/then return false end/" \
   script_rules_test ScriptRules.ARefusedGetIsNoFreeKey
-script 'a lease is busy for another token' acquire 's/not value and {} or parse_shares(value, now)/{}/' \
+script 'a lease is busy for another token' acquire 's/(totals or not value) and open/open/' \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
 script 'the last request leaves the queue' acquire '/then leave_queue/d' \
   queue_test QueueLeave.LastRequestLeavesQueue
@@ -38,9 +38,9 @@ script 'heartbeats expire' lib/join_queue "/type(written) == 'number'/d" \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
 script 'a waiter is told its position' lib/join_queue "s/type(ahead) == 'number' and ahead or 0/0/" \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
-script 'a waiter is told that its subscription cannot be reached' lib/join_queue 's/numsub\[2\] > 0 and 1 or 0/1/' \
+script 'a waiter is told that its subscription cannot be reached' lib/join_queue 's/subscribers > 0 and 1 or 0/1/' \
   queue_test QueueReserve.WaiterDetectsLostSubscriptionOnNextRequest
-script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join_queue 's/numsub.err and -1 or/numsub.err and 1 or/' \
+script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join_queue 's/subscribers and -1 or/subscribers and 1 or/' \
   queue_test QueueReserve.UnverifiableSubscriptionIsReportedOnceAndWaitContinues
 script 'a holder of another library has no name' lib/parse_meta '/if string.sub(meta/d' \
   script_rules_test ScriptRules.AHolderOfAnotherLibraryHasNoName
@@ -50,25 +50,33 @@ script 'a released token gets nothing' lib/repeat_grant '/if last.spent/d' \
   queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
 script 'the holder gets its fence again' lib/repeat_grant '/if last.since/d' \
   queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
-script 'a free lease goes to the first waiter' acquire "s/ and call('ZCARD', queue_key) == 0//" \
+script 'a free lease goes to the first waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" \
   queue_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
 script 'the first waiter takes the free lease when it polls' lib/request_turn 's/request.token, true/request.token, nil/' \
   queue_test QueueOrder.FirstWaiterTakesFreeLeaseAndOthersStayQueued
-script 'a later waiter that finds the lease free takes a position in the queue' acquire "s/^if not request.how or request.how == 'l'/if not request.how or holders/" \
+script 'a later waiter that finds the lease free takes a position in the queue' acquire "s/^if not waiter.how or waiter.how == 'l'/if not waiter.how or lease/" \
   queue_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
-script 'nobody overtakes waiters that one call of the script did not look at' lib/admit 's/^  return false$/  return true/' \
+script 'nobody overtakes waiters that one call of the script did not look at' lib/admit '0,/^  return false$/ s/^  return false$/  return true/' \
   queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
-script 'a waiter behind more dead ones than one call skips takes a position in the queue' lib/explain_busy '/if #holders == 0/d' \
+script 'a waiter behind more dead ones than one call skips takes a position in the queue' lib/explain_busy '/if lease.holders == 0/d' \
   queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
-script 'a waiter that is granted the lease leaves the queue' lib/request_turn 's/ or request.how and has_waiters and fits//' \
+script 'a waiter that is granted the lease leaves the queue' lib/request_turn 's/ or waiter.how and has_waiters and enters//' \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
-script 'an error of SET is reported and not taken for a grant' acquire "s/must('SET'/call('SET'/" \
-  script_rules_test ScriptRules.ALeaseIsGrantedOnlyOnceItsKeyIsWritten
-script 'a repeated grant never shortens' lib/repeat_grant "s/extend_key(request.ttl, retention)/call('PEXPIRE', key, request.ttl)/" \
+script 'an error of SET is reported and not taken for a grant' acquire 's/taken and taken.ok and/taken and/' \
+  script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
+script 'the shortcut grants nothing to a late request' acquire "s/ and (not_after == '0' or now <= not_after + 0)//" \
+  queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
+script 'the shortcut is not for a floor' acquire "s/ and floor == '0'//" \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'the shortcut is only for a fence above the last one' acquire 's/ and last < fence//' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'the shortcut grants nothing if its fence cannot be stored' acquire "s/'PX', life).ok then/'PX', life) then/" \
+  script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
+script 'a repeated grant never shortens' lib/repeat_grant "s/extend_key(ttl, retention)/call('PEXPIRE',key,ttl)/" \
   script_rules_test ScriptRules.AGrantThatIsRepeatedNeverShortens
 
 # --- Fences ---
-script 'a fence is above the last one' lib/next_fence '/if last and last >= fence/d' \
+script 'a fence is above the last one' lib/next_fence '/if last >= fence/d' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
 script 'a fence is no lower than the clock' lib/next_fence 's/local fence = clock/local fence = 0/' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
@@ -86,12 +94,12 @@ script 'a release shortens the life of meta' lib/expire_meta '/PEXPIRE/d' \
   deployment_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
 script 'a release keeps a fence that is ahead of the clock' lib/expire_meta 's/ahead > ends_in and/false and/' \
   deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackDuringTheLease/1
-script 'a release skips the clock only if meta has at most 12 hours left' release 's/ and meta_life <= 43200000//' \
-  deployment_test Servers/FenceRetention.FenceAheadOfTheClockSurvivesASecondOwnersRelease/1
-script 'a min_hold keeps a fence that is ahead of the clock out of that shortcut' lib/expire_meta '/delay = delay + 43200000/d' \
-  deployment_test Servers/FenceRetention.FenceAheadOfTheClockSurvivesASecondOwnersRelease/1
-script 'a foreign token takes no shortcut' release 's/ and #token == 49//' \
-  script_rules_test ScriptRules.ReleaseOfAForeignTokenKeepsAFenceThatIsAhead
+script 'the shortcut of a release shortens the life of meta' release "/'PEXPIREAT'/d" \
+  script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
+script 'only the holder takes that shortcut' release "s/call('GET', key) == token and//" \
+  script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
+script 'that shortcut is not for a lease with waiters' release "s/ and call('ZCARD', queue_key) == 0 and call('DEL'/ and call('DEL'/" \
+  script_rules_test ScriptRules.ReleaseReportsFailedNotification
 script 'renewals keep meta alive' lib/extend_key 's/if not retention/if true/' \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
 script 'no fence above 2^53 - 2 is granted' lib/next_fence '/error({-3})/d' \
@@ -110,11 +118,11 @@ script 'an error of PEXPIRE is reported and not taken for a renewal' lib/extend_
   script_rules_test ScriptRules.ARefusedRenewalIsNoRenewal
 script 'only the holder renews' renew 's/if value == token/if value/' \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'a refused renewal says whether the lease is gone or taken' renew 's/value and -1 or 0/0/' \
+script 'a refused renewal says whether the lease is gone or taken' renew 's/return loss_of(.*/return 0/' \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'only the holder adopts' lib/repeat_grant '/if value ~= request.token/d' \
+script 'only the holder adopts' adopt '/^if not share and value/d' \
   script_rules_test ScriptRules.OnlyTheHolderAdopts
-script 'nobody adopts what was released' adopt 's/value == token and 0 or //' \
+script 'nobody adopts what was released' lib/repeat_grant '/if last.spent/d' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
 script 'an adopter gets a new fence if that of the grant is lost' lib/repeat_grant '/^  write_meta/d' \
   script_rules_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
@@ -126,15 +134,15 @@ script 'the expiry is written again only for the holder' touch '/return -2/d' \
 # --- Releasing ---
 script 'only the holder releases' release 's/^if value == token then/if value then/' \
   queue_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
-script 'a release without waiters frees the key' lib/shrink_key "/must('DEL'/d" \
+script 'a release without waiters frees the key' lib/hand_over "/must('DEL'/d" \
   queue_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
-script 'a release with waiters does not free the key' lib/hand_over "s/if admitted and admitted.granted then /if admitted then call('DEL', key) /" \
+script 'a release with waiters does not free the key' lib/hand_over 's/if lease.holders == 0 then/if true then/' \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
 script 'a waiter that leaves takes its entry out' release '/^  leave_queue/d' \
   queue_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
-script 'a release reports that the next holder could not be notified' lib/hand_over 's/admitted.notify_failed and 2 or 1/1/' \
+script 'a release reports that the next holder could not be notified' lib/hand_over 's/notify_failed and 2 or 1/1/' \
   script_rules_test ScriptRules.ReleaseReportsFailedNotification
-script 'a refused release says whether the lease is gone or taken' release 's/^local reply = -1/local reply = 0/' \
+script 'a refused release says whether the lease is gone or taken' release 's/^local reply = loss_of.*/local reply = 0/' \
   script_rules_test ScriptRules.OnlyTheHolderReleases
 script 'a lease that is released early stays for its min_hold' lib/keep_for_min_hold 's/if left <= 0/if true/' \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
@@ -148,7 +156,7 @@ script 'the min_hold counts from now if the grant is forgotten' lib/keep_for_min
   queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
 script 'a second release is told that it was released' release 's/return 3/return 1/' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'the first waiters are told that a min_hold ends the lease sooner' lib/hint_waiters "s/ and call('PUBLISH', .*, waiter) or 0/ and 0 or 0/" \
+script 'the first waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/publish(channel_id, waiter)/0/' \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
 script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/if notified > 2 then break end//' \
   queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
@@ -174,9 +182,9 @@ script 'an entry of the releasing token is dropped' lib/admit 's/ and not is_cal
   queue_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
 script 'an unreachable waiter is skipped' lib/admit 's/return subscribers ~= 0/return true/' \
   queue_test QueueDeadWaiters.UnreachableWaiterIsSkipped
-script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/admit '/if not waiter.subscribed/d' \
+script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/admit '/if not waiter.subscribed then waiter/d' \
   queue_test QueueReserve.UnsubscribedWaiterGetsReservationForHalfItsLifetime
-script 'whoever finds the lease reserved for a waiter is told for how long' lib/admit 's/waiter.remaining, refused = .*/refused = true/' \
+script 'whoever finds the lease reserved for a waiter is told for how long' lib/admit '/^  waiter.remaining = /d' \
   script_rules_test ScriptRules.UnannouncedTurnReportsItsReservationTime
 script 'no fence above 2^53 - 2 is handed over' lib/admit 's/if ok and written/if written/' \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
@@ -184,15 +192,15 @@ script 'the fence is stored before the key' lib/commit_grants '/^  write_meta/d'
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
 script 'a waiter that cannot be served keeps its position' lib/admit 's/do requeue(.*) end/do table.remove(lease.holders) end/' \
   queue_test QueueReserve.UserDeniedWritesFreesLeaseAndKeepsWaiterOrder
-script 'the queue of a waiter that cannot be served expires' lib/admit '/PEXPIRE/d' \
+script 'the queue of a waiter that cannot be served expires' lib/admit "/'PEXPIRE', queue_key/d" \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
 script 'a waiter keeps its position if the server refuses to tell the time' lib/hand_over 's/lease.now and admit/admit/' \
   queue_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
-script 'a waiter is told its grant' lib/admit "s/type(call('PUBLISH'.*'number'/false/" \
+script 'a waiter is told its grant' lib/admit 's/if publish(.*) then return true/if true then return true/' \
   queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
-script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit '/if refused then/d' \
+script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit "/'PEXPIRE', key,/d" \
   queue_test QueueReserve.UserDeniedPublishReservesInOrder
-script 'if the server does not count subscribers, the waiter is told to poll' lib/admit "/^      call('PUBLISH'/d" \
+script 'if the server does not count subscribers, the waiter is told to poll' lib/admit '/^    publish(/d' \
   queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
 script 'a waiter leaves the queue whether or not its entry names a subscription' lib/leave_queue 's/, without_channel(entry))/)/' \
   queue_test QueueLeave.LeaveRemovesEntryInEitherForm
@@ -202,41 +210,41 @@ script 'a waiter that leaves the queue removes its heartbeat' lib/leave_queue "/
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 
 # --- Shares ---
-script 'shares: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' \
+script 'shares: all permits count' lib/totals 's/lease.permits + permits/lease.permits + 1/' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
-script 'shares: the lowest limit binds' lib/first_conflict '/if holder.limit < limit/d' \
+script 'shares: the lowest limit binds' lib/commit_grants 's/ and permits <= lease.limit//' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
-script 'shares: at most 256 hold' lib/first_conflict 's/ or count >= 256//' \
-  script_rules_test ShareRules.AtMost256Hold
+script 'shares: the holders are of one kind' lib/commit_grants 's/lease.kind == holder.kind and //' \
+  script_rules_test ShareRules.ReadersAndASemaphoreExcludeEachOther
 script 'shares: a waiter is told when enough has expired' lib/explain_busy '/table.sort/d' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
 script 'shares: a waiter behind a blocked one does not poll' lib/explain_busy 's/{request, blocked}/{request}/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: no slot is held twice' lib/commit_grants 's/until not taken.*/until true/' \
+script 'shares: no slot is held twice' lib/slots "s/(slot and '0' or '1')/'0'/" \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
-script 'shares: fences grow if meta is lost' lib/commit_grants '/if not meta and/d' \
+script 'shares: fences grow if meta is lost' lib/commit_grants 's/lease.fence > 0 and lease.fence or //' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: meta outlives the longest share' lib/commit_grants "s/who, ttl,/who, '1',/" \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
 script 'shares: the last release shortens the life of meta' lib/hand_over 's/not shares and token or nil/token/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: only the last release shortens the life of meta' lib/hand_over 's/if #lease.holders == 0/if true/' \
+script 'shares: the last release deletes the key' release 's/was_held and lease.holders > 0 and/was_held and/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: each expires on its own' lib/parse_shares 's/if remaining >= 0/if true/' \
+script 'shares: each expires on its own' lib/sweep 's/if each.remaining >= 0/if true/' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: none expires early' lib/parse_shares 's/remaining >= 0/remaining > 0/' \
+script 'shares: a sweep runs only when it is due' lib/open_lease 's/until_sweep(lease) < 0/true/' \
+  script_rules_test ShareRules.SweepOfManyHoldersWaitsALittle
+script 'shares: the key lasts as long as the longest' lib/commit_grants 's/lease.holders > #granted and covering_ttl(longest) or //' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: the key lasts as long as the longest' lib/write_holders 's/if holders.index..remaining > longest/if true/' \
+script 'shares: a renewal revives nothing' lib/extend_share '/if remaining < 0/d' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a renewal revives nothing' lib/find_share 's/ or remaining < 0//' \
-  script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a renewal never shortens' lib/extend_share 's/math.max(share.remaining, ttl + 0)/ttl/' \
+script 'shares: a renewal never shortens' lib/extend_share 's/math.max(remaining, ttl + 0)/ttl/' \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a renewal extends the key' lib/extend_share '/^  extend_key/d' \
+script 'shares: a renewal extends the key' lib/extend_share "/must('PEXPIRE'/d" \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a key that persists gets the longest expiry' lib/extend_share '/for expiry in/d' \
+script 'shares: a key that persists gets the longest expiry' lib/covering_ttl '/if remaining < 0/d' \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a full server frees' lib/shrink_key '/PEXPIRE/d' \
+script 'shares: a release deletes the share' lib/remove_share "/must('HDEL'/d" \
   script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
 script 'shares: nobody passes a waiter that does not fit' lib/admit 's/return false, waiter/return true, waiter/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
@@ -244,17 +252,47 @@ script 'shares: a waiter that does not fit keeps its position' lib/admit 's/loca
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit '/^      heartbeats.* = nil$/d' \
   script_rules_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
-script 'shares: a waiter gets only one' lib/admit 's/ and not index_of.*//' \
+script 'shares: a waiter gets only one' lib/admit 's/ and not has_share//' \
   script_rules_test ShareRules.WaiterWithTwoEntriesGetsOneShare
-script 'shares: a withdrawal admits those behind' release '/^    admit(/d' \
+script 'shares: a withdrawal admits those behind' release 's/hand_over(token, retention, lease)/1/' \
   script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
-script 'shares: a last request admits those behind' lib/request_turn 's/(fits or leaves)/fits/' \
+script 'shares: a last request admits those behind' lib/request_turn 's/(enters or leaves)/enters/' \
   script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
-script 'shares: a lost entry keeps its position' lib/request_turn 's/ or ahead.blocked and.*//' \
+script 'shares: a lost entry keeps its position' lib/request_turn 's/ or blocked and arrival > 0.* + 0)/)/' \
   script_rules_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
-script 'shares: a label forges no holder' lib/write_holders 's/string.gsub(holder.who, [^)]*)/holder.who/' \
-  script_rules_test ShareRules.NothingElsePassesForAShare
-script 'shares: only our tokens have one' lib/share_of 's/dot == 17 and plus == 50/dot/' \
+script 'shares: a full block is passed over' lib/slots "s/and '0' or '1') .. string.sub(full/and '0' or '0') .. string.sub(full/" \
+  script_rules_test ShareRules.SlotIsTheLowestFreeOneAcrossBlocks
+script 'shares: a released slot is free again' lib/remove_share 's/save_totals(lease, field, block)/save_totals(lease)/' \
+  script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
+script 'shares: a limit goes with its last holder' lib/remove_share '/if lease.at_limit == 0/d' \
+  script_rules_test ShareRules.LimitRisesWhenItsLastHolderLeaves
+script 'shares: a brief share makes the sweep due sooner' lib/commit_grants 's/if expiry < lease.earliest then/if lease.holders < 2 then/' \
+  script_rules_test ShareRules.EachShareExpiresOnItsOwn
+script 'shares: a sweep cuts the expiry of the key' lib/sweep "/must('PEXPIRE'/d" \
+  script_rules_test ShareRules.SweepLetsTheKeyEndWithItsLastShare
+script 'shares: an expired share is not released' lib/open_lease 's/share and remaining >= 0/share/' \
+  script_rules_test ShareRules.ExpiredShareIsNeitherReleasedNorCountedTwice
+script 'shares: waiters beyond one call are told to ask' lib/admit '/^      hint_waiters()/d' \
+  script_rules_test ShareRules.WaitersBeyondOneCallAreToldToAsk
+script 'shares: many holders are not read for a busy reply' lib/explain_busy '/lease.holders >= 16/d' \
+  script_rules_test ShareRules.CommandsDoNotDependOnTheNumberOfHolders
+script 'shares: the shortcut keeps the limit' lib/take_permit 's/permits >= limit or //' \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script 'shares: the shortcut is only for the same limit' lib/take_permit 's/ or string.sub(token, 50).* then/ then/' \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script 'shares: the shortcut is not for a repeated request' lib/take_permit 's/ or fields.2. then/ then/' \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script 'shares: the shortcut extends the key' lib/take_permit "/call('PEXPIRE'/d" \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script 'shares: the shortcut makes the sweep due sooner' lib/take_permit 's/expiry < earliest and expiry or //' \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script 'shares: the shortcut passes no waiter' acquire "s/ or call('ZCARD', queue_key)) == 0/ or 0) == 0/" \
+  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
+script "shares: another library's hash is not free" lib/read_key "s/>= 0 then return '' end/>= 0 then return end/" \
+  script_rules_test ShareRules.OtherHashesAndSortedSetsAreBusyAndLeftAlone
+script 'shares: no other field passes for one' lib/read_key "s/string.find(token, '+', 1, true) and fields/fields/" \
+  script_rules_test ShareRules.FenceIsNoToken
+script 'shares: only our tokens have one' lib/share_of "s/string.find(token, '.', 1, true) == 17/true/" \
   script_rules_test ShareRules.NothingElsePassesForAShare
 script 'shares: a break by fence spares other grants' break '/^if last and not/d' \
   script_rules_test ShareRules.BreakEndsOneHolderOrAll
@@ -340,7 +378,7 @@ mutant 'an abandoned request keeps its connection open' resp/connection.ipp \
   faults_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' resp/connection.ipp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
-mutant 'a pushed message is not a reply' resp/connection.ipp '/if (subscriber_ && is_message(reply))/d' \
+mutant 'a pushed message is not a reply' resp/connection.ipp 's/(subscriber_ && is_pushed(reply)) || //' \
   protocol_test LinkTest.PushedMessageIsNotTakenForAReply
 
 # --- Links ---
@@ -423,8 +461,12 @@ mutant 'the channel of a waiter that is still queued is not reused' backend/redi
   faults_test NodeWaiterRules.SubscriptionOfDestroyedQueuedWaiterIsNotReused
 mutant 'an unused subscription is closed' backend/redis/subscriber.ipp '/expiry_.spawn(expire_idle())/d' \
   queue_test QueueLeave.UnusedSubscriptionIsClosed
-mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.name_, false)/d' \
+mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscriber.ipp '/unsubscribe(subscription.channel_, false)/d' \
   queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
+mutant 'only its own token proves a plain acquire' backend/redis/replies.ipp 's/response.reply.text != token/token.empty()/' \
+  guards_test Unfenced.FencedAndUnfencedCallersExcludeEachOtherAndHandOver/server
+mutant 'a waiter follows its slot at once' backend/redis/subscriber.ipp '/subscription.active_ = false;/d' \
+  cluster_move_test ClusterSlotMigration.WaiterFollowsItsSlotAtOnce
 
 # --- The Renewer ---
 mutant 'the renewals of an ended lease are cancelled' background/renewer.ipp '/entry.renewals.cancel();/d' \
@@ -465,7 +507,7 @@ mutant 'a child does not release the lease of its parent' lease/lease_state.ipp 
   process_test ForkedLease.LeaseIsInertInChildAndUntouchedInParent
 
 # --- A server that hangs, or is a replica now ---
-mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.ipp 's/, at_the_end};/, false \&\& at_the_end};/' \
+mutant 'the destructors of many leases wait once for a server that hangs' lease/lease_state.ipp 's/ && releasing.may_defer)/ \&\& false)/' \
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
@@ -568,15 +610,14 @@ mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---
-script 'kinds: all permits count' lib/first_conflict 's/permits + holder.permits/permits + 1/' simulate single
-script 'kinds: the lowest limit binds' lib/first_conflict '/if holder.limit < limit/d' simulate single
-script 'kinds: a writer waits for readers' lib/request_turn 's/and not first_conflict(.*/and (request.limit == 1 or #holders == 0)/' \
-  simulate single
-script 'kinds: a slot has one holder' lib/commit_grants '/do taken\[/d' simulate single
-script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(nil,/' simulate single
-script 'kinds: nobody passes a waiter' lib/request_turn 's/fits = is_next and/fits =/' simulate single
-script 'kinds: a renewal extends the share' lib/extend_share "/must('SET'/d" simulate single
-script 'kinds: a released share is removed' lib/shrink_key '/write_holders(lease/d' simulate single
+script 'kinds: all permits count' lib/totals 's/lease.permits + permits/lease.permits + 1/' simulate single
+script 'kinds: the lowest limit binds' lib/commit_grants 's/ and permits <= lease.limit//' simulate single
+script 'kinds: a writer waits for readers' lib/commit_grants 's/lease.kind == holder.kind and/holder.limit == 1 or/' simulate single
+script 'kinds: a slot has one holder' lib/slots "s/(slot and '0' or '1')/'0'/" simulate single
+script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(0,/' simulate single
+script 'kinds: nobody passes a waiter' lib/request_turn 's/enters = (is_next.*) and fits/enters = fits/' simulate single
+script 'kinds: a renewal extends the share' lib/extend_share "/must('HSET'/d" simulate single
+script 'kinds: a released share is removed' lib/remove_share 's/lease.permits - permits/lease.permits/' simulate single
 script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
 mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
 mutant 'kinds: a leader is told of its loss' lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single

@@ -12,14 +12,16 @@ if not value then return 0 end
 if totals then
   -- import list_shares
   local now, now_text = server_time()
+  local was_held = false
   for _, each in ipairs(list_shares(now)) do
-    -- Without a fence, the hash is replaced as a whole, like an exclusive lease.
-    if each.remaining >= 0 and not fence then return hand_over(nil, retention) end
+    was_held = was_held or each.remaining >= 0
     if each.remaining >= 0 and string.match(each.grant, '^%d+') == fence then
       return hand_over(each.token, retention, (open_lease(totals, each.token, must('HGET', key, each.token), retention, now, now_text)))
     end
   end
-  return 0
+  -- Without a fence, the hash is replaced as a whole, like an exclusive lease. It may have outlived its shares.
+  local reply = not fence and hand_over(nil, retention)
+  return was_held and reply or 0
 end
 
 -- Another library's hash or sorted set is left alone, since it may as well be data.

@@ -317,6 +317,27 @@ TEST_F(ShareRules, BreakEndsOneHolderOrAll) {
   EXPECT_EQ(holder(), writer);
 }
 
+TEST_F(ShareRules, FenceIsNoToken) {
+  const std::string granted = grant(reader);
+  EXPECT_EQ(leave(granted), -1);
+  EXPECT_EQ(renew(granted, "600000"), -1);
+  EXPECT_TRUE(holds(reader));
+}
+
+TEST_F(ShareRules, BreakDeletesAKeyThatHasOutlivedItsShares) {
+  grant(reader);
+  seconds += 601;
+  EXPECT_EQ(run(Scripts::break_lease, {retention}).integer, 0);
+  EXPECT_FALSE(truth.exists(key));
+}
+
+TEST_F(ShareRules, WaiterIsToldToAskWhenTheLowestLimitLeavesManyHolders) {
+  for (int i = 0; i < 20; ++i) grant(token(100 + i, i == 0 ? "+1/20" : "+1/100"));
+  wait(token(1, "+2/100"));
+  leave(token(100, "+1/20"));
+  EXPECT_EQ(listener.receive().elements.at(2).text, token(1, "+2/100"));
+}
+
 TEST_F(ShareRules, NothingElsePassesForAShare) {
   for (const std::string& other : {fmt::format("{:a<49}+r", ""), "0" + reader, token(1, "+0/2"), token(1, "+3/2"),
                                    token(1, "+1/1000001"), token(1, "+1/2x"), token(1, "+r1")}) {

@@ -130,10 +130,12 @@ TEST_F(JobFaults, WaiterCountsARunThatTheServerForgotAsInterrupted) {
   auto waiter =
       start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed).outcome, interrupted_earlier); });
   auto repeater = start([&] {
+    const auto begin = sim::now();
     const OnceResult result =
         run_once(client, "job", {.period_id = today.period_id, .attempts = 2}, {.wait = 1h}, succeed);
     EXPECT_EQ(result.outcome, succeeded);
     EXPECT_EQ(result.last_run.value().attempt, 2U);
+    EXPECT_GE(sim::now() - begin, 30s) << "the first run may go on for its ttl";
   });
   servers.primary().restart(sim::Node::Data::lost);
 }
@@ -146,6 +148,21 @@ TEST_F(JobFaults, WaiterSeesAStartThatCameAfterItsFirstRead) {
   OnceRun run(other, "job", today, {});
   EXPECT_TRUE(run.begin(winner));
   sleep_for(2s);
+  servers.primary().restart(sim::Node::Data::lost);
+  waiter.join();
+}
+
+TEST_F(JobFaults, WaiterSeesAStartAfterALongWaitBehindAnEarlierPeriod) {
+  LeaseGuard winner(other, "job");
+  OnceRun earlier(other, "job", today, {});
+  ASSERT_TRUE(earlier.begin(winner));
+  auto waiter =
+      start([&] { EXPECT_EQ(run_once(client, "job", tomorrow, {.wait = 1h}, succeed).outcome, interrupted_earlier); });
+  sleep_for(20min);
+  earlier.finish(winner, 0);
+  OnceRun run(other, "job", tomorrow, {});
+  EXPECT_TRUE(run.begin(winner));
+  sleep_for(5s);
   servers.primary().restart(sim::Node::Data::lost);
   waiter.join();
 }

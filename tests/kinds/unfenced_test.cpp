@@ -116,6 +116,15 @@ TEST_F(UnfencedRequests, RefusalOfSetIsReportedAndSharesAreBusy) {
   EXPECT_EQ(thrown_by([&] { (void)LeaseGuard(client, "cache", {.fenced = false}); }).code(), Errc::not_ready);
 }
 
+TEST_F(UnfencedRequests, LeaseThatGetCannotConfirmIsWithdrawn) {
+  servers.primary().redis().command({"ACL", "SETUSER", "default", "-get"});
+  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << result.error().detail;
+  servers.primary().redis().command({"ACL", "SETUSER", "default", "+get"});
+  sleep_for(5s);
+  EXPECT_EQ(keys(), 0U);
+}
+
 TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
   const auto refused = thrown_by<std::invalid_argument>;
   for (const LeaseOptions& options :

@@ -81,7 +81,7 @@ TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"foreign", "hash", "lasting", "nightly", "released"}));
   EXPECT_EQ(names({"--all", "l*"}), std::vector<std::string>{"lasting"});
   const auto text = run({"ls", "--all"}).out;
-  EXPECT_NE(text.find("(not ours)"), std::string::npos) << text;
+  EXPECT_NE(text.find("(unknown)"), std::string::npos) << text;
   EXPECT_NE(text.find("(free)"), std::string::npos) << text;
   EXPECT_NE(text.find("never"), std::string::npos) << text;
 }

@@ -47,7 +47,7 @@ TEST_F(ToolKinds, PermitIsHeldAcrossCommands) {
   ASSERT_TRUE(says(acquired, 0, "+2/3"));
   const std::string token = acquired.out.substr(0, acquired.out.size() - 1);
   EXPECT_TRUE(says(tool({"acquire", "nightly", "--limit", "3", "--permits", "2"}), 75, "2 permits are in use"));
-  EXPECT_TRUE(says(tool({"acquire", "nightly", "--shared"}), 75, "give them different names"));
+  EXPECT_TRUE(says(tool({"acquire", "nightly", "--shared", "--busy-exit", "0"}), 75, "give them different names"));
   EXPECT_TRUE(says(tool({"renew", "nightly", "--token", token}), 0, ""));
   const SemaphoreGuard other(client_, "nightly", {.limit = 3});
   EXPECT_TRUE(says(tool({"release", "nightly", "--token", token}), 0, ""));

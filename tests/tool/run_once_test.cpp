@@ -63,6 +63,18 @@ TEST_F(ToolRunOnce, BusyExitDoesNotHideAnOverrun) {
   EXPECT_PRED_FORMAT2(IsSubstring, "period 2027-03-28 is still running, for ", next.err);
   EXPECT_PRED_FORMAT2(IsSubstring, "; 2027-03-29 was not started", next.err);
   EXPECT_EQ(nlohmann::json::parse(next.out).at("error").at("code"), "overrun");
+  const Tool patient(line({"--period-id", "2027-03-29", "--wait", "forever", "-q"}, {"true"}), with({}));
+  EXPECT_TRUE(becomes([&] { return patient.err().find("2027-03-28 is still running") != std::string::npos; }));
+}
+
+TEST_F(ToolRunOnce, BusyExitDoesNotHideAPeriodThatNobodyRuns) {
+  const LeaseGuard other(Client(server_.unix_url()), "database");
+  const auto skipped = [&] {
+    return script("echo ran", {"--period-id", "1", "--also", "database", "--busy-exit", "0", "-q"});
+  };
+  ToolResult result;
+  EXPECT_EQ(exit_without_doubt([&] { return result = skipped(); }), 75);
+  EXPECT_PRED_FORMAT2(IsSubstring, "period 1 was not started", result.err);
 }
 
 TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {

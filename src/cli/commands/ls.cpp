@@ -94,7 +94,7 @@ int list(const Context& context, const std::string& pattern, bool all) {
   } else if (found.leases.empty()) {
     context.remark(fmt::format("nothing is leased at {} that matches {}{}", context.server(),
                                printable(context.prefix() + pattern),
-                               all ? "" : " (--all: also free names and keys of others)"));
+                               all ? "" : " (--all: also free names, leases without a fence and keys of others)"));
   } else {
     print(listing_text(std::move(found), all));
   }

@@ -21,6 +21,9 @@
 namespace redlease::cli {
 namespace {
 
+// A caller that has just got the lease records its start within this time.
+constexpr Millis time_to_record_start{1'000};
+
 Exit exit_for_skip(const OnceResult& result) {
   switch (result.outcome) {
     case OnceOutcome::succeeded_earlier: return Exit::ok;
@@ -118,15 +121,28 @@ std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals)
   return report_skip(signals);
 }
 
-std::optional<int> OnceSteps::acquire(Millis wait, const std::function<Error(Millis)>& request,
+std::optional<int> OnceSteps::acquire(Millis wait, const std::function<Error(Millis)>& request, bool hides_busy,
                                       const StopOnSignal& signals) {
   if (!call_) {
     (void)request(wait);
     return std::nullopt;
   }
-  if (call_->acquire(wait, request, signals.token()) || call_->result().outcome == OnceOutcome::busy)
-    return std::nullopt;
-  return report_skip(signals);
+  const OnceResult& result = call_->result();
+  const auto has_started = [&] { return result.last_run && result.last_run->period == result.period; };
+  // A wait without an end would never report an overrun.
+  if (wait == forever && result.last_run && result.last_run->state == RunState::running && !has_started()) {
+    print_error(fmt::format("job {}: period {} is still running, since {}; {} waits for it", printable(key_),
+                            result.last_run->period, utc_text(result.last_run->started_at), result.period));
+  }
+  if (call_->acquire(wait, request, signals.token())) return std::nullopt;
+  const auto is_skipped = [&] { return hides_busy && result.outcome == OnceOutcome::busy && !has_started(); };
+  if (is_skipped() && call_->acquire(time_to_record_start, request, signals.token())) return std::nullopt;
+  if (is_skipped()) {
+    throw Failure(Exit::busy, "busy",
+                  fmt::format("period {} was not started, and no other caller runs it: {}", result.period,
+                              printable(result.message)));
+  }
+  return result.outcome == OnceOutcome::busy ? std::nullopt : std::optional(report_skip(signals));
 }
 
 std::optional<int> OnceSteps::begin(const Guard& guard, const StopOnSignal& signals) {

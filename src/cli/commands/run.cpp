@@ -170,7 +170,8 @@ int run(const Context& context, const Request& request, const RunInput& given) {
     guard = report->request(client, request.target, options, signals);
     return guard.error();
   };
-  if (const auto exit = once.acquire(options.wait, acquire, signals)) return *exit;
+  if (const auto exit = once.acquire(options.wait, acquire, given.busy_exit != number(Exit::busy), signals))
+    return *exit;
   if (guard) return hold(context, *guard, signals, *renewals, once, request, given);
   report->explain(guard.outcome(), guard.error(), guard.busy(), signals.signal());
   return given.busy_exit;

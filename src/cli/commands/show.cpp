@@ -54,7 +54,8 @@ std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
                              : screen.tinted(Tint::good, "free"));
   if (info.held) {
     const LeaseInfo::Holder holder = first_holder(info);
-    row("holder", holder.holder.empty() ? "not a holder of this library's" : printable(holder.holder));
+    row("holder",
+        holder.holder.empty() ? "unknown: it has no fence, or uses another library" : printable(holder.holder));
     if (!holder.label.empty()) row("label", printable(holder.label));
     if (holder.held_for) row("held for", show(*holder.held_for));
     row("expires", info.remaining

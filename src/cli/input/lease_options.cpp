@@ -50,7 +50,9 @@ void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Bu
   std::string text = busy_text(key_, *busy, error);
   const char* around = std::getenv("REDLEASE_KEY");
   if (around != nullptr && key_ == around) text += "; this process was started by redlease run for it";
-  if (busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
+  // A reader at a semaphore is a mistake, which --busy-exit must not hide.
+  const bool is_mistake = busy->shares > 0 && kind_ != Share::Kind::exclusive && kind_ != busy->kind;
+  if (is_mistake || busy_exit_ == number(Exit::busy)) throw Failure(Exit::busy, "busy", text);
   if (reports_busy(busy_exit_)) context_.remark(text);
   context_.print_json_error("busy", text);
 }

@@ -43,6 +43,7 @@ class AcquireReport final : public Observer {
                                      const StopOnSignal& signals) {
     client_ = &client;
     key_ = target.keys().front().str();
+    kind_ = target.share().kind;
     return client.acquire(target, options, signals.token());
   }
   /// The second half, for a request that has failed. It returns or throws as acquire() does.
@@ -56,6 +57,7 @@ class AcquireReport final : public Observer {
   const int busy_exit_;
   const Client* client_{nullptr};
   std::string key_;  // the name that was requested last
+  Share::Kind kind_{};
   std::optional<Progress> progress_;
 };
 

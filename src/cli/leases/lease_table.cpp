@@ -19,7 +19,7 @@ std::vector<Cell> row(const std::string& key, const LeaseInfo& info, const Lease
   } else if (info.released) {
     cells.push_back({printable(holder.holder) + " (released)", Tint::faint});
   } else if (holder.holder.empty()) {
-    cells.push_back({"(not ours)", Tint::warn});
+    cells.push_back({"(unknown)", Tint::warn});
   } else {
     cells.push_back({printable(holder.holder)});
   }

@@ -13,6 +13,10 @@ local function hand_over(token, retention, shares)
   if lease.holders == 0 then
     if lease.type then must('DEL', key) end
     expire_meta(not shares and token or nil, 0, retention)
+  elseif lease.at_limit == 0 then
+    -- The lowest limit ends with the next sweep, which a waiter's request must start.
+    -- import hint_waiters
+    hint_waiters()
   end
   return notify_failed and 2 or 1
 end

@@ -148,7 +148,7 @@ std::optional<OnceOutcome> reason_to_skip(const Period& period, const std::optio
 }
 
 bool has_forgotten(const JobRecord& record, const StoredRun& seen, const Period& period) {
-  if (record.cancelled >= seen.fence) return false;
+  if (record.cancelled == seen.fence) return false;
   const std::optional<StoredRun>& last = record.last_run;
   return !last || is_before(*last, period) || (last->period == seen.period && last->attempt < seen.attempt);
 }

@@ -47,6 +47,7 @@ struct OnceRun::State {
   detail::Period period_;
   detail::RecordReply found_;              // by the latest read
   std::optional<detail::StoredRun> last_;  // the run in that record, or the later one that the server has lost
+  bool may_still_run_{false};              // the server has forgotten a run, which learns that only within its ttl
   std::optional<detail::StoredRun> own_;   // from begin() until the run ends or is cancelled
   Deadline begun_{};
   OnceResult result_;

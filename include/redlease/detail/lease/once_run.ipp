@@ -16,8 +16,9 @@ namespace {
 
 constexpr Millis max_finish_retries{30'000};
 // Callers that cron starts together all read the record before the winner has written it. So a waiter reads it again
-// after this time, and then at doubling intervals, since each reading costs it its place in the queue.
-constexpr Millis first_reread{1'000};
+// after this time, and then at doubling intervals, since each reading costs it its place in the queue. Behind
+// an earlier period's run, the other waiters want the same job, and the place does not matter.
+constexpr Millis first_reread{1'000}, max_reread_behind_run{4'000};
 
 // Returns false after a stop request.
 Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Limits& limits) {
@@ -137,6 +138,7 @@ bool OnceRun::State::on_record(RecordReply reply) {
     last_ = std::move(record->last_run);
   } else if (last_->state == RunState::running) {
     last_->state = RunState::interrupted;
+    may_still_run_ = true;
   }
   result_.last_run = last_;
   const std::optional<OnceOutcome> reason = reason_to_skip(period_, last_, found_.now, options_);
@@ -158,6 +160,7 @@ bool OnceRun::State::acquire(Millis wait, const std::function<Error(Millis)>& re
   if (period_.name.empty()) throw std::logic_error("redlease: OnceRun::acquire needs the period that prepare() fixes");
   const Deadline deadline = deadline_after(core_->clock.now(), wait);
   for (Millis interval = first_reread;; interval *= 2) {
+    if (last_ && last_->state == RunState::running) interval = std::min(interval, max_reread_behind_run);
     const bool is_last = has_started() || wait <= interval;
     const Error error = request(is_last ? wait : interval);
     if (!error.code) return true;
@@ -174,7 +177,8 @@ bool OnceRun::State::acquire(Millis wait, const std::function<Error(Millis)>& re
 
 // Sleeps with the lease, so that the other waiters stay queued.
 bool OnceRun::State::await_retry_delay(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
-  const Millis delay = has_started() ? retry_delay_left(*last_, found_.now, options_) : Millis(0);
+  Millis delay = has_started() ? retry_delay_left(*last_, found_.now, options_) : Millis(0);
+  if (may_still_run_) delay = std::max<Millis>(delay, GuardState::of(guard)->lease.context.ttl);
   if (delay == Millis(0)) return true;
   if (on_wait) on_wait(fmt::format("attempt {} at {}", last_->attempt + 1, utc_text(found_.now + delay)));
   std::stop_source wake;

@@ -244,7 +244,7 @@ bool Connection::is_pushed(const Reply& reply) {
   const bool ends_channel = type == "sunsubscribe";
   if (!ends_channel && type != "message" && type != "smessage") return false;
   handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
-  // If an unasked one is taken for the reply, the real reply follows as an unasked one.
+  // An unasked one may be taken for the reply. The subscriber notices that by its next subscription.
   return !ends_channel || is_idle() || !in_flight_.front().ends_shard_channel;
 }
 

@@ -20,8 +20,9 @@ struct Command {
   // While its slot is moving, a command waits. From this time on it is encoded with Encoder::single_key instead, and
   // follows ASK.
   Deadline single_key_from{Deadline::max()};
-  Node* node{nullptr};  // instead of the key's
-  bool is_bulk{false};  // see Node::bulk
+  Node* node{nullptr};                         // instead of the key's
+  bool is_bulk{false};                         // see Node::bulk
+  FunctionRef<void(const Reply&)> on_reply{};  // see Request
 };
 
 // The response to a command, and where it came from.

@@ -210,6 +210,7 @@ Task<void> execute(Router& router, const Command& command, const Limits& limits,
     execution.server = link.server();
     Request request(loop, encode, time, execution);
     request.is_idempotent = command.idempotent;
+    request.on_reply = command.on_reply;
     link.submit(request, command.priority, command.behind);
     const bool may_be_late = command.late_until > limits.deadline;
     bool done = false;

@@ -91,7 +91,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -619,7 +619,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "8b47d0501c72c667c4e6caaaf81e296ac9374134";
+inline constexpr std::string_view acquire_sha = "0e871f41f55f83e4a253bb8862a2dada67314b2e";
 
 inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -650,7 +650,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -742,7 +742,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "6722508112959c15a22e51f774a2a70e82b186de";
+inline constexpr std::string_view adopt_sha = "58cf6f45c5f0a93952489470bfb964ee8e4f8374";
 
 inline constexpr std::string_view break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -768,7 +768,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -1112,6 +1112,21 @@ local notify_failed=lease.now and admit(lease,token,false)
 if lease.holders==0 then
 if lease.type then must('DEL',key) end
 expire_meta(not shares and token or nil,0,retention)
+elseif lease.at_limit==0 then
+local function hint_waiters()
+local notified=0
+for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
+notified=notified+receivers
+end
+if notified>2 then break end
+end
+return true
+end
+hint_waiters()
 end
 return notify_failed and 2 or 1
 end
@@ -1134,13 +1149,15 @@ end
 return shares
 end
 local now,now_text=server_time()
+local was_held=false
 for _,each in ipairs(list_shares(now)) do
-if each.remaining>=0 and not fence then return hand_over(nil,retention) end
+was_held=was_held or each.remaining>=0
 if each.remaining>=0 and string.match(each.grant,'^%d+')==fence then
 return hand_over(each.token,retention,(open_lease(totals,each.token,must('HGET',key,each.token),retention,now,now_text)))
 end
 end
-return 0
+local reply=not fence and hand_over(nil,retention)
+return was_held and reply or 0
 end
 value=must('GET',key)
 if #value==0 or #value>256 then return {-4,#value} end
@@ -1157,7 +1174,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "b3a9c91750cda75e77cb81be22a6d9f7f67bb50a";
+inline constexpr std::string_view break_sha = "76f1e5ebb7c3978adbac63f67a6578267b1a9acf";
 
 inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1245,7 +1262,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -1390,7 +1407,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view free_sha = "c637e051c3f73b00c8a22a13eaa1dd5ded5cbce0";
+inline constexpr std::string_view free_sha = "fb83e7bc135bbf01d25ffecc06f4c63645559a43";
 
 inline constexpr std::string_view inspect_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1429,7 +1446,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -1475,7 +1492,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "859ef58c5ee8303d4eb5ce276985bc6f04b0caf0";
+inline constexpr std::string_view inspect_sha = "6ddd21c7217b91eb6e8310ef3ed84f5e47c7b110";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1872,7 +1889,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -1899,7 +1916,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view record_sha = "f5b61e89e06373fdc7f88eb3d2ca9d8459d1eb19";
+inline constexpr std::string_view record_sha = "a1441ee92e80624be5f4c1e0c8d3113c88b81f36";
 
 inline constexpr std::string_view release_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1936,7 +1953,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -2278,6 +2295,21 @@ local notify_failed=lease.now and admit(lease,token,false)
 if lease.holders==0 then
 if lease.type then must('DEL',key) end
 expire_meta(not shares and token or nil,0,retention)
+elseif lease.at_limit==0 then
+local function hint_waiters()
+local notified=0
+for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
+local waiter,channel_id=string.match(entry,'^(%S+) %d+ %d+ %d+ (%S+)')
+if waiter and channel_id~='-' then
+local receivers=publish(channel_id,waiter)
+if not receivers then return false end
+notified=notified+receivers
+end
+if notified>2 then break end
+end
+return true
+end
+hint_waiters()
 end
 return notify_failed and 2 or 1
 end
@@ -2358,7 +2390,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "d0ddd93f31b36c71e92037d0e3c61decdf0401cd";
+inline constexpr std::string_view release_sha = "fabe4c91c9c2847a15f2c3296532990b5902b85a";
 
 inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2383,7 +2415,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -2447,7 +2479,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view renew_sha = "4afb3293662afa7536f8700989d7daaa38ccaa6d";
+inline constexpr std::string_view renew_sha = "d74dee470140d2a4dae80902ba702a7602e519e6";
 
 inline constexpr std::string_view time_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2496,7 +2528,7 @@ if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
 if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
-if fields[1] then return true,fields[1],fields[2] end
+if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
 must('GET',key)
 end
@@ -2528,6 +2560,6 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view touch_sha = "ddd05ed90571a3a9f0fb12dc0b358307f3ad7d97";
+inline constexpr std::string_view touch_sha = "86f8ce460f58cba122b09287b4a292ceffadc2b8";
 
 }  // namespace redlease::inline v0::detail::lua

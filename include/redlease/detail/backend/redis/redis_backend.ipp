@@ -32,6 +32,14 @@ void add_doubt(Doubt& doubt, const Response& response) noexcept {
   doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
 }
 
+// The lease is on the server although its request has failed. It stays there for a waiter's next request: if it were
+// released at once and that reply were lost, the release could arrive after the next grant and end it. Leaving releases
+// it.
+void require_withdrawal(Doubt& doubt, Deadline now) noexcept {
+  doubt.unordered_until = std::max(doubt.unordered_until, now);
+  doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
+}
+
 // For a reply that has been decoded, so that the next of its kind allocates nothing.
 void recycle_reply(Execution& execution) noexcept {
   if (execution.reply.items.empty()) return;
@@ -60,6 +68,9 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     encode_plain_acquire(out, request);
   };
   Command command{.key = request.key, .encode = encode, .priority = priority, .behind = behind};
+  bool was_set = false;
+  const auto note_set = [&was_set](const Reply& reply) { was_set |= reply.kind == Reply::Kind::status; };
+  if (plain) command.on_reply = note_set;
   for (int count = 1;; ++count) {
     command.expires = !plain;
     Execution execution;
@@ -86,7 +97,10 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
       attempt.unacknowledged = error.has_value();
       if (error) reply.outcome = *std::move(error);
     }
-    if (Error* const error = error_in(reply.outcome)) *error = named("acquire", request.key, std::move(*error));
+    if (Error* const error = error_in(reply.outcome)) {
+      *error = named("acquire", request.key, std::move(*error));
+      if (was_set || attempt.unacknowledged) require_withdrawal(doubt, loop().now());
+    }
     co_return;
   }
 }

@@ -151,10 +151,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
     co_return co_await acquire(waiter, how, lifetime, limits);
   }
   if (attempt.unacknowledged) {
-    // The lease stays on the server, and the next request waits for the replicas again. If it were released here and
-    // that reply were lost, the release could arrive after the next grant and end it. Leaving releases it.
-    doubt.unordered_until = std::max(doubt.unordered_until, loop().now());
-    doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
+    // The next request waits for the replicas again.
     // A code such as connection_closed would tell the caller that the server has executed nothing.
     if (!error->is_final() && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {

@@ -17,6 +17,13 @@ constexpr Millis min_check_interval{1'000};
 // A waiter looks only at the newest idle channels. That of a busy name is among them.
 constexpr std::ptrdiff_t max_idle_searched = 16;
 
+// If a slot moves while its channel is being unsubscribed, the server sends two answers, and later replies are shifted.
+bool answers_ssubscribe(const Reply& reply, std::string_view channel) {
+  if (!reply.is_error()) return reply.elements == 3 && reply.items[1].text == channel;
+  const std::optional<Redirection> redirection = redirection_in(reply.text);
+  return !redirection || redirection->kind != Redirection::Kind::moved || redirection->slot == slot_of(channel);
+}
+
 }  // namespace
 
 void Subscription::attach(Subscriber& subscriber) {
@@ -48,6 +55,10 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits
   if (std::exchange(closed_on_subscribe_, closed) && closed) {
     error_.detail += " on SUBSCRIBE; waiters take their turns by asking";
     co_return Subscribed::refused;
+  }
+  if (channel_.is_sharded && response.has_reply() && !answers_ssubscribe(response.reply, channel)) {
+    subscriber.disconnect();
+    co_return Subscribed::no;
   }
   if (!response.reply.is_error()) co_return response.has_reply() && active_ ? Subscribed::yes : Subscribed::no;
 
