@@ -33,7 +33,7 @@ int main(int argc, char** argv) {
   const std::string socket = argv[1], kind = argv[2];
   const int count = std::stoi(argv[3]);
   const redlease::Client client("unix://" + socket);
-  if (kind == "plain") {
+  if (kind == "plain") {  // the floor: its requests are encoded only once
     bench::Connection connection(socket);
     const bench::Cycle cycle = bench::plain_lock(connection, "order:42");
     for (int i = 0; i < count; ++i) bench::replay(connection, cycle);
