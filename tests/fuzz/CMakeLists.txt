@@ -4,6 +4,8 @@ option(REDLEASE_FUZZ "Link the fuzz targets with libFuzzer, which needs clang" O
 
 if(REDLEASE_FUZZ)
   add_custom_target(fuzz)
+elseif(NOT REDLEASE_TEST_ALL)
+  return()
 endif()
 
 # fuzz_target(name): name.cpp, with the files in corpus/name.
