@@ -277,6 +277,8 @@ TEST_F(Acl, APasswordThatChangedIsAClearErrorOnceTheConnectionIsGone) {
   Lease lease = taken(client, key, limited(10s));
   truth.command({"ACL", "SETUSER", "limited", "resetpass", ">other"});
   truth.command({"CLIENT", "KILL", "USER", "limited"});
+  // Within a millisecond of the last reply, a renewal is sent without a look at the connection, and ends as unknown.
+  std::this_thread::sleep_for(5ms);
   EXPECT_EQ(lease.renew(), RenewOutcome::unavailable);
   expect_denied(lease.last_error(), "WRONGPASS");
   EXPECT_TRUE(lease.held());
