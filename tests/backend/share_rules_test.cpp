@@ -298,9 +298,11 @@ TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
 TEST_F(ShareRules, MetaOutlivesAllHoldersAndThenExpiresWithTheRetention) {
   grant(reader, "86400000");
   grant(second);
-  leave(second);
+  // Without an entry in the queue, as a holder sends it.
+  const auto release = [&](const std::string& who) { return run(Scripts::release, {who, retention, ""}).integer; };
+  EXPECT_EQ(release(second), 1);
   EXPECT_GT(Millis(truth.pttl(meta)), 24h);
-  leave(reader);
+  EXPECT_EQ(release(reader), 1);
   EXPECT_FALSE(truth.exists(key));
   EXPECT_LT(Millis(truth.pttl(meta)), 11min);
 }
