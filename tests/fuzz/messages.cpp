@@ -35,8 +35,9 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::string_view lines = fuzz::text_of(data, size);
   const std::string token = word(fuzz::take_line(lines));
   const std::string key(fuzz::take_line(lines));
-  const std::string holder = word(fuzz::take_line(lines));
-  const std::string label(fuzz::take_line(lines));
+  constexpr std::size_t longest = 256;  // no host has a longer name, and a longer label is refused
+  const std::string holder = word(fuzz::take_line(lines).substr(0, longest));
+  const std::string label(fuzz::take_line(lines).substr(0, longest));
   const std::string channel_id = word(fuzz::take_line(lines));
   const std::int64_t number = std::clamp<std::int64_t>(to_number(fuzz::take_line(lines)), 1, (1LL << 53) - 2);
   read_a_strangers(std::string(lines), token, key);

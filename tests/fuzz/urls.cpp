@@ -54,7 +54,10 @@ auto parsed(Parse parse, std::string_view url) -> decltype(parse(url)) {
     return parse(url);
   } catch (const std::invalid_argument& refused) {
     const bool in_scheme = url.substr(0, url.find("://")).find(secret) != url.npos;  // which it may repeat
-    check(in_scheme || std::string_view(refused.what()).find(secret) == url.npos, "no message has a password", url);
+    const std::string_view message = refused.what();
+    // That message shows a server, whose host or path may be the word. check_shown sees to it that it has no login.
+    const bool is_duplicate = message.starts_with("redlease: a quorum names ");
+    check(in_scheme || is_duplicate || message.find(secret) == url.npos, "no message has a password", url);
     return {};
   }
 }
