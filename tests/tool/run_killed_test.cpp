@@ -1,4 +1,7 @@
 // run: the tool itself is killed, and cannot end the command any more.
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
 #include <filesystem>
 #include <memory>
 #include <random>
@@ -94,19 +97,33 @@ TEST_F(ToolRun, KilledToolLeavesNothingThatOutlivesLease) {
   for (const pid_t process : left()) ::kill(process, SIGKILL);
 }
 
+TEST_F(ToolRun, ACommandLearnsThatTheToolWasKilled) {
+  REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
+                   "trap 'echo > $D/told; exit' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
+  tool.signal(SIGKILL);
+  EXPECT_EQ(tool.wait().exit, -SIGKILL);
+  EXPECT_TRUE(becomes([&] { return has("told"); }));
+  EXPECT_TRUE(becomes([&] { return dead(child); }));
+  EXPECT_TRUE(raw_.exists("nightly"));  // until its ttl
+}
+
 TEST_F(ToolRun, KillingToolSignalsWholeGroupAndWarnsImmediately) {
   REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
                    "trap 'echo >> $D/told; exit' TERM; sleep 300 & echo $! > $D/helper; echo $$ > $D/pid; wait");
   const pid_t helper = pid_in("helper"), watchdog = watchdog_of(tool.pid());
   ASSERT_GT(helper, 0);
   ASSERT_GT(watchdog, 0);
+  // The watchdog stays until the group is empty, and a zombie is a member. A container may have no init that reaps.
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  const auto reaped = [](pid_t process) { return ::waitpid(process, nullptr, WNOHANG) == process || gone(process); };
   tool.signal(SIGKILL);
   EXPECT_EQ(tool.wait().exit, -SIGKILL);
-  EXPECT_TRUE(becomes([&] { return dead(child) && dead(helper); }));
+  EXPECT_TRUE(becomes([&] { return reaped(child) && reaped(helper); }));
   EXPECT_EQ(content("told"), "\n") << "once";
-  EXPECT_TRUE(becomes([&] { return dead(watchdog); })) << "it has nothing left to do";
+  EXPECT_TRUE(becomes([&] { return reaped(watchdog); })) << "it has nothing left to do";
   EXPECT_NE(tool.err().find("process " + std::to_string(tool.pid()) + " has died"), std::string::npos) << tool.err();
   EXPECT_TRUE(becomes([&] { return !tool_is_connected(raw_); })) << "nobody keeps a copy of the tool's connections";
+  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
 }
 
 TEST_F(ToolRun, TheWatchdogHoldsNothingIsNotKilledWithTheToolAndEndsWithIt) {

@@ -237,15 +237,5 @@ TEST_F(ToolRun, ACommandThatIsStoppedKeepsItsLease) {
   EXPECT_EQ(tool.wait().exit, 2);
 }
 
-TEST_F(ToolRun, ACommandLearnsThatTheToolWasKilled) {
-  REDLEASE_RUNNING(tool, (Words{"--ttl", "10m"}),
-                   "trap 'echo > $D/told; exit' TERM; echo $$ > $D/pid; while :; do sleep 0.02; done");
-  tool.signal(SIGKILL);
-  EXPECT_EQ(tool.wait().exit, -SIGKILL);
-  EXPECT_TRUE(becomes([&] { return has("told"); }));
-  EXPECT_TRUE(becomes([&] { return gone(child); }));
-  EXPECT_TRUE(raw_.exists("nightly"));  // until its ttl
-}
-
 }  // namespace
 }  // namespace redlease
