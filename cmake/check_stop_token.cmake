@@ -9,7 +9,7 @@ endfunction()
 check_stop_token()
 if(NOT REDLEASE_HAS_STOP_TOKEN)
   unset(REDLEASE_HAS_STOP_TOKEN CACHE)  # so that the next run looks again
-  message(FATAL_ERROR "redlease needs std::stop_token, and this compiler's standard library has none. g++ has it from "
-    "version 10 on. libc++ has it from version 20 on: with an older one, use libstdc++ (leave out -stdlib=libc++), "
+  message(FATAL_ERROR "redlease needs std::stop_token, and this compiler's standard library has none. Use g++ 11 or "
+    "newer. libc++ has it from version 20 on: with an older one, use libstdc++ (leave out -stdlib=libc++), "
     "or on macOS and FreeBSD install a newer LLVM.")
 endif()

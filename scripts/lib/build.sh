@@ -2,14 +2,13 @@
 
 # An older CMake does not understand the presets, and does not say why.
 if command -v cmake >/dev/null && ! { echo 3.25; cmake --version | sed -n 's/^cmake version //p'; } | sort -VC; then
-  echo "redlease needs CMake 3.25 or newer, as in Debian 12 and Ubuntu 24.04. This machine has $(cmake --version | head -n 1)." >&2
+  echo "redlease's scripts need CMake 3.25 or newer, as in Debian 12 and Ubuntu 24.04. This machine has $(cmake --version | head -n 1)." >&2
   exit 1
 fi
 if command -v ninja >/dev/null; then export CMAKE_GENERATOR="${CMAKE_GENERATOR:-Ninja}"; fi
 if command -v ccache >/dev/null; then export CMAKE_CXX_COMPILER_LAUNCHER="${CMAKE_CXX_COMPILER_LAUNCHER:-ccache}"; fi
 # What ccache needs to know a source again that is compiled with a precompiled header.
 export CCACHE_SLOPPINESS="${CCACHE_SLOPPINESS:-pch_defines,time_macros}"
-jobs="${REDLEASE_JOBS:-$(nproc)}"
 
 # A test whose server is missing fails instead of being skipped.
 export REDLEASE_REQUIRE_SERVER=1
@@ -23,13 +22,6 @@ build() { # preset [cmake arguments]
   local compile=(cmake --build --preset "$1" --parallel "$jobs")
   cmake --log-level=WARNING --preset "$@" >/dev/null || return
   if [ -t 1 ]; then "${compile[@]}"; else "${compile[@]}" | show_build; fi
-}
-
-# In build/bench.
-build_optimized() { # targets
-  cmake -S . -B build/bench --log-level=WARNING -DCMAKE_BUILD_TYPE=Release -DCMAKE_UNITY_BUILD=ON \
-    -DREDLEASE_BUILD_BENCH=ON -DREDLEASE_BUILD_TOOL=OFF -DREDLEASE_BUILD_TESTS=OFF -DREDLEASE_BUILD_EXAMPLES=OFF >/dev/null
-  cmake --build build/bench --parallel "$jobs" --target "$@"
 }
 
 build_and_test() { # preset [cmake arguments]

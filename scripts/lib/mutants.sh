@@ -13,7 +13,7 @@ change_line() { # RULE SOURCE CHANGE TARGET
 
 # Runs a command in the background. As many run at once as there are processors.
 in_turn() {
-  while [ "$(jobs -rp | wc -l)" -ge "$(nproc)" ]; do wait -n || true; done
+  while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
   "$@" &
 }
 

@@ -4,12 +4,10 @@
 #   scripts/mutants --io [--sample N] [--seed S] [TEXT]
 #
 # --sample: only N rules, chosen by the seed. TEXT: only the rules whose text, source or program contains it.
-set -euo pipefail
 if [[ $PWD == *" "* ]]; then
   echo "scripts/mutants --io changes the commands of the build, and cannot do that if a path has a space: $PWD" >&2
   exit 1
 fi
-. scripts/lib/deps.sh
 install_missing "$build_packages" "$server_packages" "$test_packages python3:python3"
 . scripts/lib/build.sh
 . scripts/lib/mutants.sh

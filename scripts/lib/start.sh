@@ -1,5 +1,5 @@
 # Every script sources this file first. It answers --help with the comment at the top of the script, goes to the top of the
-# project, and defines install_missing.
+# project, and defines install_missing and the number of jobs.
 
 help=$(sed -nE '2,/^[^#]/s/^# ?//p' "$0")
 help+=$'\n\nOn Debian and Ubuntu, the script first installs the packages that it needs.'
@@ -12,5 +12,6 @@ usage_error() {
   exit 2
 }
 
+jobs="${REDLEASE_JOBS:-$(nproc)}"
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 . scripts/lib/deps.sh

@@ -1,4 +1,4 @@
-// docs/design.md and the scripts describe the values that are parsed here.
+// docs/protocol.md describes the values that are parsed here.
 #include "ledger.hpp"
 
 #include <algorithm>
