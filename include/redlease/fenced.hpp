@@ -13,7 +13,8 @@
 namespace redlease::inline v0 {
 
 /// Writes `value` under `resource_key` (prefixed like any name) only if no newer fence has written there, in one atomic
-/// step on the server. An equal fence is accepted: one holder may write many times.
+/// step on the server. An equal fence is accepted: one holder may write many times. A stale fence is no error, so
+/// check Fenced::accepted. The key must not be the name of a lease.
 ///
 /// Stores a hash with the fields `fence` and `value` that never expires, since it is your data. A key that holds
 /// anything else is left alone (not_a_lease). If the server does not reply in time, the error is
@@ -24,6 +25,8 @@ REDLEASE_EXPORT Result<Fenced> fenced_set(const Client&, std::string_view resour
 
 /// Reads the value that fenced_set() has written last, of up to 15 MiB. Returns nothing if the key does not exist, and
 /// not_a_lease if it holds anything else. Takes as long and throws as fenced_set() does.
+///
+/// It stores no fence, so a former holder can still write after this read, until a newer fence has written.
 ///
 /// A quorum fails with Errc::unsupported: its servers may have different values that were written with one fence.
 REDLEASE_EXPORT Result<std::optional<std::string>> fenced_get(const Client&, std::string_view resource_key);

@@ -76,7 +76,7 @@ struct LeaseInfo {
 };
 
 /// What a fenced resource replied.
-struct Fenced {
+struct [[nodiscard]] Fenced {
   bool accepted{};              ///< false: a newer fence has written, and nothing was changed
   FencingToken highest_seen{};  ///< this one included if it was accepted
 };

@@ -1,5 +1,6 @@
 #pragma once
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -8,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <type_traits>
 
 #include "redlease/client.hpp"
 #include "redlease/export.hpp"
@@ -129,6 +131,19 @@ inline OnceResult run_once(const Client& client, const LeaseKey& key, const Once
                            const std::function<int(const LeaseGuard&, const RunRecord&)>& work) {
   return run_once(client, key, options, {}, work);
 }
+
+namespace detail {
+template <class Work>
+concept returns_bool = std::same_as < std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>,
+bool > ;
+}  // namespace detail
+
+// The work returns an exit code, so `true` would be recorded as a failure. Return 0 for success.
+template <detail::returns_bool Work>
+OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&, Work&&,
+                    const std::stop_token& = {}) = delete;
+template <detail::returns_bool Work>
+OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, Work&&) = delete;
 
 /// The steps of run_once(), for a job that acquires its leases itself, such as one that needs several names. Call
 /// prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns false,

@@ -131,7 +131,7 @@ TEST(Endpoint, InvalidUrlsAreRejectedWithReason) {
     std::string url, says;
   };
   for (const Case& c : std::vector<Case>{
-           {"", "does not begin with redis:"},
+           {"", "it is empty"},
            {"localhost:6379", "does not begin with redis:"},
            {"://h", "does not begin with redis:"},
            {"http://h", "unknown scheme 'http'"},

@@ -41,6 +41,15 @@ TEST(ToolUsage, UsageErrorsNameTheSpecificMistake) {
   }
 }
 
+TEST(ToolUsage, AnEmptyUrlVariableDoesNotMeanLocalhost) {
+  const ToolSetup empty{.env = {{"REDLEASE_URL", ""}}};
+  const auto result = run_tool({"run", "nightly", "--", "true"}, empty);
+  EXPECT_EQ(result.exit, 64) << result.err;
+  EXPECT_NE(result.err.find("REDLEASE_URL: not a server URL: it is empty"), std::string::npos) << result.err;
+  EXPECT_EQ(run_tool({"run", "nightly", "--url", "memory:", "--", "true"}, empty).exit, 0);
+  EXPECT_EQ(run_tool({"--help"}, empty).exit, 0);
+}
+
 TEST(ToolUsage, ErrorsRepeatNoPassword) {
   const std::string with_password = "redis://:hunter2@127.0.0.1:1", unescaped = "redis://:hunter2/b@127.0.0.1:1";
   struct Mistake {

@@ -184,7 +184,7 @@ Verdict lease(Exam& exam) {
     exam.keys_refused = true;
     const std::string& prefix = exam.context().prefix();
     std::string fix = grant(exam, {"~" + glob_escaped(prefix) + "*"}) + ", and run doctor again";
-    if (prefix.empty()) fix += "; or use --prefix, if this user is limited to keys with a prefix";
+    if (prefix.empty()) fix = "use --prefix if this user is limited to keys with a prefix; otherwise " + fix;
     return fail(prefix.empty() ? "refused: keys of any name" : "refused: keys that begin with " + prefix,
                 std::string(risk), std::move(fix));
   }

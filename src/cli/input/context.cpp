@@ -40,6 +40,8 @@ auto password_provider(const std::string& file) {
 }  // namespace
 
 Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
+  // CLI11 ignores an empty variable. It is probably a mistake, and with the default, each machine would lock alone.
+  if (const char* url = std::getenv("REDLEASE_URL"); url != nullptr && *url == '\0') url_.clear();
   app.add_option(
          "--url", url_,
          "The server; default redis://127.0.0.1:6379. Other forms: redis://user@host/db, rediss://host (TLS), "

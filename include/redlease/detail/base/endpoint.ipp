@@ -235,6 +235,7 @@ std::string_view to_string(Endpoint::Kind kind) noexcept {
 Endpoint parse_endpoint(std::string_view url) { return parse_server(url); }
 
 ServerConfig detail::parse_server(std::string_view url) {
+  if (url.empty()) refuse("it is empty");
   const auto unfit = [](char c) { return static_cast<unsigned char>(c) <= ' ' || c == '\x7f'; };
   if (std::ranges::any_of(url, unfit)) refuse("it holds a space, a line end or a control character");
 
