@@ -11,7 +11,7 @@ change_line() { # RULE SOURCE CHANGE TARGET
   return 1
 }
 
-# Runs a command in the background. As many run at once as there are processors.
+# Runs a command in the background. At most $jobs run at once.
 in_turn() {
   while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do wait -n || true; done
   "$@" &
