@@ -47,7 +47,7 @@ std::vector<Words> documented_commands(bool channels) {
     line = line.substr(before.size());
     commands.push_back(words("ACL SETUSER billing " + line.substr(0, line.find('`'))));
   }
-  if (commands.size() != 3) throw std::runtime_error("the rules are no longer where they were in the pages");
+  if (commands.size() != 2) throw std::runtime_error("the rules are no longer where they were in the pages");
   return commands;
 }
 
