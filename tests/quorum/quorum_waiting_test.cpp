@@ -29,11 +29,11 @@ class QuorumWaiting : public ::testing::Test {
   }
 
   // A release returns at the majority. One that a slow server did not answer is repeated 1.1 s later, with the next
-  // request, and so only while the Client lives. expect_nothing_left() checks the result.
-  void finish_releases(Client& client) {
+  // request, and so only while the Client lives.
+  bool finish_releases(Client& client) {
     const auto all_are_done = [&] { return page.entries() == static_cast<std::uint64_t>(waiters * turns); };
-    (void)eventually(all_are_done, Millis(60'000));
-    (void)eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); });
+    return eventually(all_are_done, Millis(60'000)) &&
+           eventually([&] { return client.ping().has_value() && servers.holding("turn", "") == servers.size(); });
   }
 
   void expect_turns() {
@@ -60,7 +60,7 @@ TEST_F(QuorumWaiting, ProcessesAllGetTheirTurns) {
   const auto statuses = run_children(waiters, [&](int) {
     Client client(servers.url(), without_quarantine());
     take_turns(client);
-    finish_releases(client);
+    (void)finish_releases(client);  // the parent checks the servers
   });
   EXPECT_EQ(statuses, std::vector<int>(waiters, 0));
   expect_turns();
@@ -71,7 +71,7 @@ TEST_F(QuorumWaiting, ThreadsAllGetTheirTurns) {
   std::vector<std::jthread> threads;
   for (int i = 0; i < waiters; ++i) threads.emplace_back([&] { EXPECT_NO_THROW(take_turns(client)); });
   threads.clear();
-  finish_releases(client);
+  EXPECT_TRUE(finish_releases(client));
   expect_turns();
 }
 
