@@ -134,8 +134,7 @@ inline OnceResult run_once(const Client& client, const LeaseKey& key, const Once
 
 namespace detail {
 template <class Work>
-concept returns_bool = std::same_as < std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>,
-bool > ;
+concept returns_bool = std::same_as<bool, std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>>;
 }  // namespace detail
 
 // The work returns an exit code, so `true` would be recorded as a failure. Return 0 for success.
