@@ -58,7 +58,7 @@ script 'a later waiter that finds the lease free takes a position in the queue' 
   queue_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
 script 'nobody overtakes waiters that one call of the script did not look at' lib/admit '0,/^  return false$/ s/^  return false$/  return true/' \
   queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
-script 'a waiter behind more dead ones than one call skips takes a position in the queue' lib/explain_busy '/if lease.holders == 0/d' \
+script 'a waiter behind more dead ones than one call skips asks again at once' lib/explain_busy 's/blocked and 1000 or 0/1000/' \
   queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
 script 'a waiter that is granted the lease leaves the queue' lib/request_turn 's/ or waiter.how and has_waiters and enters//' \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
@@ -92,8 +92,8 @@ script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
   script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
 script 'a release shortens the life of meta' lib/expire_meta '/PEXPIRE/d' \
   deployment_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
-script 'a release keeps a fence that is ahead of the clock' lib/expire_meta 's/ahead > ends_in and/false and/' \
-  deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackDuringTheLease/1
+script 'meta outlasts a fence that is ahead of the clock' lib/expire_meta 's/ahead > ends_in and/false and/' \
+  deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackBeforeABreak/1
 script 'the shortcut of a release shortens the life of meta' release "/'PEXPIREAT'/d" \
   script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
 script 'only the holder takes that shortcut' release "s/call('GET', key) == token and//" \
@@ -246,7 +246,7 @@ script 'shares: a key that persists gets the longest expiry' lib/covering_ttl '/
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
 script 'shares: a release deletes the share' lib/remove_share "/must('HDEL'/d" \
   script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
-script 'shares: nobody passes a waiter that does not fit' lib/admit 's/return false, waiter/return true, waiter/' \
+script 'shares: nobody passes a waiter that does not fit' lib/admit '/not fits(lease, waiter)/,/end/ s/return false/return true/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
 script 'shares: a waiter that does not fit keeps its position' lib/admit 's/local is_free = .*/local is_free = true/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
@@ -376,7 +376,7 @@ mutant 'trickling bytes do not extend a timeout' io/loop.ipp \
   's/while (timers_.next() <= /while (descriptors_[0].revents == 0 \&\& timers_.next() <= /' \
   protocol_test ConnectionTest.TricklingBytesDoNotExtendTimeout
 mutant 'a sample of the server clock counts from before its request' resp/server_clock.hpp 's/{sent, micros/{received, micros/' \
-  protocol_test ServerClock.ServerTimeEstimateIsNeverTooEarly
+  faults_test NodeAcquireRules.AcquireCutoffIsNeverBeforeTheDeadline
 mutant 'a sent request is in doubt when its connection breaks' resp/connection.ipp \
   's/entry.end <= bytes_sent_ ?/entry.end < bytes_sent_ ?/' \
   protocol_test ConnectionTest.AReplyCutAnywhereIsInDoubt
@@ -439,7 +439,7 @@ mutant 'a refused retry leaves the first attempt in doubt' backend/redis/execute
 mutant 'a request is resent after NOSCRIPT' backend/redis/execute.ipp 's/++noscript_replies_ <= 2/false/' \
   faults_test Retry.ScriptTextIsResentIfItsConnectionBreaks
 mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/execute.ipp '/out.by_text = noscript/d' \
-  faults_test Retry.SecondNoscriptIsAnsweredWithTheText
+  faults_test ForgottenScript.SecondNoscriptIsAnsweredWithTheText
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' backend/redis/redis_backend.ipp \
@@ -530,9 +530,9 @@ mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp 
 mutant 'under overload the newest request goes first' resp/admission.hpp 's/waiting.back()/waiting.front()/g' \
   protocol_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
 mutant 'a quorum admits a call as a whole' backend/quorum/quorum_admission.ipp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \
-  topology_test Topology/Overload.FiveTimesTheCapacityGetsMostOfIt/quorum
+  topology_test OverloadedQuorum.ServersOfUnequalSpeedWorkOnTheSameCalls
 mutant 'one text serves all requests that got NOSCRIPT' resp/connection.ipp 's/ & ~texts_in_flight_//' \
-  topology_test Topology/Overload.ForgottenScriptIsSentOnceForAllRequests/single
+  faults_test ForgottenScript.TextInFlightServesALaterNoscript
 mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= orphan.expires_by}/= Deadline::min()}/' \
   topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
 mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
@@ -546,7 +546,7 @@ mutant 'a renewal that finds no connection uses that of the calls' background/re
 mutant 'a connection that refuses requests is replaced' resp/link_connect.ipp '/is_outdated_ = true/d' \
   topology_test Balancer.GuardFindsTheNewPrimary
 mutant 'a silent subscriber connection is replaced' backend/redis/subscriber.ipp '/!link_.is_usable()) disconnect/d' \
-  topology_test SilentSubscriber.IsReplacedOnceAWaiterFindsItsGrantByAsking
+  topology_test SilentSubscriber.IsReplacedForTheOtherWaitersToo
 mutant "a quorum's release is repeated after an unanswered renewal" backend/quorum/quorum_renew.ipp 's/if (servers != 0)/if (false)/' \
   topology_test QuorumRepair.RepairThatIsDelayedPastTheReleaseIsUndone
 
@@ -615,8 +615,8 @@ mutant 'calls to a primary that was replaced are abandoned' route/sentinel/senti
 mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ipp \
   's/out.asking = execution.asking/execution.asking/' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
-mutant 'a waiter follows its slot' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
-  cluster_move_test ClusterSlotMigration.WaitersFollowSlotAndKeepOrder
+mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
+  cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner

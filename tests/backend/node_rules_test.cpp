@@ -2,6 +2,7 @@
 #include <string>
 #include <thread>
 #include <variant>
+#include <vector>
 
 #include "redlease/detail/resp/encoder.hpp"
 #include "scripted_store.hpp"
@@ -29,6 +30,18 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   Doubt doubt;
   ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, limits, &doubt)));
   EXPECT_GE(doubt.refused_after, limits.deadline + 300ms);
+}
+
+// The server may have read its clock as soon as the request for it was sent.
+TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
+  proxy.delay(150ms);
+  set_replies({granted});
+  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
+  const Deadline clock_read_by = LeaseClock::now() - 150ms;
+  const Limits limits = within(5s);
+  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, limits)));
+  const std::chrono::microseconds cutoff(std::stoll(server.commands().back().at(9)) - std::stoll(server_time));
+  EXPECT_GE(cutoff, limits.deadline - clock_read_by);
 }
 
 // The server's clock may run slower than ours until the end.
@@ -62,18 +75,40 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
-// Behind a proxy, the text that another request has sent may have reached another server.
-TEST_F(Retry, SecondNoscriptIsAnsweredWithTheText) {
-  const std::string noscript = "-NOSCRIPT none\r\n";
-  set_replies({silence, noscript + noscript, silence, one + noscript, one});
-  const auto renew = [&] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); };
-  { const std::jthread first(renew), second(renew); }
-  EXPECT_EQ(server.commands().back().at(0), "EVAL");
-}
-
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", one});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(server.commands().back().at(0), "EVAL");
+}
+
+// The server has forgotten a script that this connection has sent.
+class ForgottenScript : public ScriptedStore {
+ protected:
+  ForgottenScript() {
+    set_replies({one});
+    renew_at_once(1);
+  }
+  void renew_at_once(std::size_t count) {
+    std::vector<std::jthread> callers(count);
+    for (std::jthread& caller : callers) {
+      caller = std::jthread(
+          [this] { EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed); });
+    }
+  }
+
+  const std::string noscript{"-NOSCRIPT none\r\n"};
+};
+
+TEST_F(ForgottenScript, TextInFlightServesALaterNoscript) {
+  set_replies({silence, noscript, noscript, one + one});
+  renew_at_once(2);
+  EXPECT_EQ(server.commands().back().at(0), "EVALSHA");
+}
+
+// Behind a proxy, the text that another request has sent may have reached another server.
+TEST_F(ForgottenScript, SecondNoscriptIsAnsweredWithTheText) {
+  set_replies({silence, silence, noscript + noscript + noscript, silence, silence, one + noscript + noscript, one});
+  renew_at_once(3);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
 

@@ -42,6 +42,9 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
   const std::uint64_t first = granted_above(0);
   EXPECT_GE(first, clock);
   ASSERT_EQ(release("t"), ReleaseOutcome::released);
+  const std::uint64_t later = fence_at(server_now());
+  EXPECT_GE(granted_above(1), later) << "with a floor, the script takes its general path";
+  ASSERT_EQ(release("t"), ReleaseOutcome::released);
   const std::uint64_t floor = first + (std::uint64_t{1} << 40);
   EXPECT_EQ(granted_above(floor), floor + 1);
   ASSERT_EQ(release("t"), ReleaseOutcome::released);

@@ -117,6 +117,18 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackDuringTheLease) {
   EXPECT_GT(fence_of(taken(client, "order", long_timeout)), fence);
 }
 
+// A release knows its fence, and says when meta may expire. Here the server has to work that out.
+TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackBeforeABreak) {
+  acquire_everywhere().abandon();
+  advance(-72h);
+  ASSERT_TRUE(client.break_lease("order").value());
+  EXPECT_TRUE(eventually([&] { return servers.holding("order", "") == servers.size(); }));
+  advance(72h + 9min);
+  EXPECT_FALSE(nothing_left());
+  advance(2min);
+  EXPECT_TRUE(nothing_left());
+}
+
 // Without its margin, meta would have just under 12 hours left at the second release, like that of a brief lease.
 TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
   Lease first = acquire_everywhere();

@@ -135,6 +135,18 @@ INSTANTIATE_TEST_SUITE_P(Topology, Overload,
                          ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
                          topology_name);
 
+// If each server admitted requests by itself, they would choose different ones, and few would reach a majority.
+TEST(OverloadedQuorum, ServersOfUnequalSpeedWorkOnTheSameCalls) {
+  SimulatedServers servers{sim::Topology::quorum};
+  Client client{servers.url(), {.quarantine = 0ms}};
+  ASSERT_TRUE(reachable(client));
+  Millis slow_command = 55ms;
+  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = slow_command += 15ms;
+  Arrivals arrivals{client};
+  arrivals.run(3'000, 1s);
+  EXPECT_GE(arrivals.run(3'000, 2s), 200);
+}
+
 TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
   SimulatedServers servers{sim::Topology::single};
   const auto metrics = std::make_shared<Metrics>();

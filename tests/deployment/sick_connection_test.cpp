@@ -186,6 +186,26 @@ TEST(SilentSubscriber, IsReplacedOnceAWaiterFindsItsGrantByAsking) {
   EXPECT_GE(turns, 80);
 }
 
+TEST(SilentSubscriber, IsReplacedForTheOtherWaitersToo) {
+  RedisServer server;
+  FaultProxy proxy(server.url());
+  Client near(server.url()), far(proxy.url());
+  LeaseGuard first(near, "first"), second(near, "second");
+  std::atomic<int> turns{0};
+  const auto wait_for = [&](const std::stop_token& stop, const char* name) {
+    turns += far.acquire(name, {.ttl = 6s, .wait = forever}, stop).outcome() == AcquireOutcome::acquired;
+  };
+  const std::jthread one(wait_for, "first"), other(wait_for, "second");
+  sleep_for(1s);
+  proxy.on_newest({.up = {.withhold = true}, .down = {.withhold = true}});
+  first.release();
+  sleep_for(5s);
+  ASSERT_EQ(turns, 1);
+  second.release();
+  sleep_for(10ms);
+  EXPECT_EQ(turns, 2);
+}
+
 TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
   for (const std::string_view surplus : {"-ERR unknown command 'next', with args beginning with: 'job' \r\n", ":1\r\n",
                                          "+OK\r\n", "-ERR syntax error\r\n", "$18\r\n7 1700000000000000\r\n"}) {

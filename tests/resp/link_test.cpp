@@ -36,13 +36,14 @@ TEST_F(LinkTest, OneShortTimeoutHarmsNoOtherRequest) {
 
 TEST_F(LinkTest, SlowConnectionIsKeptWhileRepliesCome) {
   FakePeer& peer = open_peer();
-  submit("a", {.timeout = 1ms});
+  for (int i = 0; i < 20; ++i) submit("a", {.timeout = 1ms});
+  advance();
+  ASSERT_EQ(peer.received.size(), 20U);
   for (int i = 0; i < 20; ++i) {
     advance(30ms);
-    submit("a", {.timeout = 1ms});
+    ASSERT_TRUE(link_->is_usable()) << "after " << i << " replies";
     respond(peer, "+A\r\n");
   }
-  EXPECT_EQ(system_.peers.size(), 1U);
 }
 
 TEST_F(LinkTest, StalledConnectionIsReplacedAndDrains) {
