@@ -262,6 +262,8 @@ script 'shares: a lost entry keeps its position' lib/request_turn 's/ or blocked
   script_rules_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
 script 'shares: a full block is passed over' lib/slots "s/and '0' or '1') .. string.sub(full/and '0' or '0') .. string.sub(full/" \
   script_rules_test ShareRules.SlotIsTheLowestFreeOneAcrossBlocks
+script 'shares: a release returns its permits' lib/remove_share 's/lease.permits - permits/lease.permits/' \
+  script_rules_test ShareRules.ReleaseReturnsItsPermits
 script 'shares: a released slot is free again' lib/remove_share 's/save_totals(lease, field, block)/save_totals(lease)/' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
 script 'shares: a limit goes with its last holder' lib/remove_share '/if lease.at_limit == 0/d' \
@@ -629,10 +631,8 @@ script 'kinds: a slot has one holder' lib/slots "s/(slot and '0' or '1')/'0'/" s
 script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(0,/' simulate single
 script 'kinds: nobody passes a waiter' lib/request_turn 's/enters = (is_next.*) and fits/enters = fits/' simulate single
 script 'kinds: a renewal extends the share' lib/extend_share "/must('HSET'/d" simulate single
-script 'kinds: a released share is removed' lib/remove_share 's/lease.permits - permits/lease.permits/' simulate single
 script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
 mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
-mutant 'kinds: a leader is told of its loss' lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single
 mutant 'kinds: a leader stands again' lease/leader.ipp 's/return term.stop_requested() .*/return false;/' simulate single
 mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
   simulate single
@@ -677,4 +677,6 @@ mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connectio
 mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.adopt, request.late_until}/request.adopt}/' \
   topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/!stopped && brief > max_leave_after_stop/false/' \
-  topology_test SlowLink.StopEndsAWaiterThatIsLeavingItsQueue
+  topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
+mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' \
+  guards_test Election.StopReachesTheWork/memory

@@ -59,6 +59,14 @@ TEST_F(ShareRules, PermitsFitIntoTheLowestLimit) {
   EXPECT_NE(grant(token(5, "+1/9")), "");
 }
 
+TEST_F(ShareRules, ReleaseReturnsItsPermits) {
+  const std::string leaving = token(1, "+2/3");
+  ASSERT_NE(grant(leaving), "");
+  ASSERT_NE(grant(token(2, "+1/3")), "");
+  ASSERT_EQ(leave(leaving), 1);
+  EXPECT_NE(grant(token(3, "+2/3")), "");
+}
+
 TEST_F(ShareRules, LimitRisesWhenItsLastHolderLeaves) {
   grant(token(1, "+1/2"));
   grant(token(2, "+1/2"));

@@ -125,13 +125,28 @@ TEST(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
   servers.primary().host().latency = 100ms;
   const Client client(servers.url());
   const LeaseGuard holder(client, "job");
-  for (Millis stop_at = 1'700ms; stop_at <= 2'200ms; stop_at += 50ms) {
+  for (Millis stop_at = 1'300ms; stop_at <= 2'200ms; stop_at += 50ms) {
     std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
     sleep_for(stop_at);
     const Stopwatch watch;
     waiter = {};
     EXPECT_LE(watch.elapsed(), 60ms) << stop_at.count();
   }
+}
+
+// The last request, which would leave the queue, is refused. A withdrawal takes the last round trip of the wait.
+TEST(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
+  SimulatedServers servers{sim::Topology::single};
+  servers.primary().host().latency = 100ms;
+  const Client client(servers.url());
+  const LeaseGuard holder(client, "job");
+  std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
+  sleep_for(1s);
+  servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+  sleep_for(850ms);
+  const Stopwatch watch;
+  waiter = {};
+  EXPECT_LE(watch.elapsed(), 60ms);
 }
 
 // The former primary refuses writes, since its replica has left it. It never learns that it was replaced.

@@ -53,6 +53,15 @@ TEST_P(Election, NextLeadsAsSoonAsTheWorkHasEnded) {
   EXPECT_EQ(seen, "?ab?");
 }
 
+TEST_P(Election, StopReachesTheWork) {
+  std::stop_source resign;
+  run_as_leader(client, "leader", {}, resign.get_token(), [&](const LeaseGuard& guard) {
+    EXPECT_FALSE(guard.stop_token().stop_requested());
+    resign.request_stop();
+    EXPECT_TRUE(guard.stop_token().stop_requested());
+  });
+}
+
 TEST_P(Election, LeaderStandsAgainAfterALoss) {
   const auto a = candidate(client, "a");
   break_lease("leader");
