@@ -20,8 +20,9 @@ namespace {
 // Queues the release of a guard that the program has never seen, and returns what to tell the program instead.
 Unavailable release_unseen(Guard guard, Errc code, std::string_view why) noexcept {
   waive_min_hold(guard);
+  const auto& lease = GuardState::of(guard)->lease;
   return {{code, fmt::format("acquire {} at {}: the lease was granted, but is released: {}",
-                             in_quotes(guard.key().str()), GuardState::of(guard)->lease.core().server, why)}};
+                             in_quotes(lease.context.key.str()), lease.core().server, why)}};
 }
 
 // A result on its way to the program's loop. Only the posted function owns it. Thread-safe.
