@@ -208,7 +208,7 @@ TEST(SilentSubscriber, IsReplacedForTheOtherWaitersToo) {
   LeaseGuard first(near, "first"), second(near, "second");
   std::atomic<int> turns{0};
   const auto wait_for = [&](const std::stop_token& stop, const char* name) {
-    turns += far.acquire(name, {.ttl = 6s, .wait = forever}, stop).outcome() == AcquireOutcome::acquired;
+    if (const auto lease = far.acquire(name, {.ttl = 6s, .wait = forever}, stop)) ++turns;
   };
   const std::jthread one(wait_for, "first"), other(wait_for, "second");
   sleep_for(1s);
