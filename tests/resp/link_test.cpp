@@ -44,6 +44,7 @@ TEST_F(LinkTest, SlowConnectionIsKeptWhileRepliesCome) {
     ASSERT_TRUE(link_->is_usable()) << "after " << i << " replies";
     respond(peer, "+A\r\n");
   }
+  EXPECT_EQ(system_.peers.size(), 1U);
 }
 
 TEST_F(LinkTest, StalledConnectionIsReplacedAndDrains) {
