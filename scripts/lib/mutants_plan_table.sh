@@ -92,6 +92,8 @@ rounds 'lower fences are raised to the highest one' \
   's/target = std::max(target, nodes_\[i\].stored)/target = nodes_[i].stored/' "$decides"
 rounds 'a server is not asked twice to raise its fence to the same value' 's/ || own.wanted >= target//' \
   AServerWithALowerFenceIsAskedOnlyOnceToRaiseIt
+rounds 'the fence is no lower than one that a server is being raised to' \
+  's/std::max(slowest_clock, highest_raise)/slowest_clock/' FenceIsNoLowerThanARaiseInFlight
 rounds 'an attempt ends when no majority can grant the lease any more' \
   's/if (ballot_.count(Vote::yes) + .*) return true;//' "$decides"
 rounds 'the outcome is unknown if a majority may have granted the lease' 's/if (ballot_.may_be_done()) return.*//' \

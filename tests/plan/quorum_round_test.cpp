@@ -40,14 +40,15 @@ struct Play {
         all.begin(), all.end(), [&](const Known& one) { return &one < all.data() + nodes && one.is == is; }));
   }
   std::uint64_t highest() const {
-    std::uint64_t largest = 0;
+    std::uint64_t largest = highest_sent;
     for (const Known& one : all) largest = one.is == Known::Is::ours ? std::max(largest, one.stored) : largest;
     return largest;
   }
 
-  // The reference. The lease is acquired with a fence that a majority stores and none of it had exceeded.
+  // The reference. The lease is acquired with a fence that a majority stores, that none of it had exceeded, and that no
+  // server was asked to exceed.
   std::uint64_t common_fence() const {
-    for (std::uint64_t fence = high; fence >= low; --fence) {
+    for (std::uint64_t fence = high; fence >= std::max(low, highest_sent); --fence) {
       std::size_t agree = 0;
       for (const Known& one : all) {
         agree += one.is == Known::Is::ours && one.granted <= fence && one.stored >= fence ? 1 : 0;
@@ -109,6 +110,7 @@ struct Play {
       const std::uint64_t target = common_fence() != 0 ? common_fence() : highest();
       const bool granted = all[i].is == Known::Is::ours && 2 * count(Known::Is::ours) > nodes;
       raising[i] = granted && all[i].stored < target ? target : 0;
+      highest_sent = std::max(highest_sent, raising[i]);
       const auto fence = round.raise(i);
       EXPECT_EQ(fence ? static_cast<std::uint64_t>(*fence) : 0, raising[i]);
     }
@@ -131,6 +133,7 @@ struct Play {
   std::array<Known, 5> all{};
   std::array<bool, 5> asked{}, silent{};
   std::array<std::uint64_t, 5> raising{};
+  std::uint64_t highest_sent{0};
 };
 
 using Plan = std::array<First, 5>;
@@ -295,6 +298,19 @@ TEST(QuorumRound, FenceIsRaisedToTheSlowestClockOfTheMajority) {
     EXPECT_EQ(round.raise(node), FencingToken{50});
     round.on_raised(node, FencingToken{50});
   }
+  ASSERT_EQ(round.outcome(), Outcome::acquired);
+  EXPECT_EQ(round.fence(), FencingToken{50});
+}
+
+// Two servers got the request late. The third got it in time, but its reply comes after the others were told to raise.
+TEST(QuorumRound, FenceIsNoLowerThanARaiseInFlight) {
+  AcquireRound round(3, begun);
+  for (const std::size_t node : {0U, 1U}) round.on_granted(node, FencingToken{low}, begun, 50);
+  for (const std::size_t node : {0U, 1U}) EXPECT_EQ(round.raise(node), FencingToken{50});
+  round.on_granted(2, FencingToken{low}, begun, low);
+  EXPECT_FALSE(round.decided(begun));
+  EXPECT_EQ(round.raise(2), FencingToken{50});
+  for (const std::size_t node : {0U, 2U}) round.on_raised(node, FencingToken{50});
   ASSERT_EQ(round.outcome(), Outcome::acquired);
   EXPECT_EQ(round.fence(), FencingToken{50});
 }

@@ -50,12 +50,15 @@ void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   settle();
 }
 
+// A raise cannot be taken back. If a later reply made a lower fence do, a majority would store, and `inspect` would
+// show, another fence than the holder has.
 std::uint64_t AcquireRound::min_fence() const noexcept {
-  std::uint64_t lowest = ~std::uint64_t{0};
+  std::uint64_t slowest_clock = ~std::uint64_t{0}, highest_raise = 0;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
-    if (ballot_.vote(i) == Vote::yes) lowest = std::min(lowest, nodes_[i].clock);
+    if (ballot_.vote(i) == Vote::yes) slowest_clock = std::min(slowest_clock, nodes_[i].clock);
+    highest_raise = std::max(highest_raise, nodes_[i].wanted);
   }
-  return lowest;
+  return std::max(slowest_clock, highest_raise);
 }
 
 // Looks for a fence that a majority stores and that none of them had to exceed when it granted the lease. So it is
