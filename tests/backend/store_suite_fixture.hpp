@@ -8,6 +8,7 @@
 //     Deadline now();          // of the clock that counted_from is read from
 //     static constexpr bool refuses_fenced_get = true;  // only if the store does
 //     static constexpr bool never_waits = true;  // only if the store looks at no limits but those of an acquire
+//     static constexpr FencingToken floor{...};  // only if the acquires are to have one
 //     static bool takes(std::string_view key);  // only if the store refuses some names
 //   };
 //
@@ -57,7 +58,9 @@ class StoreSuite : public ::testing::Test {
   static constexpr bool never_waits = requires { Env::never_waits; };
 
   AcquireRequest request(std::string_view token, Millis ttl = hour) {
-    return {.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = holder, .label = {}};
+    AcquireRequest made{.key = key, .token = token, .ttl = ttl, .floor = {}, .holder = holder, .label = {}};
+    if constexpr (requires { Env::floor; }) made.floor = Env::floor;
+    return made;
   }
   Acquisition acquire(std::string_view token, Millis ttl = hour) { return store.acquire(request(token, ttl), {}); }
 

@@ -15,11 +15,14 @@ std::string three() {
   return servers.url();
 }
 
-// The first lease would miss a server that is slow to connect, and a repeated acquire would then get a higher fence.
+// The suite compares the fences that several calls report, so all three servers must store the same one.
 struct ConnectedQuorum : RealTimeEnv {
   static constexpr bool refuses_fenced_get = true;
+  // Far above the clocks. A fence that follows them differs at a server that runs the acquire 10 ms after the others.
+  static constexpr FencingToken floor{4'000'000'000'000'000};
 
   ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
+    // The first lease would miss a server that is slow to connect.
     auto& backend = static_cast<detail::QuorumBackend&>(store().backend());
     const Limits none;
     backend.loop().run([&] { return backend.inspect_each("any", none, detail::VoteCount::Until::all); });
