@@ -120,11 +120,20 @@ void expect_grant_despite_round_trip(Millis round_trip, Millis op_timeout) {
 TEST(Reconnect, AttemptOutlastsAShortTimeout) { expect_grant_despite_round_trip(100ms, 180ms); }
 TEST(Reconnect, AttemptGetsMoreTimeUntilItSucceeds) { expect_grant_despite_round_trip(800ms, 1s); }
 
-TEST(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
+// "job" is held at a server that is 100 ms away.
+class SlowLink : public ::testing::Test {
+ protected:
+  std::string slow_url() {
+    servers.primary().host().latency = 100ms;
+    return servers.url();
+  }
+
   SimulatedServers servers{sim::Topology::single};
-  servers.primary().host().latency = 100ms;
-  const Client client(servers.url());
-  const LeaseGuard holder(client, "job");
+  const Client client{slow_url()};
+  const LeaseGuard holder{client, "job"};
+};
+
+TEST_F(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
   for (Millis stop_at = 1'300ms; stop_at <= 2'200ms; stop_at += 50ms) {
     std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
     sleep_for(stop_at);
@@ -135,11 +144,7 @@ TEST(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
 }
 
 // The last request, which would leave the queue, is refused. A withdrawal takes the last round trip of the wait.
-TEST(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
-  SimulatedServers servers{sim::Topology::single};
-  servers.primary().host().latency = 100ms;
-  const Client client(servers.url());
-  const LeaseGuard holder(client, "job");
+TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
   std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
   sleep_for(1s);
   servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "1"});
