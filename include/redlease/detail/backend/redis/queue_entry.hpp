@@ -82,13 +82,13 @@ struct FenceText {
   // Reads the first word of the text, and removes it with the space behind it.
   explicit FenceText(std::string_view& text) noexcept {
     const std::int64_t number = take_digits(text).value_or(0);
-    const std::optional<std::int64_t> index =
-        take_char(text, '/') ? take_digits(text).value_or(-1) : std::optional<std::int64_t>();
+    const bool has_slot = take_char(text, '/');
+    const std::int64_t index = has_slot ? take_digits(text).value_or(-1) : 0;
     const bool is_whole_word = text.empty() || take_char(text, ' ');
     if (!is_whole_word) take_word(text);
-    if (!is_whole_word || number > largest_number || (index && !std::in_range<std::uint32_t>(*index))) return;
+    if (!is_whole_word || number > largest_number || !std::in_range<std::uint32_t>(index)) return;
     fence = static_cast<FencingToken>(number);
-    if (index) slot = static_cast<std::uint32_t>(*index);
+    if (has_slot) slot = static_cast<std::uint32_t>(index);
   }
 
   FencingToken fence{};
