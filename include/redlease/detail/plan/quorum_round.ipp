@@ -50,8 +50,8 @@ void AcquireRound::on_raised(std::size_t node, FencingToken stored) noexcept {
   settle();
 }
 
-// A raise cannot be taken back. If a later reply made a lower fence do, a majority would store, and `inspect` would
-// show, another fence than the holder has.
+// The fence is no lower than any raise that was sent, since a raise cannot be taken back. Otherwise a majority could
+// store a higher fence than the holder has, and `inspect` would show that one.
 std::uint64_t AcquireRound::min_fence() const noexcept {
   std::uint64_t slowest_clock = ~std::uint64_t{0}, highest_raise = 0;
   for (std::size_t i = 0; i < ballot_.nodes(); ++i) {
