@@ -128,6 +128,25 @@ TEST(OwnerToken, ForkedChildGetsItsOwnClientId) {
   EXPECT_EQ(OwnerToken::generate().str().substr(0, 16), before);
 }
 
+// _Fork runs no fork handlers, so the library cannot know that it was copied. That is what happens to a process in
+// the snapshot of a virtual machine.
+TEST(OwnerToken, CopyOfTheProcessThatTheLibraryCannotNoticeGetsOtherTokens) {
+  for (int round = 0; round < 20; ++round) {
+    std::array<int, 2> ends{};
+    ASSERT_EQ(::pipe(ends.data()), 0);
+    (void)OwnerToken::generate();
+    const pid_t copy = ::_Fork();
+    const std::string own = OwnerToken::generate().str();
+    if (copy == 0) ::_exit(::write(ends[1], own.data(), own.size()) < 0 ? 1 : 0);
+    ::close(ends[1]);
+    std::string other(own.size(), ' ');
+    EXPECT_EQ(::read(ends[0], other.data(), other.size()), std::ssize(other));
+    ::close(ends[0]);
+    ASSERT_EQ(::waitpid(copy, nullptr, 0), copy);
+    ASSERT_NE(own, other);
+  }
+}
+
 TEST(ToString, ToStringHandlesKnownAndUnknownValues) {
   EXPECT_EQ(to_string(AcquireOutcome::acquired), "acquired");
   EXPECT_EQ(to_string(AcquireOutcome::busy), "busy");

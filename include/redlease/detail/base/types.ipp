@@ -45,31 +45,6 @@ struct ProcessId {
   std::array<char, 17> text{};
 };
 
-// Random bytes for the tokens of one thread, so that a burst of acquires needs one system call for 16 tokens. They are
-// never kept for long: the clones of a virtual machine's snapshot, like a forked child, must not repeat them.
-class NonceBuffer {
- public:
-  static constexpr std::size_t nonce_size = 16;
-
-  std::span<const unsigned char, nonce_size> take() {
-    const Deadline now = LeaseClock::now();
-    if (used_ == bytes_.size() || now >= fresh_until_ || generation_ != fork_generation()) {
-      randomize(bytes_);
-      used_ = 0;
-      fresh_until_ = now + max_age;
-      generation_ = fork_generation();
-    }
-    return std::span(bytes_).subspan(std::exchange(used_, used_ + nonce_size)).first<nonce_size>();
-  }
-
- private:
-  static constexpr Millis max_age{10};
-  std::array<unsigned char, 256> bytes_{};
-  std::size_t used_{0};
-  Deadline fresh_until_{Deadline::min()};
-  std::uint64_t generation_{0};
-};
-
 }  // namespace
 
 LeaseKey::LeaseKey(std::string name, int) : name_(std::move(name)) {
@@ -95,10 +70,13 @@ OwnerToken::OwnerToken(std::string value) : value_(std::move(value)) {
 }
 
 OwnerToken OwnerToken::generate() {
-  static constinit thread_local NonceBuffer nonces;
+  // Each token asks the kernel. Random bytes that were kept in memory would be in every copy of the process, such as
+  // the clones of a virtual machine's snapshot. Two copies would then get the same token, and both hold the lease.
+  std::array<unsigned char, 16> nonce;
+  randomize(nonce);
   const auto& process = process_wide<ProcessId>().text;
-  std::array<char, sizeof process + 2 * NonceBuffer::nonce_size> text;
-  put_hex(std::ranges::copy(process, text.begin()).out, nonces.take());
+  std::array<char, sizeof process + 2 * sizeof nonce> text;
+  put_hex(std::ranges::copy(process, text.begin()).out, nonce);
   return OwnerToken(std::string(text.data(), text.size()));
 }
 
