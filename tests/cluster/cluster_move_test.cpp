@@ -66,6 +66,25 @@ TEST_F(ClusterSlotMigration, WaiterFollowsItsSlotAtOnce) {
   EXPECT_TRUE(served);
 }
 
+// The name of a shard channel ends with the name of a helper key, and that of one lease may end with that of another.
+TEST(ClusterWaiter, DoesNotTakeTheIdleChannelOfALongerName) {
+  SimulatedServers cluster{sim::Topology::cluster};
+  const Client client{cluster.url()};
+  const auto hand_over = [&](const LeaseKey& name) {
+    LeaseGuard holder(client, name);
+    std::atomic<bool> served{false};
+    const std::jthread waiter([&] { served = LeaseGuard(client, name, {.wait = 1min}).key() == name; });
+    std::this_thread::sleep_for(100ms);
+    const std::uint64_t connections = cluster.primary(cluster.shard_of("{b}")).usage.connections;
+    holder.release();
+    std::this_thread::sleep_for(10ms);
+    EXPECT_TRUE(served) << name.str();
+    return connections;
+  };
+  const std::uint64_t connections = hand_over("order:{b}:lock");
+  EXPECT_EQ(hand_over("{b}:lock"), connections) << "the subscribers' connection was replaced";
+}
+
 TEST_F(ClusterSlotMigration, WaiterUsesAnOrdinaryChannelIfShardChannelsAreRefused) {
   cluster.primary(0).redis().command({"ACL", "SETUSER", "default", "-ssubscribe", "-spublish"});
   LeaseGuard holder(client, key);

@@ -15,6 +15,12 @@ namespace redlease::inline v0::detail {
 class Subscriber;
 
 struct Channel {
+  // The part of the name that ties a shard channel to one lease: all from the first colon on. It is empty for an
+  // ordinary channel, which can serve any lease.
+  std::string_view shard_suffix() const noexcept {
+    return is_sharded ? std::string_view(name).substr(name.find(':')) : std::string_view();
+  }
+
   std::string name;        // without the prefix that all have
   bool is_sharded{false};  // it belongs to a cluster's slot: SSUBSCRIBE
 };
@@ -63,8 +69,7 @@ class Subscriber {
  public:
   explicit Subscriber(Dialer&);
 
-  // Returns a channel that a former waiter has left subscribed: a shard channel whose name has this ending, or for an
-  // empty one an ordinary channel.
+  // Returns a channel that a former waiter has left subscribed, and that has exactly this Channel::shard_suffix().
   std::optional<Channel> take_idle_channel(std::string_view shard_suffix);
   // The server counts no subscriber for an active channel, so the connection is dead or leads to another server.
   void disconnect() noexcept { link_.disconnect(); }

@@ -91,9 +91,8 @@ Subscriber::Subscriber(Dialer& dialer)
 std::optional<Channel> Subscriber::take_idle_channel(std::string_view shard_suffix) {
   if (idle_.empty() || link_.connection() == nullptr) return std::nullopt;
   const auto end = idle_.rbegin() + std::min(std::ssize(idle_), max_idle_searched);
-  const auto found = std::find_if(idle_.rbegin(), end, [&](const Idle& each) {
-    return each.channel.is_sharded != shard_suffix.empty() && each.channel.name.ends_with(shard_suffix);
-  });
+  const auto fits = [&](const Idle& each) { return each.channel.shard_suffix() == shard_suffix; };
+  const auto found = std::find_if(idle_.rbegin(), end, fits);
   if (found == end) return std::nullopt;
   Channel channel = std::move(found->channel);
   idle_.erase(std::next(found).base());
