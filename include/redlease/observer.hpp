@@ -76,6 +76,9 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 ///   them for up to one op_timeout.
 /// - Connections are reported by the next call that ends, and those of renewals in the background.
 ///
+/// A guard is renewed from the moment of its grant, so a slow observer cannot cost it its lease. If `acquired` is held
+/// up for long, the guard's first renewals may therefore be reported before it. `lost` always comes after `acquired`.
+///
 /// on_event may destroy guards and Clients, but not the lease whose call it reports.
 class REDLEASE_EXPORT Observer {
  public:

@@ -90,6 +90,7 @@ class RenewalEntry {
   const std::chrono::duration<std::int32_t, std::milli> min_hold;
   std::atomic<bool> has_stop_source{false};  // from then on, the holder may read the notice's source at any time
   bool use_call_loop{false};                 // for the next renewal
+  bool is_announced{true};                   // false until the observers have heard of the grant: see Renewer::announce
 };
 
 }  // namespace redlease::inline v0::detail

@@ -47,6 +47,10 @@ class Renewer {
   // Renews and watches this lease from now on. Throws std::system_error if no thread can be started.
   void keep(RenewalEntry&);
 
+  // The observers have now heard of the grant of a lease that was kept with is_announced = false. If it was lost
+  // meanwhile, this reports the loss. Code that counts the held leases relies on that order.
+  void announce(RenewalEntry&) noexcept;
+
   // Ends renewing and watching: no renewal is sent, no loss is noticed and on_lost is not called after this. A loss
   // that was noticed before may still stop the work. Waits for the lease's on_lost if that is running, unless called
   // from inside it.
@@ -116,6 +120,7 @@ class Renewer {
   void signal(RenewalEntry&);
   void ask_to_stop(RenewalEntry&);
   void lose(RenewalEntry&, LossCause);
+  void report_loss(const RenewalEntry&, LossCause);
   void schedule(const RenewalEntry&);
   RenewalEntry* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
 

@@ -53,6 +53,16 @@ void Renewer::stand_by() {
   stands_by_ = true;
 }
 
+void Renewer::announce(RenewalEntry& entry) noexcept {
+  if (!config_.is_observed) return;
+  const std::scoped_lock lock(loop_);
+  entry.is_announced = true;
+  const std::optional<LossCause> loss = entry.loss.load();
+  if (!loss) return;
+  report_loss(entry, *loss);
+  wakeup_->post();
+}
+
 void Renewer::unregister(RenewalEntry& entry) noexcept {
   {
     const std::scoped_lock lock(loop_);

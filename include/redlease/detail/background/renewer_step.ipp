@@ -111,7 +111,6 @@ void Renewer::ask_to_stop(RenewalEntry& entry) {
 }
 
 void Renewer::lose(RenewalEntry& entry, LossCause cause) {
-  const Deadline now = config_.clock.now();
   if (needs_notice(entry)) --pending_notices_;
   ask_to_stop(entry);
   if (entry.notice && entry.notice->has_on_lost()) {
@@ -119,13 +118,15 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause) {
     outbox_.losses.push(entry.notice);
   }
   entry.loss.store(cause);
-  if (config_.is_observed) {
-    const Error error = no_longer_held(name_under(config_.prefix, entry.key()), backend_.server(),
-                                       loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : ""));
-    const auto held = std::min(now, entry.plan.deadline()) - entry.acquired;
-    report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
-  }
+  if (config_.is_observed && entry.is_announced) report_loss(entry, cause);
   if (cause != LossCause::gone && cause != LossCause::taken) entry.renewals.spawn(withdraw_lost(entry));
+}
+
+void Renewer::report_loss(const RenewalEntry& entry, LossCause cause) {
+  const Error error = no_longer_held(name_under(config_.prefix, entry.key()), backend_.server(),
+                                     loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : ""));
+  const auto held = std::min(config_.clock.now(), entry.plan.deadline()) - entry.acquired;
+  report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
 }
 
 // Adds a node for the next step. If there is an earlier node, that one stays, and the lease is scheduled again at its

@@ -101,10 +101,10 @@ class AcquireOperation final : public Dispatcher::Operation {
       if (std::optional<GuardResult> result = builder_->advance()) post_result(*std::move(result));
     };
     while (builder_) {
-      Wait& wait = builder_->wait();
-      const Limits behind_release{loop.cached_now() + wait.context().op_timeout / 2, stop_.get_token()};
-      co_await dispatcher.await_release(wait.context().full_key(), behind_release);
-      co_await wait.run(dispatcher.queueing_delay());
+      const LeaseContext& name = builder_->context();
+      const Limits behind_release{loop.cached_now() + name.op_timeout / 2, stop_.get_token()};
+      co_await dispatcher.await_release(name.full_key(), behind_release);
+      co_await builder_->acquire_name(dispatcher.queueing_delay());
       co_await loop.on_caller(advance);
     }
     // A loop that has stopped must not keep the lease for ever.

@@ -41,7 +41,9 @@ AcquireResult Client::acquire_lease(TargetView target, const LeaseOptions& optio
   wait.block();
   if (!wait.is_granted()) return wait.take_refusal();
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
-  return LeaseState::make_lease(std::unique_ptr<LeaseState>(new LeaseState(wait.take_lease())));
+  std::unique_ptr<LeaseState> lease(new LeaseState(wait.take_lease()));
+  wait.report_grant(*lease);
+  return LeaseState::make_lease(std::move(lease));
 }
 
 BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOptions& options, Millis limit,

@@ -2,6 +2,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <exception>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -19,8 +20,8 @@ using StopCallback = std::stop_callback<std::function<void()>>;
 void check_request(Core&, const TargetView&, const LeaseOptions&);
 
 // Makes the Guard of one target, for the blocking and the asynchronous front: name by name, all or none. If an
-// earlier name is lost meanwhile, it releases all and starts again while the wait lasts. The caller runs each Wait on
-// the call loop, and calls the other members without the loop's lock.
+// earlier name is lost meanwhile, it releases all and starts again while the wait lasts. For each name, the caller runs
+// acquire_name() on the call loop, and then calls advance() without the loop's lock.
 class GuardBuilder {
  public:
   enum class Front : std::uint8_t { blocking, async };
@@ -31,8 +32,11 @@ class GuardBuilder {
   // Releases the names of a guard that it has not returned.
   ~GuardBuilder() { waive_min_hold(guard_); }
 
-  Wait& wait() noexcept { return *wait_; }
-  // Call it when wait() has ended. Returns nothing if there is another wait.
+  // Of the name that is acquired next.
+  const LeaseContext& context() const noexcept { return wait_->context(); }
+  // Waits for that name, and starts its renewals if it is granted. `grace`: see Wait::run.
+  Task<Unit> acquire_name(const LeaseClock::duration& grace);
+  // Call it when acquire_name() has ended. Returns nothing if another name must be acquired.
   std::optional<BasicAcquireResult<Guard>> advance();
   // Runs all waits on this thread.
   BasicAcquireResult<Guard> block();
@@ -58,6 +62,7 @@ class GuardBuilder {
   std::optional<BasicAcquireResult<Guard>> on_refusal(Refusal);
   std::optional<BasicAcquireResult<Guard>> on_last_name();
   void keep_granted_name();
+  void report_granted_name();
   std::shared_ptr<Notice> make_notice() const;
   std::optional<Unavailable> earlier_loss() const;
 
@@ -71,6 +76,9 @@ class GuardBuilder {
   GuardState* last_{nullptr};  // of the guard's list
   std::size_t index_{0};
   std::optional<Wait> wait_;
+  // For the name of the wait. It is made beforehand, since copying on_lost runs the program's code.
+  std::shared_ptr<Notice> notice_;
+  std::exception_ptr renewals_not_started_;  // of the granted name; advance() throws it
 };
 
 }  // namespace redlease::inline v0::detail

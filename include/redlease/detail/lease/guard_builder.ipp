@@ -40,14 +40,25 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       options_(options),
       front_(front) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
+  notice_ = make_notice();
   wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
 }
 
 BasicAcquireResult<Guard> GuardBuilder::block() {
+  const LeaseClock::duration no_grace{};
   for (;;) {
-    wait_->block();
+    core_->run([&](Backend&) { return acquire_name(no_grace); });
     if (auto result = advance()) return *std::move(result);
   }
+}
+
+// The renewals start here, in the turn of the loop that has read the grant. The thread that made the call would be too
+// late: it first passes events to the observers, and the thread of the asynchronous calls does so for all of them. An
+// observer that blocks for one ttl, such as a log on a full pipe, would cost the new guard its lease.
+Task<Unit> GuardBuilder::acquire_name(const LeaseClock::duration& grace) {
+  co_await wait_->run(grace);
+  if (wait_->is_granted()) keep_granted_name();
+  co_return Unit{};
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
@@ -56,7 +67,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
     wait_.reset();
     return on_refusal(std::move(refusal));
   }
-  keep_granted_name();
+  report_granted_name();
   wait_.reset();
   if (!several_) return std::move(guard_);
   if (index_ + 1 == target_.size) return on_last_name();
@@ -76,6 +87,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
 
 void GuardBuilder::wait_for_name(std::size_t index) {
   index_ = index;
+  notice_ = make_notice();
   const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
   wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
 }
@@ -119,17 +131,32 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
   return *std::move(loss);
 }
 
+// This runs under the call loop's lock, so it must neither release a lease nor call the program's code. It takes the
+// renewal loop's lock too. That cannot deadlock, because the renewal loop never takes the call loop's.
 void GuardBuilder::keep_granted_name() {
-  std::shared_ptr<Notice> notice = make_notice();
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
-  std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, std::move(notice), false));
+  std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, notice_));
   name->is_async = front_ == Front::async;
+  name->entry.is_announced = false;
   GuardState* const before = std::exchange(last_, name.get());
   if (before != nullptr) {
     before->next = std::move(name);
   } else {
     guard_ = GuardState::make_guard(std::move(name));
   }
+  try {
+    last_->start_renewals();
+  } catch (...) {
+    renewals_not_started_ = std::current_exception();
+  }
+}
+
+// The observers hear of the grant even if its renewals could not start, since they will hear of its release.
+void GuardBuilder::report_granted_name() {
+  notice_.reset();
+  wait_->report_grant(last_->lease);
+  if (renewals_not_started_) std::rethrow_exception(renewals_not_started_);
+  last_->renewer().announce(last_->entry);
 }
 
 std::shared_ptr<Notice> GuardBuilder::make_notice() const {

@@ -46,11 +46,15 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     const RenewOutcome renewed = lease.renew();
     if (renewed == RenewOutcome::lost || (renewed != RenewOutcome::renewed && !lease.held()))
       throw LeaseLost({Errc::lost, lease.last_error().detail});
+    // The observers have been told of that renewal, and a slow one may have used up the new ttl.
+    if (!lease.held()) throw LeaseLost(state->not_held_error());
   }
   auto notice = options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr;
   // `new` allocates before the state leaves the Lease. So if memory is short, the Lease still releases it.
-  return GuardState::make_guard(std::unique_ptr<GuardState>(
-      new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(notice), true)));
+  std::unique_ptr<GuardState> name(
+      new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(notice)));
+  name->start_renewals();
+  return GuardState::make_guard(std::move(name));
 }
 
 }  // namespace

@@ -10,9 +10,8 @@ namespace redlease::inline v0::detail {
 
 // One name of a Guard: a lease that the Renewer keeps. While it does, the deadline and the loss are those of `entry`.
 struct GuardState {
-  // Starts the renewals. Throws std::system_error if no thread can be started, after releasing the lease.
-  // `work_has_begun`: whether min_hold applies to that release. `notice`: null if there is nothing to notify yet.
-  GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<Notice> notice, bool work_has_begun);
+  // `notice` is null if there is nothing to notify yet. Call start_renewals() next.
+  GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<Notice> notice) noexcept;
   GuardState(const GuardState&) = delete;
   GuardState& operator=(const GuardState&) = delete;
   // Releases the lease, and waits for the server.
@@ -30,6 +29,9 @@ struct GuardState {
   // Why the lease is not held.
   Error not_held_error() const;
 
+  // Hands the lease to the Renewer. Throws std::system_error if no thread can be started; the destructor still releases
+  // the lease then.
+  void start_renewals() { renewer().keep(entry); }
   // Takes the lease back from the Renewer, with the deadline and the loss that the Renewer knew.
   void unregister() noexcept;
   // `at_the_end`: the caller is a destructor.

@@ -46,8 +46,7 @@ Task<Unit> send_concurrently(Loop& loop, std::span<PendingRelease> releases) {
 
 }  // namespace
 
-GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::shared_ptr<Notice> notice,
-                       bool work_has_begun)
+GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::shared_ptr<Notice> notice) noexcept
     : lease(std::move(granted)),
       entry({.key = lease.context.full_key(),
              .token = lease.token.str(),
@@ -55,15 +54,7 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::s
              .fence = lease.public_fence().value_or(FencingToken{0}),
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold},
-            first_plan(lease, options), std::move(notice)) {
-  try {
-    renewer().keep(entry);
-  } catch (...) {
-    if (!work_has_begun) lease.context.min_hold = {};
-    (void)lease.release();
-    throw;
-  }
-}
+            first_plan(lease, options), std::move(notice)) {}
 
 LossCause GuardState::cause_at_deadline() const noexcept {
   return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;

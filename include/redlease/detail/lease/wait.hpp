@@ -10,8 +10,8 @@ namespace redlease::inline v0::detail {
 // The acquire of one name, for every front and topology. It carries out the steps of a WaitPlan, and reports their
 // results to the plan. A try is a wait of zero.
 //
-// The caller runs run() on the call loop. Then it calls take_lease() or take_refusal(), without the loop's lock. If an
-// exception comes between, the destructor withdraws whatever the requests may have got.
+// The caller runs run() on the call loop. Then it calls either take_lease() and report_grant(), or take_refusal(). If
+// an exception comes between, the destructor withdraws whatever the requests may have got.
 class Wait {
  public:
   // The options are valid, and outlive this object. Throws as LeaseContext does.
@@ -28,7 +28,11 @@ class Wait {
   void block();
 
   bool is_granted() const noexcept { return std::holds_alternative<Granted>(latest_); }
+  // Runs none of the program's code, so it may be called with the loop's lock.
   LeaseState take_lease();
+  // Tells the observers about the lease from take_lease(). Call it without the loop's lock.
+  void report_grant(const LeaseState&) const noexcept;
+  // Call it without the loop's lock.
   Refusal take_refusal();
 
  private:
@@ -59,6 +63,7 @@ class Wait {
   Doubt doubt_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   Deadline step_begun_{};
+  LeaseClock::duration grant_took_{};  // the last step, for the observers
   Deadline left_at_{Deadline::min()};  // by the loop's clock
   unsigned attempts_{0};
   bool contended_{false}, is_taken_{false};

@@ -76,8 +76,12 @@ LeaseState Wait::take_lease() {
   lease.contended = contended_;
   lease.knows_grant = share_.kind == Share::Kind::exclusive;
   is_taken_ = true;
-  lease.report({.kind = Event::Kind::acquired, .elapsed = context_.core->reported_at() - step_begun_});
+  grant_took_ = context_.core->reported_at() - step_begun_;
   return lease;
+}
+
+void Wait::report_grant(const LeaseState& lease) const noexcept {
+  lease.report({.kind = Event::Kind::acquired, .elapsed = grant_took_});
 }
 
 Refusal Wait::take_refusal() {

@@ -1,0 +1,82 @@
+// An observer may block, for example on a log whose pipe is full. That delays calls, but costs no guard its lease.
+#include <atomic>
+#include <optional>
+#include <vector>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+// Blocks for several ttls at the first event of one kind.
+class BlocksOnce final : public Observer {
+ public:
+  explicit BlocksOnce(Event::Kind kind) : kind_(kind) {}
+
+  void on_event(const Event& event) noexcept override {
+    if (event.kind == kind_ && !has_blocked.exchange(true)) sleep_for(5s);
+  }
+
+  std::atomic<bool> has_blocked{false};
+
+ private:
+  const Event::Kind kind_;
+};
+
+using SlowObserver = EachStore;
+INSTANTIATE_TEST_SUITE_P(, SlowObserver, all_stores, store_name);
+
+TEST_P(SlowObserver, GuardIsHeldAfterItBlockedOnTheGrant) {
+  const auto log = std::make_shared<BlocksOnce>(Event::Kind::acquired);
+  const Client observed{url, {.quarantine = 0ms, .observer = log}};
+  const LeaseGuard guard{observed, "report", {.ttl = 1s}};
+  EXPECT_TRUE(log->has_blocked);
+  EXPECT_TRUE(guard.held());
+  EXPECT_TRUE(info("report").held);
+}
+
+TEST_P(SlowObserver, AllAsynchronousGuardsAreHeldAfterItBlockedOnTheFirstGrant) {
+  const auto log = std::make_shared<BlocksOnce>(Event::Kind::acquired);
+  testing_support::AsyncCaller caller(Client(url, {.quarantine = 0ms, .observer = log}));
+  std::vector<std::optional<AsyncResult>> pending(10);
+  for (std::size_t i = 0; i < pending.size(); ++i)
+    caller.leases->acquire(fmt::format("order:{}", i), {.ttl = 1s}, {}, testing_support::into(pending[i]));
+  for (std::optional<AsyncResult>& each : pending) {
+    const AsyncResult result = caller.loop.await(each);
+    ASSERT_TRUE(result) << result.error().detail;
+    EXPECT_TRUE(result->held());
+  }
+  EXPECT_TRUE(log->has_blocked);
+}
+
+using SlowObserverAtOneServer = OneServer;
+
+// The first call of a Client reports its connection when it ends, which is after the grant.
+TEST_F(SlowObserverAtOneServer, GuardIsHeldAfterItBlockedOnTheConnection) {
+  const auto log = std::make_shared<BlocksOnce>(Event::Kind::connected);
+  const Client observed{url, {.observer = log}};
+  const LeaseGuard guard{observed, "report", {.ttl = 1s}};
+  EXPECT_TRUE(log->has_blocked);
+  EXPECT_TRUE(guard.held());
+}
+
+TEST_F(SlowObserverAtOneServer, LossWhileItBlocksIsReportedAfterTheGrant) {
+  const auto log = std::make_shared<BlocksOnce>(Event::Kind::acquired);
+  const Client observed{url, {.observer = {log, metrics}}};
+  const LeaseGuard guard{observed, "report", {.ttl = 1s, .max_hold = 2s}};
+  EXPECT_EQ(guard.loss(), LossCause::max_hold);
+  sleep_for(10ms);
+  EXPECT_EQ(metrics->snapshot().lost_by_max_hold, 1U);
+  EXPECT_EQ(metrics->snapshot().held, 0U);
+}
+
+TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
+  Lease giver = *other.try_acquire("report");
+  giver.abandon();
+  const Client observed{url, {.observer = std::make_shared<BlocksOnce>(Event::Kind::renewed)}};
+  EXPECT_THROW((void)LeaseGuard(observed, observed.adopt("report", giver.token()), {.ttl = 1s}), LeaseLost);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
