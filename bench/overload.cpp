@@ -1,9 +1,13 @@
 // Whether a Client recovers from a stall, and what it still grants when it is offered more than the servers can take.
 // Each benchmark's label is its curve, as x:y pairs for report_overload.py.
+#include <fmt/ranges.h>
+
 #include <array>
+#include <deque>
 #include <utility>
 
 #include "deployment.hpp"
+#include "event_loop.hpp"
 #include "harness.hpp"
 #include "open_loop.hpp"
 
@@ -152,6 +156,45 @@ void goodput(State& state, Topology topology, Api api) {
   state.counters["ratio"] = granted / capacity;
   state.SetLabel("offered:granted" + curve);
 }
+
+// Healthy servers that are far away get bursts of tries. Their distance is not load, so none may be refused.
+void distant(State& state, Topology topology) {
+  constexpr Millis round_trip = 150ms;
+  constexpr int bursts = 5, tries_in_a_burst = 400;
+  const Deployment deployment(topology);
+  std::deque<redlease::FaultProxy> paths;
+  std::vector<std::string> urls;
+  for (const RedisServer& server : deployment.servers()) {
+    paths.emplace_back(server.url()).delay(round_trip / 2);
+    urls.push_back(paths.back().url());
+  }
+  const Client client(urls.size() == 1 ? urls[0] : fmt::format("quorum:{}", fmt::join(urls, ",")), {.quarantine = 0ms});
+  EventLoop loop;
+  redlease::AsyncClient leases(client, loop.post());
+
+  Outcomes outcomes;
+  const auto count = [&outcomes](const redlease::AsyncResult& result) { outcomes.add(result.outcome()); };
+  while (state.KeepRunning()) {
+    for (int burst = 0; burst < bursts; ++burst) {
+      for (int i = 0; i < tries_in_a_burst; ++i) leases.acquire(fmt::format("bench:{}", outcomes.offered++), {}, count);
+      loop.run_for(2s);  // longer than op_timeout, so that each try has ended
+    }
+  }
+  state.counters["offered"] = static_cast<double>(outcomes.offered);
+  state.counters["acquired"] = static_cast<double>(outcomes.acquired);
+  state.counters["unavailable"] = static_cast<double>(outcomes.unavailable);
+  state.counters["unknown"] = static_cast<double>(outcomes.unknown);
+}
+
+// A cluster is left out, since its nodes would tell the Client their own addresses instead of the proxies'.
+bool register_distant() {
+  constexpr std::pair<const char*, Topology> benchmarks[]{{"overload_distant/single/async", Topology::single},
+                                                          {"overload_distant/quorum/async", Topology::quorum}};
+  for (const auto& [name, topology] : benchmarks)
+    benchmark::RegisterBenchmark(name, distant, topology)->Iterations(1)->Repetitions(1)->Unit(benchmark::kSecond);
+  return true;
+}
+[[maybe_unused]] const bool distant_registered = register_distant();
 
 // For example overload_recovery/cluster/async.
 bool register_combinations(std::string_view name, void (*function)(State&, Topology, Api)) {

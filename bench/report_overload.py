@@ -40,6 +40,12 @@ def row(topology, api):
             number(total("bytes_received") / total("offered"))]
 
 
+def distant_row(topology):
+    counts = (result("distant", topology, "async", counter) for counter in ("offered", "acquired", "unavailable", "unknown"))
+    offered, acquired, refused, unknown = (f"{count:,.0f}" for count in counts)
+    return [TOPOLOGIES[topology], offered, acquired, f"**{refused}**", f"**{unknown}**"]
+
+
 def ticks(low, high, max_steps):
     """Round numbers from `low` or less to `high` or more."""
     magnitude = 10 ** math.floor(math.log10((high - low) / max_steps))
@@ -101,5 +107,9 @@ summary = table(["callers", "recovery", "goodput", "guards lost in both", "acqui
     ["*goal*", "at least 0.9", "at least 0.7 at 5 × capacity", "0", "", ""],
     *(row(topology, api) for topology in TOPOLOGIES for api in STROKES),
 ])
+distant = table(["healthy, 150 ms away", "tries", "acquired", "refused", "unknown"], [
+    ["*goal*", "", "", "0", "0"],
+    *(distant_row(topology) for topology in ("single", "quorum")),
+])
 draw_picture()
-replace_section("performance.md", "overload", f"{summary}\n\n![Grants over time and over offered load](overload.svg)")
+replace_section("performance.md", "overload", f"{summary}\n\n{distant}\n\n![Grants over time and over offered load](overload.svg)")

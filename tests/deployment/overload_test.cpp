@@ -147,6 +147,116 @@ TEST(OverloadedQuorum, ServersOfUnequalSpeedWorkOnTheSameCalls) {
   EXPECT_GE(arrivals.run(3'000, 2s), 200);
 }
 
+// Healthy servers that are far away. Their distance must not be taken for load.
+class DistantServers : public ::testing::TestWithParam<sim::Topology> {
+ protected:
+  struct Burst {
+    int granted{0}, unknown{0};
+    Error last_refusal;
+  };
+
+  void set_round_trip(Millis round_trip, Millis jitter = 0ms) {
+    for (sim::Node& node : servers.nodes()) {
+      node.host().latency = round_trip / 2;
+      node.host().jitter = jitter / 2;
+    }
+  }
+  // Starts all tries at once, and keeps their leases until the last has ended.
+  Burst try_at_once(std::size_t count, const AsyncOptions& options = {}) {
+    std::vector<std::optional<AsyncResult>> pending(count);
+    for (auto& each : pending) caller.leases->acquire("{b}" + fresh_key(), options, into(each));
+    std::vector<AsyncResult> results;
+    for (auto& each : pending) results.push_back(caller.loop.await(each));
+    Burst burst;
+    for (const AsyncResult& result : results) {
+      if (result) ++burst.granted;
+      if (result.outcome() == AcquireOutcome::unknown) ++burst.unknown;
+      if (result.outcome() == AcquireOutcome::unavailable) burst.last_refusal = result.error();
+    }
+    return burst;
+  }
+  // Connects, and gives the servers their scripts.
+  void warm_up() {
+    const AsyncOptions patient{.op_timeout = 10s};
+    for (int i = 0; i < 3; ++i) ASSERT_EQ(caller.release(caller.hold("{b}warm", patient)), ReleaseOutcome::released);
+  }
+
+  SimulatedServers servers{GetParam()};
+  Client client{servers.url(), {.quarantine = 0ms}};
+  AsyncCaller caller{client};
+};
+
+TEST_P(DistantServers, BurstIsGranted) {
+  set_round_trip(150ms, 10ms);
+  warm_up();
+  for (int round = 0; round < 3; ++round) {
+    const Burst burst = try_at_once(400);
+    EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+    sleep_for(2s);
+  }
+}
+
+TEST_P(DistantServers, BurstWithAShortTtlIsGranted) {
+  set_round_trip(100ms);
+  warm_up();
+  const Burst burst = try_at_once(400, {.ttl = 1s});
+  EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+}
+
+TEST_P(DistantServers, BurstOnANewConnectionIsGranted) {
+  ASSERT_TRUE(client.ping().has_value());  // a cluster's slots are looked up, which takes several round trips
+  for (sim::Node& node : servers.nodes()) node.restart(sim::Node::Data::lost);
+  sleep_for(1s);
+  set_round_trip(150ms);
+  const Burst burst = try_at_once(400);
+  EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+}
+
+TEST_P(DistantServers, BurstBeyondTheWindowDoesNotBlameTheServer) {
+  set_round_trip(150ms);
+  warm_up();
+  const Burst burst = try_at_once(4'000);
+  EXPECT_GE(burst.granted, 1'000);
+  EXPECT_LE(burst.unknown, 5);
+  EXPECT_EQ(burst.last_refusal.code, Errc::overloaded);
+  EXPECT_TRUE(contains(burst.last_refusal.detail, "a round trip to")) << burst.last_refusal.detail;
+  EXPECT_FALSE(contains(burst.last_refusal.detail, "SLOWLOG")) << burst.last_refusal.detail;
+}
+
+TEST_P(DistantServers, RealOverloadIsStillShed) {
+  set_round_trip(150ms);
+  warm_up();
+  Arrivals arrivals{client};
+  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = 100ms;
+  arrivals.run(1'000, 3s);
+  arrivals.outcomes.clear();
+  EXPECT_GE(arrivals.run(1'000, 3s), 140);
+  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], arrivals.outcomes[AcquireOutcome::acquired] / 10);
+}
+
+INSTANTIATE_TEST_SUITE_P(Topology, DistantServers,
+                         ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
+                         topology_name);
+
+// The Client has never seen these servers fast, so it cannot tell their slowness from distance at first.
+using OverloadFromTheStart = ::testing::TestWithParam<sim::Topology>;
+
+TEST_P(OverloadFromTheStart, NewClientSoonGetsMostOfTheCapacity) {
+  SimulatedServers servers{GetParam()};
+  for (sim::Node& node : servers.nodes()) node.capacity.neighbour = 100ms;
+  Client client{servers.url(), {.quarantine = 0ms}};
+  Arrivals arrivals{client};
+  arrivals.run(1'000, 2s);
+  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], 200);
+  arrivals.outcomes.clear();
+  EXPECT_GE(arrivals.run(1'000, 3s), 180);
+  EXPECT_LE(arrivals.outcomes[AcquireOutcome::unknown], arrivals.outcomes[AcquireOutcome::acquired] / 20);
+}
+
+INSTANTIATE_TEST_SUITE_P(Topology, OverloadFromTheStart,
+                         ::testing::Values(sim::Topology::single, sim::Topology::cluster, sim::Topology::quorum),
+                         topology_name);
+
 TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
   SimulatedServers servers{sim::Topology::single};
   const auto metrics = std::make_shared<Metrics>();

@@ -69,6 +69,16 @@ bool Connection::admits(const RequestTime& request, bool may_probe) const noexce
 
 Error Connection::overload() const {
   const auto latency = std::chrono::ceil<Millis>(latency_.latency(in_flight_.size(), silence()));
+  const auto distance = std::chrono::floor<Millis>(latency_.distance());
+  // If most of the time is spent on the network, the operator would search the server's logs in vain.
+  if (latency < 2 * distance) {
+    return {
+        Errc::overloaded,
+        fmt::format("a round trip to {} takes at least {} ms, and a Client sends at most {} requests in each, so no "
+                    "reply could have come in time; nothing was sent. Make fewer calls at once, or raise "
+                    "op_timeout and the ttl",
+                    server_, distance.count(), max_in_flight)};
+  }
   return {Errc::overloaded,
           fmt::format("{} is overloaded: with {} requests in flight, a reply takes {} ms or more, so none could have "
                       "come in time; nothing was sent. Make fewer calls, or look for slow commands (SLOWLOG GET)",
