@@ -18,34 +18,11 @@ using namespace testing_support;
 class Acl : public ::testing::Test {
  protected:
   // What the documentation of the errors says a user needs.
-  const std::vector<std::string> documented{"&redlease:notify:*",
-                                            "+eval",
-                                            "+evalsha",
-                                            "+get",
-                                            "+set",
-                                            "+del",
-                                            "+pttl",
-                                            "+pexpire",
-                                            "+pexpireat",
-                                            "+exists",
-                                            "+hmget",
-                                            "+hgetall",
-                                            "+time",
-                                            "+zadd",
-                                            "+zcard",
-                                            "+zpopmin",
-                                            "+zrange",
-                                            "+zrank",
-                                            "+zrem",
-                                            "+zscore",
-                                            "+hget",
-                                            "+hset",
-                                            "+hdel",
-                                            "+publish",
-                                            "+subscribe",
-                                            "+unsubscribe",
-                                            "+pubsub",
-                                            "+ping"};
+  const std::vector<std::string> documented{
+      "&redlease:notify:*", "+eval",      "+evalsha",     "+get",    "+getrange", "+set",  "+del",  "+pttl",
+      "+pexpire",           "+pexpireat", "+exists",      "+hmget",  "+hgetall",  "+time", "+zadd", "+zcard",
+      "+zpopmin",           "+zrange",    "+zrank",       "+zrem",   "+zscore",   "+hget", "+hset", "+hdel",
+      "+publish",           "+subscribe", "+unsubscribe", "+pubsub", "+ping"};
   // A user with only these rules cannot use the queue, but still acquires and releases leases.
   const std::vector<std::string> no_queue{"+eval", "+evalsha", "+get", "+set", "+del", "+pttl", "+pexpire", "+time"};
 
@@ -100,6 +77,7 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   EXPECT_FALSE(user.break_lease(key).value());
+  EXPECT_EQ(taken(user, key, {.op_timeout = 10s, .fenced = false}).release(), ReleaseOutcome::released);
   const SemaphoreGuard permit{user, key, {.limit = 1}, limited(10s)};
   EXPECT_EQ(outcome_of(user.try_acquire(key, limited(10s))), AcquireOutcome::busy);
   const RawReply log = truth.command({"ACL", "LOG"});

@@ -75,7 +75,8 @@ TEST_F(UnfencedRequests, FreeLeaseIsTakenBySetAndLeavesNothing) {
   commands.clear();
   {
     const LeaseGuard guard{client, "cache", {.wait = 1s, .fenced = false}};
-    EXPECT_EQ(commands, (std::vector<std::string>{"SET cache " + guard.token().str() + " NX PX 30000", "GET cache"}));
+    const std::string set = "SET cache " + guard.token().str() + " NX PX 30000";
+    EXPECT_EQ(commands, (std::vector<std::string>{set, "GETRANGE cache 0 49"}));
     sleep_for(2h);
   }
   EXPECT_EQ(keys(), 0U);
@@ -87,7 +88,7 @@ TEST_F(UnfencedRequests, AsynchronousCallSendsTheSame) {
   caller.leases->acquire("cache", {.fenced = false}, {}, testing_support::into(pending));
   const AsyncResult result = caller.loop.await(pending);
   ASSERT_TRUE(result);
-  EXPECT_EQ(commands.back(), "GET cache");
+  EXPECT_EQ(commands.back(), "GETRANGE cache 0 49");
   EXPECT_EQ(keys(), 1U);
 }
 
@@ -116,8 +117,26 @@ TEST_F(UnfencedRequests, RefusalOfSetIsReportedAndSharesAreBusy) {
   EXPECT_EQ(thrown_by([&] { (void)LeaseGuard(client, "cache", {.fenced = false}); }).code(), Errc::not_ready);
 }
 
-TEST_F(UnfencedRequests, LeaseThatGetCannotConfirmIsWithdrawn) {
-  servers.primary().redis().command({"ACL", "SETUSER", "default", "-get"});
+TEST_F(UnfencedRequests, UserWithoutGetrangeGetsTheLeaseFromTheScript) {
+  servers.primary().redis().command({"ACL", "SETUSER", "default", "-getrange"});
+  const LeaseGuard guard{client, "cache", {.fenced = false}};
+  EXPECT_EQ(servers.primary().redis().find("cache")->text, guard.token().str());
+}
+
+TEST_F(UnfencedRequests, LargeValueAtTheKeyDoesNotDisturbOtherCalls) {
+  servers.primary().redis().command({"SET", "document", std::string(2'000'000, 'x')});
+  testing_support::AsyncCaller caller(client);
+  std::optional<AsyncResult> of_document, of_cache;
+  caller.leases->acquire("document", {.fenced = false}, {}, testing_support::into(of_document));
+  caller.leases->acquire("cache", {}, {}, testing_support::into(of_cache));
+  const AsyncResult document = caller.loop.await(of_document), cache = caller.loop.await(of_cache);
+  EXPECT_EQ(document.outcome(), AcquireOutcome::busy) << document.error().detail;
+  EXPECT_EQ(cache.outcome(), AcquireOutcome::acquired) << cache.error().detail;
+  EXPECT_EQ(servers.primary().usage.connections, 1U);
+}
+
+TEST_F(UnfencedRequests, LeaseThatCannotBeReadBackIsWithdrawn) {
+  servers.primary().redis().command({"ACL", "SETUSER", "default", "-get", "-getrange"});
   const AcquireResult result = client.try_acquire("cache", {.fenced = false});
   EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << result.error().detail;
   servers.primary().redis().command({"ACL", "SETUSER", "default", "+get"});
@@ -140,10 +159,60 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
   EXPECT_TRUE(says(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }), "fenced = false"));
 }
 
+// The key moves to another node between SET and the read behind it, so that the read is answered with ASK for 5 s.
+TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
+  Store store{"cluster"};
+  sim::Deployment& cluster = store.servers;
+  const std::size_t source = cluster.shard_of("cache"), target = (source + 1) % cluster.shards();
+  bool has_moved = false;
+  cluster.primary(source).redis().observe([&](std::string_view, auto words, std::string_view) {
+    if (words[0] != "SET" || std::exchange(has_moved, true)) return;
+    cluster.begin_migration("cache", target);
+    cluster.migrate_key();
+    sim::after(5s, [&] { cluster.finish_migration(); });
+  });
+  const Deadline begun = LeaseClock::now();
+  const Lease lease = *store.client.acquire("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
+  cluster.primary(source).redis().observe(nullptr);
+
+  ASSERT_GE(LeaseClock::now() - begun, 5s);
+  const std::string pttl = cluster.primary(target).redis().command({"PTTL", "cache"});
+  EXPECT_LE(lease.remaining().count(), std::stol(pttl.substr(1)));
+  EXPECT_GT(lease.remaining(), 5s);
+}
+
+// A proxy has passed SET on, but reports an error for it. The error of the next command proves only that that one has
+// not run.
+class UnfencedBehindProxy : public ::testing::Test {
+ protected:
+  std::ptrdiff_t count(const std::string& name) const {
+    return std::ranges::count_if(proxy.commands(), [&](const auto& command) { return command.at(0) == name; });
+  }
+
+  const ScriptedServer proxy{[](const ScriptedServer::Command& command) -> std::string {
+    if (command.at(0) == "SET") return "-ERR the upstream connection timed out\r\n";
+    const bool has_key = command.at(0) == "GETRANGE" || command.at(0).starts_with("EVAL");
+    return has_key ? "-LOADING the dataset\r\n" : "+OK\r\n";
+  }};
+  const Client client{proxy.url()};
+};
+
+TEST_F(UnfencedBehindProxy, SetIsNotSentAgain) {
+  (void)client.acquire("cache", {.wait = 5s, .fenced = false});
+  EXPECT_EQ(count("SET"), 1);
+  EXPECT_GT(count("EVALSHA"), 1);
+}
+
+TEST_F(UnfencedBehindProxy, SetIsWithdrawn) {
+  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << result.error().detail;
+  EXPECT_GT(count("EVAL"), 0);
+}
+
 TEST(UnfencedReplies, SurplusOkIsNoGrant) {
   const ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) == "SET") return "+OK\r\n$-1\r\n";
-    return command.at(0) == "GET" ? "$5\r\nother\r\n" : "+OK\r\n";
+    return command.at(0) == "GETRANGE" ? "$5\r\nother\r\n" : "+OK\r\n";
   });
   const Client client{server.url()};
   const AcquireResult result = client.try_acquire("cache", {.fenced = false});

@@ -84,7 +84,8 @@ Words words(const std::string& text) {
 
 const Words& lease_rules() {
   static const Words rules = words(
-      "&redlease:notify:* +eval +evalsha +get +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard +zpopmin "
+      "&redlease:notify:* +eval +evalsha +get +getrange +set +del +pttl +pexpire +pexpireat +exists +time +zadd +zcard "
+      "+zpopmin "
       "+zrange +zrank "
       "+zrem "
       "+zscore +hmget +hgetall +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub +ping");

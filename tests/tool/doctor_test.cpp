@@ -86,10 +86,10 @@ TEST_F(Doctor, DoctorWritesOnlyScratchKeyAndChangesNoSetting) {
         << line.line;
   }
   const std::set<std::string> known{
-      "CLIENT SETNAME", "CONFIG GET", "DEL",       "EVAL",    "EVALSHA",     "EXISTS", "GET",      "HDEL",
-      "HGET",           "HSET",       "INFO",      "PEXPIRE", "PING",        "PTTL",   "PUBLISH",  "PUBSUB NUMSUB",
-      "SCAN",           "SET",        "SUBSCRIBE", "TIME",    "UNSUBSCRIBE", "ZADD",   "ZCARD",    "ZPOPMIN",
-      "ZRANGE",         "ZRANK",      "ZREM",      "ZSCORE",  "HGETALL",     "HMGET",  "PEXPIREAT"};
+      "CLIENT SETNAME", "CONFIG GET", "DEL",       "EVAL",    "EVALSHA",     "EXISTS", "GET",       "HDEL",
+      "HGET",           "HSET",       "INFO",      "PEXPIRE", "PING",        "PTTL",   "PUBLISH",   "PUBSUB NUMSUB",
+      "SCAN",           "SET",        "SUBSCRIBE", "TIME",    "UNSUBSCRIBE", "ZADD",   "ZCARD",     "ZPOPMIN",
+      "ZRANGE",         "ZRANK",      "ZREM",      "ZSCORE",  "HGETALL",     "HMGET",  "PEXPIREAT", "GETRANGE"};
   for (const std::string& name : asked) EXPECT_TRUE(known.contains(name)) << name;
   EXPECT_TRUE(asked.contains("SCAN"));
   EXPECT_EQ(raw_.keys(), Words{});

@@ -35,9 +35,10 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
-// Without them, each lease costs the server more.
-constexpr std::array<Rule, 2> shortcut_rules{{
+// Without them, leases cost the server more.
+constexpr std::array<Rule, 3> shortcut_rules{{
     {"+exists", "EXISTS K", Kind::integer},
+    {"+getrange", "GETRANGE K 0 0", Kind::text},
     {"+pexpireat", "PEXPIREAT K 1000", Kind::integer},
 }};
 constexpr std::array<Rule, 2> share_rules{{

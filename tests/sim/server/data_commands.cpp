@@ -57,6 +57,15 @@ std::string get(ServerState& server, Session&, Words words) {
   return &entry == &no_entry ? resp::nil : resp::bulk(entry.text);
 }
 
+// Offsets that count from the end are not simulated.
+std::string getrange(ServerState& server, Session&, Words words) {
+  const std::string& text = read_key(server, words[1], Type::string).text;
+  const std::size_t first = std::stoul(std::string(words[2]));
+  const std::size_t last = std::stoul(std::string(words[3]));
+  if (first >= text.size() || first > last) return resp::bulk("");
+  return resp::bulk(text.substr(first, last - first + 1));
+}
+
 std::string set(ServerState& server, Session&, Words words) {
   const Entry* const old = server.find(words[1]);
   Entry entry{.text = std::string(words[2])};
@@ -261,6 +270,7 @@ std::string zrange(ServerState& server, Session&, Words words) {
 constexpr int reading = Command::keyed, writing = reading | Command::writes, growing = writing | Command::grows;
 constexpr Command data_table[]{
     {"get", 2, reading, get},
+    {"getrange", 4, reading, getrange},
     {"set", -3, growing, set},
     {"pttl", 2, reading, pttl},
     {"pexpire", 3, writing, pexpire},

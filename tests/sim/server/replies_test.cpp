@@ -61,6 +61,7 @@ TEST(SimulatedReplies, ScriptCacheAndSubscriptions) {
   pair.expect_same({by_sha, "EVAL return{1.5,true,false} 0", by_sha, "SCRIPT FLUSH", by_sha,
                     "SCRIPT LOAD return{1.5,true,false}", by_sha, "EVAL x=1 0", writing_script, "GET key", "GET",
                     "NONE"});
+  pair.expect_same({"GETRANGE key 0 3", "GETRANGE key 2 99", "GETRANGE key 50 99", "GETRANGE missing 0 3"});
   pair.expect_same({"CLUSTER SLOTS", "ASKING", "SENTINEL MYID", "CLIENT SETNAME a", "CLIENT KILL TYPE pubsub",
                     "CLIENT PAUSE 1", "ECHO a", "PING", "PUBSUB CHANNELS"});
   pair.expect_same(

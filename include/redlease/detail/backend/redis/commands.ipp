@@ -43,11 +43,16 @@ void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& reques
   out.script(Scripts::acquire, 4, words, more);
 }
 
-// The reply "OK" could answer any request, but only this one can have stored its token. Unlike ECHO, GET passes
-// proxies.
+// The value is read back because the reply "OK" could answer any request, while only this one can have stored its
+// token.
+//
+// The key may hold somebody's data of any size, which must not travel over the connection that all calls share. So
+// GETRANGE reads only one byte more than the token has. That byte tells the token from a longer value that begins with
+// it.
 void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
+  const Decimal last_offset(static_cast<std::int64_t>(request.token.size()));
   out.command({"SET", request.key, request.token, "NX", "PX", Decimal(request.ttl)});
-  out.command({"GET", request.key});
+  out.command({"GETRANGE", request.key, "0", last_offset});
   out.refused_after = Deadline::max();
 }
 

@@ -38,6 +38,7 @@ class RedisBackend final : public Backend {
   struct Attempt {
     AcquireReply reply;
     Node* node{nullptr};
+    bool was_sent{false};        // a connection has taken the request, whatever became of it then
     bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
   };
 

@@ -40,6 +40,12 @@ void require_withdrawal(Doubt& doubt, Deadline now) noexcept {
   doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
 }
 
+// Whether SET may have stored its value, if this is its reply. A proxy may send an error for a command that has run.
+bool may_have_written(const Reply& reply) noexcept {
+  if (reply.is_error()) return classify(reply.text).proof == Proof::may_have_run;
+  return reply.kind == Reply::Kind::status;
+}
+
 // For a reply that has been decoded, so that the next of its kind allocates nothing.
 void recycle_reply(Execution& execution) noexcept {
   if (execution.reply.items.empty()) return;
@@ -60,16 +66,21 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request, const WaiterWords* waiter,
                                       bool plain, Doubt& doubt, std::uint64_t behind, Link::Priority priority,
                                       const Limits& limits) {
-  // If GET is redirected, it may find what an earlier SET has written. So such a lease counts from the first one.
+  // After a redirection, execute() sends the plain request again. The token that it then finds may have been stored by
+  // an earlier SET, so such a lease counts from the first one.
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
+    attempt.was_sent = true;
     if (!plain) return encode_acquire(out, config_.retention, request, limits.deadline, waiter);
     first_set = std::min(first_set, router_->lease_time());
     encode_plain_acquire(out, request);
   };
   Command command{.key = request.key, .encode = encode, .priority = priority, .behind = behind};
-  bool was_set = false;
-  const auto note_set = [&was_set](const Reply& reply) { was_set |= reply.kind == Reply::Kind::status; };
+  // The outcome is decoded from the last reply alone, and an error there says nothing about the SET before it.
+  bool may_be_set = false;
+  const auto note_set = [&may_be_set](const Reply& reply) {
+    if (may_have_written(reply)) may_be_set = true;
+  };
   if (plain) command.on_reply = note_set;
   for (int count = 1;; ++count) {
     command.expires = !plain;
@@ -99,7 +110,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     }
     if (Error* const error = error_in(reply.outcome)) {
       *error = named("acquire", request.key, std::move(*error));
-      if (was_set || attempt.unacknowledged) require_withdrawal(doubt, loop().now());
+      if (may_be_set || attempt.unacknowledged) require_withdrawal(doubt, loop().now());
     }
     co_return;
   }

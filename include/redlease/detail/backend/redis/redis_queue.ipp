@@ -136,11 +136,14 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   // A lease that was handed over is idle until this request has fetched it.
   const Link::Priority priority =
       std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  // SET NX is only for a waiter's first request. Whatever error that request got, it may have stored the token. A
+  // second SET NX would not extend that key, yet the waiter would find its token there and count a whole ttl from now.
+  // The script does extend the key, so its grant may count from its own request.
   const bool plain = !waiter.request.fenced && !waiter.has_requested;
   Attempt attempt;
   co_await send_acquire(attempt, waiter.request, as_waiter, plain, doubt, behind, priority, limits);
   Acquisition& outcome = attempt.reply.outcome;
-  if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter.has_requested = true;
+  if (attempt.was_sent) waiter.has_requested = true;
   Error* const error = error_in(outcome);
   if (attempt.node != nullptr) waiter.round_trip = attempt.node->commands.round_trip();
 

@@ -21,7 +21,7 @@ struct AcquireReply {
 };
 
 AcquireReply decode_acquire(Response&);
-// Nothing: the lease was not free, and the script must say more.
+// Returns nothing if the plain commands have not settled the matter, so that the script must be sent.
 std::optional<Acquisition> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
 Renewal decode_adopt(Response&);

@@ -152,7 +152,10 @@ std::optional<Acquisition> decode_plain_acquire(Response& response, std::string_
   const auto fits = [](const Reply& reply) {
     return reply.kind == Reply::Kind::text || reply.kind == Reply::Kind::nil;
   };
-  if (response.error.code == Errc::not_a_lease) return std::nullopt;  // it may be the hash of shares
+  // The script can deal with a key of another type, which may be the hash of shares. It also works for a user or a
+  // proxy that has no GETRANGE.
+  const std::error_code refusal = response.was_received() ? response.error.code : std::error_code();
+  if (refusal == Errc::not_a_lease || refusal == Errc::denied || refusal == Errc::unsupported) return std::nullopt;
   if (!understood(response, fits)) return not_acquired(response).outcome;
   if (response.reply.text != token) return std::nullopt;
   return Granted{.counted_from = response.counted_from};
