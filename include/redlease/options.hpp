@@ -93,8 +93,8 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// half as much, and nothing of the name is left after the release. The lease then has no fencing token, nobody is
   /// told who holds it, the server does not refuse a request that arrives late, and the call may pass waiters when a
   /// crashed holder's lease expires. All else works as usual, also beside fenced leases of the name. It excludes
-  /// min_hold, fence_floor, label, shares and run_once. A quorum runs its scripts all the same. See
-  /// "Without a fence" in docs/limits.md.
+  /// min_hold, fence_floor, label, shares and run_once. A quorum runs its scripts all the same. It is unsafe on
+  /// Kvrocks. See "Without a fence" in docs/limits.md.
   bool fenced{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};

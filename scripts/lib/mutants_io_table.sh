@@ -479,6 +479,18 @@ mutant 'a waiter that ends while queued is unsubscribed' backend/redis/subscribe
   queue_client_test QueueChannels.UncleanExitKeepsOtherWaitersSubscribed
 mutant 'only its own token proves a plain acquire' backend/redis/replies.ipp 's/response.reply.text != token/token.empty()/' \
   guards_test Unfenced.FencedAndUnfencedCallersExcludeEachOtherAndHandOver/server
+mutant 'SET NX is sent only once, whatever error it gets' backend/redis/redis_queue.ipp 's/if (attempt.was_sent)/if (error_in(outcome) == nullptr)/' \
+  guards_test UnfencedRetry.DeadlineIsBeforeTheExpiryIfOnlySetSucceeded
+mutant 'a SET with an ambiguous error is withdrawn' backend/redis/redis_backend.ipp '/if (reply.is_error()) return classify/d' \
+  guards_test UnfencedBehindProxy.SetIsWithdrawn
+mutant 'a plain acquire reads no large value' backend/redis/commands.ipp 's/"0", last_offset/"0", "9999999"/' \
+  guards_test UnfencedRequests.LargeValueAtTheKeyDoesNotDisturbOtherCalls
+mutant 'an idle shard channel serves only its own name' backend/redis/subscriber.ipp 's/shard_suffix() == shard_suffix/shard_suffix().ends_with(shard_suffix)/' \
+  cluster_move_test ClusterWaiter.DoesNotTakeTheIdleChannelOfALongerName
+mutant 'the WRONGTYPE of Kvrocks is understood' resp/server_errors.ipp '/if (text.starts_with(prefix))/d' \
+  guards_test KvrocksErrors.HashOfAnApplicationIsNoLease
+mutant 'a loss is reported after its grant' background/renewer_step.ipp 's/ && entry.is_announced//' \
+  guards_test SlowObserverAtOneServer.LossWhileItBlocksIsReportedAfterTheGrant
 mutant 'a waiter follows its slot at once' backend/redis/subscriber.ipp '/subscription.active_ = false;/d' \
   cluster_move_test ClusterSlotMigration.WaiterFollowsItsSlotAtOnce
 
@@ -529,6 +541,14 @@ mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
   protocol_test SlowServer.WindowFollowsTheTimeout
+mutant 'distance is not load' resp/admission.hpp 's/may_hope(in_flight, left) ?/false ?/' \
+  topology_test Topology/DistantServers.BurstIsGranted/quorum
+mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
+  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum
+mutant 'the distance is trusted step by step' resp/admission.hpp 's/max_growth = 4/max_growth = 400/' \
+  topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/cluster
+mutant 'a request that cannot wait for the next step is sent' resp/admission.hpp 's/ || left < 2 \* distance_//' \
+  topology_test Topology/DistantServers.BurstWithAShortTtlIsGranted/quorum
 mutant 'under overload the newest request goes first' resp/admission.hpp 's/waiting.back()/waiting.front()/g' \
   protocol_test SlowServer.NewestGoesFirstWhenTheOldestIsTooLate
 mutant 'a quorum admits a call as a whole' backend/quorum/quorum_admission.ipp 's/if (waiting_.empty() && .* == nullptr)/if (true)/' \

@@ -2,5 +2,5 @@ redlease_test(kinds_test once_test.cpp once_topologies_test.cpp real_guards_test
   ../cluster/test_cluster.cpp ../sentinel/sentinel_group.cpp)
 target_link_libraries(kinds_test PRIVATE redlease_wall_clocks)
 redlease_test(guards_test VIRTUAL_TIME
-  async_kinds_test.cpp leader_test.cpp misuse_test.cpp multi_guard_test.cpp once_faults_test.cpp share_guard_test.cpp
+  async_kinds_test.cpp kvrocks_test.cpp leader_test.cpp misuse_test.cpp multi_guard_test.cpp once_faults_test.cpp share_guard_test.cpp
   slow_observer_test.cpp target_test.cpp unfenced_test.cpp)

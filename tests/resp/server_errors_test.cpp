@@ -40,6 +40,7 @@ TEST(ServerErrors, ARefusalInsideAScriptIsReadInEveryServersForm) {
   EXPECT_EQ(classify_refusal("ERR The user executing the script can't run this command or subcommand"), Errc::denied);
   EXPECT_EQ(classify_refusal("NOPERM no"), Errc::denied);
   EXPECT_EQ(classify_refusal("WRONGTYPE Operation against"), Errc::not_a_lease);
+  EXPECT_EQ(classify_refusal("Invalid argument: WRONGTYPE Operation against"), Errc::not_a_lease) << "Kvrocks";
   // Renamed or disabled: Redis 6.0, Redis 7 and 8, Valkey 8.
   EXPECT_EQ(classify_refusal("@user_script: 1: Unknown Redis command called from Lua script"), Errc::unsupported);
   EXPECT_EQ(classify_refusal("ERR Unknown Redis command called from script"), Errc::unsupported);

@@ -7,6 +7,6 @@ end
 local function leave_queue(token, entry)
   local ok, refusal = pcall(must, 'ZREM', queue_key, entry, without_channel(entry))
   -- Nobody waits at a key of another type.
-  if not ok and not string.find(refusal[3], '^WRONGTYPE') then error(refusal) end
+  if not ok and not string.find(refusal[3], 'WRONGTYPE ') then error(refusal) end
   call('HDEL', seen_key, token)
 end

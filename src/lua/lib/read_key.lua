@@ -8,9 +8,10 @@ local function read_key(token, expects_hash)
   if fields and fields[1] then return true, fields[1], fields[2] end
   local value = call('GET', key)
   local is_other_type = value and value.err
-  if is_other_type and not string.find(value.err, '^WRONGTYPE') then must('GET', key) end
+  -- Kvrocks puts other words before WRONGTYPE.
+  if is_other_type and not string.find(value.err, 'WRONGTYPE ') then must('GET', key) end
   fields = fields or is_other_type and call('HMGET', key, TOTALS, token)
-  if fields and fields.err and not string.find(fields.err, '^WRONGTYPE') then must('HMGET', key, TOTALS) end
+  if fields and fields.err and not string.find(fields.err, 'WRONGTYPE ') then must('HMGET', key, TOTALS) end
   if not is_other_type then return value end
   -- Only a share's token has a plus sign. Any other text could name another field.
   if fields[1] then return true, fields[1], string.find(token, '+', 1, true) and fields[2] end

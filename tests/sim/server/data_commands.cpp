@@ -35,7 +35,10 @@ const Entry no_entry;
 const Entry& read_key(ServerState& server, std::string_view key, Type type) {
   const Entry* const entry = server.find(key);
   if (entry == nullptr) return no_entry;
-  if (entry->type != type) throw CommandError{"WRONGTYPE Operation against a key holding the wrong kind of value"};
+  if (entry->type != type) {
+    throw CommandError{server.settings.at("wrongtype-prefix") +
+                       "WRONGTYPE Operation against a key holding the wrong kind of value"};
+  }
   return *entry;
 }
 

@@ -50,6 +50,11 @@ constexpr std::array<Row, 20> error_table{{
 }};
 
 const Row* find(std::string_view text) noexcept {
+  // Kvrocks puts other words first: "ERR Invalid argument: WRONGTYPE Operation against…", and inside a script the same
+  // without "ERR".
+  for (const std::string_view prefix : {"ERR Invalid argument: ", "Invalid argument: "}) {
+    if (text.starts_with(prefix)) text.remove_prefix(prefix.size());
+  }
   const std::string_view word = text.substr(0, text.find(' '));
   for (const Row& row : error_table) {
     if (row.word == word) return &row;

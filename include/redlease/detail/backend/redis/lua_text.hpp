@@ -87,9 +87,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -404,7 +404,7 @@ return (string.gsub(entry,'^(v1 %S+ %d+ %d+ %d+) %S+','%1 -'))
 end
 local function leave_queue(token,entry)
 local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
-if not ok and not string.find(refusal[3],'^WRONGTYPE') then error(refusal) end
+if not ok and not string.find(refusal[3],'WRONGTYPE ') then error(refusal) end
 call('HDEL',seen_key,token)
 end
 local function queue_life(lifetime,retention)
@@ -670,7 +670,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "ad992bfcf29f57a5388daa67ab3fe4ac8d973a46";
+inline constexpr std::string_view acquire_sha = "e37f7173149df18204c56cce72101d64fdfe0a1f";
 
 inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -697,9 +697,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -798,7 +798,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view adopt_sha = "075ef636d23542a78d1528ad519d6f9f38974984";
+inline constexpr std::string_view adopt_sha = "faa8fc53cbcfb38279b4a52491203c6c7faa36a8";
 
 inline constexpr std::string_view break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -820,9 +820,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -1241,7 +1241,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "32366d7ebc20f20dacf88fd31dc9293231a91364";
+inline constexpr std::string_view break_sha = "9516155331b401930762b6b76366a261416fdf55";
 
 inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1325,9 +1325,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -1474,7 +1474,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view free_sha = "fb83e7bc135bbf01d25ffecc06f4c63645559a43";
+inline constexpr std::string_view free_sha = "593175cc298a417a726ee12b6fff18440c6c7f8a";
 
 inline constexpr std::string_view inspect_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1513,9 +1513,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -1563,7 +1563,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "8168b7e844eeaa6e72615afe5119ba0ea907c5f9";
+inline constexpr std::string_view inspect_sha = "0249dfaa781ec0cbe3c5e3aad9f2da78eb7e6450";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1971,9 +1971,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -2002,7 +2002,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view record_sha = "20db5a78f6d47387eb1df9b062dc359a21016e15";
+inline constexpr std::string_view record_sha = "0514cd34a3f0c4daf7fada15b791ec626d4e9852";
 
 inline constexpr std::string_view release_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2035,9 +2035,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -2470,7 +2470,7 @@ return (string.gsub(entry,'^(v1 %S+ %d+ %d+ %d+) %S+','%1 -'))
 end
 local function leave_queue(token,entry)
 local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
-if not ok and not string.find(refusal[3],'^WRONGTYPE') then error(refusal) end
+if not ok and not string.find(refusal[3],'WRONGTYPE ') then error(refusal) end
 call('HDEL',seen_key,token)
 end
 leave_queue(token,entry)
@@ -2487,7 +2487,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "c23b5baee25ee59f950cdabd9d72d28530b56ade";
+inline constexpr std::string_view release_sha = "7cbfd34387a9539fa8ae8953779804e0775685b4";
 
 inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2508,9 +2508,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -2576,7 +2576,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view renew_sha = "d74dee470140d2a4dae80902ba702a7602e519e6";
+inline constexpr std::string_view renew_sha = "c6ebd71d82c48f7455dc88dffcf5a4e138c889d6";
 
 inline constexpr std::string_view time_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2621,9 +2621,9 @@ local fields=expects_hash and call('HMGET',key,TOTALS,token)
 if fields and fields[1] then return true,fields[1],fields[2] end
 local value=call('GET',key)
 local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'^WRONGTYPE') then must('GET',key) end
+if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
 fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'^WRONGTYPE') then must('HMGET',key,TOTALS) end
+if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
 if not is_other_type then return value end
 if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
 if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
@@ -2657,6 +2657,6 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view touch_sha = "86f8ce460f58cba122b09287b4a292ceffadc2b8";
+inline constexpr std::string_view touch_sha = "8b850b4594150718e4c1efdcf4d27a40550278cc";
 
 }  // namespace redlease::inline v0::detail::lua

@@ -1,0 +1,30 @@
+// Kvrocks words the error for a key of another type differently from Redis. The scripts meet that error whenever a name
+// has shares, since those are stored in a hash.
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+struct KvrocksErrors : OneServer {
+  KvrocksErrors() { redis.command({"CONFIG", "SET", "wrongtype-prefix", "ERR Invalid argument: "}); }
+  sim::Redis& redis{servers.primary().redis()};
+};
+
+TEST_F(KvrocksErrors, NameWithSharesIsBusyAndCanBeInspected) {
+  SemaphoreGuard permit{client, "gpu", {.limit = 2}};
+  const AcquireResult exclusive = other.try_acquire("gpu");
+  EXPECT_EQ(exclusive.outcome(), AcquireOutcome::busy) << exclusive.error().detail;
+  EXPECT_EQ(info("gpu").holders.size(), 1U);
+  EXPECT_EQ(permit.release(), ReleaseOutcome::released) << permit.last_error().detail;
+}
+
+TEST_F(KvrocksErrors, HashOfAnApplicationIsNoLease) {
+  redis.command({"HSET", "user:1", "name", "x"});
+  for (const bool fenced : {true, false}) {
+    const AcquireResult result = client.try_acquire("user:1", {.fenced = fenced});
+    EXPECT_EQ(result.error().code, Errc::not_a_lease) << result.error().detail;
+  }
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
