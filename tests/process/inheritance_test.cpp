@@ -1,13 +1,20 @@
 // What the library's descriptors and threads must not inherit from the program.
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <fstream>
 #include <mutex>
 #include <thread>
+#include <vector>
 
 #include "lease/promise_support.hpp"
 #include "process/in_child.hpp"
@@ -40,6 +47,7 @@ pid_t thread_named(const std::string& wanted) {
 }
 
 TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsThread) {
+  if (::prctl(PR_GET_SECCOMP, 0, 0, 0, 0) > 0) GTEST_SKIP() << "under a seccomp filter, the library changes neither";
   const RedisServer server;
   Client client(server.url());
   std::optional<LeaseGuard> guard;
@@ -58,6 +66,35 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
   ASSERT_EQ(::sched_getaffinity(renewals, sizeof found, &found), 0);
   EXPECT_TRUE(CPU_EQUAL(&expected, &found));
   EXPECT_EQ(::sched_getscheduler(renewals), ::sched_getscheduler(0));
+}
+
+// Does what systemd's SystemCallFilter=~@resources does to the calls that change a thread's scheduling.
+void kill_process_on_scheduling_calls() {
+  std::vector<sock_filter> rules{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr))};
+  for (const std::uint32_t call :
+       {SYS_sched_setaffinity, SYS_sched_setattr, SYS_sched_setparam, SYS_sched_setscheduler, SYS_setpriority}) {
+    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1));
+    rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS));
+  }
+  rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
+  const sock_fprog program{static_cast<unsigned short>(rules.size()), rules.data()};
+  require(::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0, "PR_SET_NO_NEW_PRIVS");
+  require(::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0, "PR_SET_SECCOMP");
+}
+
+TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
+  const RedisServer server;
+  expect_well_in_child([&] {
+    // This is what renice and chrt do from outside. The second also has an effect if the test runs at nice 19.
+    require(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 1) == 0, "setpriority");
+    const sched_param parameters{};
+    (void)::sched_setscheduler(0, SCHED_BATCH, &parameters);
+    kill_process_on_scheduling_calls();
+    Client client(server.url());
+    const LeaseGuard guard(client, "job", lasting);
+    require(guard.held(), "not held");
+    (void)thread_named("redlease-renew");
+  });
 }
 
 // A thread of low priority could be preempted while it holds that lock.

@@ -1,9 +1,27 @@
 #include "redlease/detail/os/thread.hpp"
 
+namespace redlease::inline v0::detail {
+namespace {
+
+thread_local ThreadCleanup thread_cleanup = nullptr;
+
+}  // namespace
+
+void set_thread_cleanup(ThreadCleanup cleanup) noexcept { thread_cleanup = cleanup; }
+
+void run_thread_cleanup() noexcept {
+  if (thread_cleanup != nullptr) thread_cleanup();
+}
+
+}  // namespace redlease::inline v0::detail
+
 #ifdef __linux__
 #include <sched.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
+
+#include <cerrno>
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -29,14 +47,24 @@ struct Scheduling {
 // Read from the main thread when the library is loaded, so taskset, chrt and nice on the command line still apply.
 const Scheduling process_scheduling = Scheduling::of(::getpid());
 
-}  // namespace
-
 bool has_own_scheduling() noexcept {
   const Scheduling own = Scheduling::of(0), &process = process_scheduling;
   return own.known && process.known &&
          (!CPU_EQUAL(&own.processors, &process.processors) || own.policy != process.policy ||
           own.parameters.sched_priority != process.parameters.sched_priority || own.nice > process.nice);
 }
+
+// A seccomp filter may answer a system call by killing the process, and there is no way to ask which calls it allows.
+// systemd's SystemCallFilter=~@resources does that for every call that restore_scheduling() makes.
+bool has_system_call_filter() noexcept {
+  const int mode = ::prctl(PR_GET_SECCOMP, 0, 0, 0, 0);
+  if (mode < 0) return errno != EINVAL;  // EINVAL comes from a kernel without seccomp, and other errors from a filter
+  return mode != 0;
+}
+
+}  // namespace
+
+bool should_restore_scheduling() noexcept { return has_own_scheduling() && !has_system_call_filter(); }
 
 // Failures are ignored: without privileges a thread may not raise its priority.
 void restore_scheduling() noexcept {
@@ -51,7 +79,7 @@ void restore_scheduling() noexcept {
 
 namespace redlease::inline v0::detail {
 
-bool has_own_scheduling() noexcept { return false; }
+bool should_restore_scheduling() noexcept { return false; }
 void restore_scheduling() noexcept {}
 
 }  // namespace redlease::inline v0::detail
