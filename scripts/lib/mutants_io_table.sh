@@ -537,6 +537,10 @@ mutant 'the destructors of many leases wait once for a server that hangs' lease/
   renewer_test RenewerLifecycle.GuardDestructorsShareOneTimeoutOnHungServer
 mutant 'a demoted server is left, also without sentinels' resp/connection.ipp '/::on_demoted/,/^}/s/retired_ = true;//' \
   faults_test ServerByHostname.ClientLeavesServerDemotedToReplica
+mutant 'the addresses of replicas are tried last' resp/connect.ipp '/put_replicas_last/d' \
+  dns_test ReplicasFirst.OneCallReachesThePrimaryAlsoAfterAFailover
+mutant 'a call tries each address of a name once' backend/redis/execute.ipp 's/++replicas_tried_ < /replicas_tried_ < /' \
+  dns_test ReplicasFirst.CallEndsWhenEveryAddressHasRefusedIt
 
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \

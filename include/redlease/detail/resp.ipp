@@ -1,4 +1,5 @@
 // The sources in resp/.
+#include "redlease/detail/resp/address_order.ipp"
 #include "redlease/detail/resp/connect.ipp"
 #include "redlease/detail/resp/connection.ipp"
 #include "redlease/detail/resp/credential_cache.ipp"

@@ -20,6 +20,7 @@ struct Record {
   std::vector<std::string> addresses{"127.0.0.1"};
   int error{0};
   std::chrono::milliseconds delay{0};
+  bool rotates{true};  // each answer begins with the next address
 };
 
 struct NameServer {
@@ -29,7 +30,7 @@ struct NameServer {
   }
   Record next_answer() {
     const std::lock_guard lock(mutex);
-    std::rotate(record.addresses.begin(), record.addresses.begin() + 1, record.addresses.end());
+    if (record.rotates) std::rotate(record.addresses.begin(), record.addresses.begin() + 1, record.addresses.end());
     return record;
   }
   std::mutex mutex;
@@ -117,6 +118,57 @@ TEST_F(Dns, AddressOfADeletedNameIsForgotten) {
     name_server.set({.error = error});
     EXPECT_FALSE(acquires_at(client, server));
   }
+}
+
+// A name for a primary and its replicas, like a headless service in Kubernetes. The primary's address comes last.
+class ReplicasFirst : public Dns {
+ protected:
+  ReplicasFirst() {
+    name_server.set({.addresses = {"127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.1"}, .rotates = false});
+  }
+  static void demote(const RedisServer& former) {
+    RawClient(former.unix_url()).command({"REPLICAOF", "127.0.0.1", "1"});
+  }
+
+  // They replicate nothing, so a request that stayed with one of them would not even find its lease.
+  const std::string no_primary = "replicaof 127.0.0.1 1";
+  const RedisServer first{{at("127.0.0.2", server), no_primary}};
+  const RedisServer second{{at("127.0.0.3", server), no_primary}};
+  const RedisServer third{{at("127.0.0.4", server), no_primary}};
+};
+
+TEST_F(ReplicasFirst, OneCallReachesThePrimaryAlsoAfterAFailover) {
+  EXPECT_TRUE(acquires_at(client, server, 20s));
+  demote(server);
+  RawClient(second.unix_url()).command({"REPLICAOF", "NO", "ONE"});
+  EXPECT_TRUE(acquires_at(client, second, 20s));
+}
+
+TEST_F(ReplicasFirst, RenewalsGoStraightToThePrimary) {
+  ASSERT_TRUE(acquires_at(client, server, 20s));
+  const LeaseGuard guard(client, "job", {.ttl = 6s, .wait = 20s});
+  const Deadline before = guard.deadline();
+  EXPECT_TRUE(eventually([&] { return guard.deadline() > before; }, 20s));
+}
+
+TEST_F(ReplicasFirst, WaiterSubscribesAtThePrimary) {
+  // A replica that has the key says "busy" without a write, so the waiter subscribes there before it is refused.
+  RawClient replica(first.unix_url());
+  replica.command({"REPLICAOF", "NO", "ONE"});
+  replica.set("job", "another's");
+  demote(first);
+  RawClient primary(server.unix_url());
+  primary.set("job", "another's");
+  const std::jthread waiter(
+      [&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = forever, .op_timeout = 10s}, stop); });
+  EXPECT_TRUE(eventually([&] { return primary.info("pubsub_channels") != "0"; }, 20s));
+}
+
+TEST_F(ReplicasFirst, CallEndsWhenEveryAddressHasRefusedIt) {
+  demote(server);
+  const Error error = error_of(client.try_acquire("job", limited(60s, 10min)));
+  EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "READONLY")) << error.detail;
 }
 
 TEST_F(Dns, EveryAddressOfANameIsASentinel) {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "redlease/detail/resp/address_order.hpp"
 #include "redlease/detail/resp/tls.hpp"
 
 namespace redlease::inline v0::detail {
@@ -43,9 +44,13 @@ Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& addres
   co_return nullptr;
 }
 
-Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const ServerConfig& endpoint,
-                                                     const std::vector<SocketAddress>& addresses,
-                                                     const Limits& limits) {
+struct ConnectedStream {
+  std::unique_ptr<Stream> stream;
+  ChosenAddress address;
+};
+
+Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& endpoint,
+                                             const std::vector<SocketAddress>& addresses, const Limits& limits) {
   std::string failures;
   std::error_code error;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
@@ -53,7 +58,10 @@ Task<Result<std::unique_ptr<Stream>>> connect_to_any(Loop& loop, const ServerCon
     const Limits share{now + time_left(limits.deadline, now) / static_cast<LeaseClock::rep>(addresses.size() - i),
                        limits.stop};
     std::unique_ptr<Stream> stream = co_await connect_to(loop, addresses[i], share, error);
-    if (stream) co_return std::move(stream);
+    if (stream) {
+      ConnectedStream connected{std::move(stream), {addresses[i], addresses.size()}};
+      co_return std::move(connected);
+    }
     if (limits.stop.stop_requested()) co_return cancelled(endpoint);
     if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
     failures += error ? error.message() : "no answer to the connection attempt in time";
@@ -78,18 +86,21 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
     auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, limits);
     if (!resolved.has_value()) co_return resolved.error();
     host = std::move(resolved).value();
+    put_replicas_last(host.addresses);
   }
   begin_step("no address of the host has accepted a connection");
-  auto stream = co_await connect_to_any(loop, endpoint, host.addresses, limits);
-  if (!stream.has_value()) co_return stream.error();
+  auto connected = co_await connect_to_any(loop, endpoint, host.addresses, limits);
+  if (!connected.has_value()) co_return connected.error();
+  std::unique_ptr<Stream>& stream = connected.value().stream;
   if (endpoint.kind == ServerConfig::Kind::tls) {
     begin_step(
-        "the TLS handshake has not ended. If the server does not speak TLS on this port, the URL must begin with "
-        "redis://");
-    auto error = co_await start_tls(loop, stream.value(), endpoint, limits);
+        "the TLS handshake has not ended. Does the server hang, is the timeout too short, or is this not its TLS "
+        "port?");
+    auto error = co_await start_tls(loop, stream, endpoint, limits);
     if (error) co_return *std::move(error);
   }
-  auto connection = std::make_unique<Connection>(loop, std::move(stream).value(), endpoint.display);
+  auto connection = std::make_unique<Connection>(loop, std::move(stream), endpoint.display);
+  connection->set_address(connected.value().address);
   connection->close_on(host.outdated);
   co_return std::move(connection);
 }

@@ -10,6 +10,7 @@
 
 #include "redlease/detail/base/fifo.hpp"
 #include "redlease/detail/io/loop.hpp"
+#include "redlease/detail/resp/address_order.hpp"
 #include "redlease/detail/resp/admission.hpp"
 #include "redlease/detail/resp/encoder.hpp"
 #include "redlease/detail/resp/login_ticket.hpp"
@@ -125,8 +126,11 @@ class Connection final : public Pollable {
   void close_on(const std::stop_token&);
   // The same for the source that all connections to this primary share.
   void set_primary(std::stop_source);
-  // The server has become a replica. Retires this connection, and closes all that share its source.
+  // The server has become a replica. Retires this connection, and closes all that share its source. New connections
+  // prefer the other addresses of its host name.
   void on_demoted() noexcept;
+  const ChosenAddress& address() const noexcept { return address_; }
+  void set_address(const ChosenAddress& address) noexcept { address_ = address; }
 
   // Of a login from ClientOptions::credentials.
   const LoginTicket& login() const noexcept { return login_; }
@@ -167,6 +171,7 @@ class Connection final : public Pollable {
   Handler* handler_{nullptr};
   ConnectionState state_;
   LoginTicket login_;
+  ChosenAddress address_;
   ReplyReader reader_;
   RoundTrip round_trip_;  // unlike the model's, it grows under load, so a slow server does not count as stalled
   LatencyModel latency_;

@@ -104,6 +104,7 @@ void Connection::set_primary(std::stop_source primary) {
 }
 
 void Connection::on_demoted() noexcept {
+  if (!retired_) note_replica(address_);
   retired_ = true;
   primary_.request_stop();
 }

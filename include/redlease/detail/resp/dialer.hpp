@@ -1,4 +1,5 @@
 #pragma once
+#include <cstddef>
 #include <functional>
 #include <memory>
 #include <stop_token>
@@ -29,6 +30,11 @@ class Dialer {
   virtual Task<Opened> open(const Limits& limits) { return dial(endpoint_, limits); }
   // Whether a new connection may reach another server after this one has become a replica.
   virtual bool follows_failover() const noexcept { return false; }
+  // How many addresses the server's host name had when the latest connection was made.
+  std::size_t address_count() const noexcept { return address_count_; }
+  // Tells the observers if the TLS files can no longer be loaded. A Link calls this, and open() does not, because
+  // nobody may be collecting the events of the loop on which sentinels are watched.
+  void report_tls_warning();
 
  protected:
   // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
@@ -38,11 +44,14 @@ class Dialer {
   void begin_step(std::string_view text) noexcept { step_ = text; }
 
  private:
+  Task<Opened> dial_with_tls(const ServerConfig&, const Limits&);
+  Task<Opened> dial_with_credentials(const ServerConfig&, const Limits&);
   Task<Opened> dial_with_login(const ServerConfig&, const Limits&);
 
   Loop& loop_;
   const ServerConfig endpoint_;
   std::string_view step_;
+  std::size_t address_count_{1};
   std::string checked_server_;               // the latest one that was asked whether it evicts keys
   Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
 };

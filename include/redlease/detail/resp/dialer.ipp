@@ -76,6 +76,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Limits&
     Opened opened = co_await connect(loop_, endpoint, limits, &step_);
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
+    address_count_ = connection.address().choices;
     begin_step("the server did not reply. Does it hang, is it overloaded, or is the timeout too short?");
     // A proxy closes the connection on a command that it does not know, and drops its replies to the earlier ones. So
     // retry a closed connection with one command at a time. That tells such a proxy from a failing server.

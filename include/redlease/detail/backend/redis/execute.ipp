@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -118,7 +119,11 @@ class Attempts {
       return Next::done;
     }
     if (connection != nullptr) connection->on_demoted();
-    if (!node.dialer->follows_failover()) return Next::done;
+    if (!node.dialer->follows_failover()) {
+      // The server's host name may have further addresses, and one of them may be the primary's.
+      if (execution.delivery != Delivery::not_executed) return Next::done;
+      return ++replicas_tried_ < node.dialer->address_count() ? Next::retry : Next::done;
+    }
     execution.error = {Errc::connection_closed,
                        fmt::format("{} is a replica now; nothing was executed", execution.server)};
     return on_failure(execution);
@@ -161,6 +166,7 @@ class Attempts {
   const Command& command_;
   Node* ask_{nullptr};  // has the key already, but not yet its slot
   int redirections_{0}, connections_tried_{0}, noscript_replies_{0};
+  std::size_t replicas_tried_{0};
   bool single_key_{false}, reading_time_{false}, time_read_{false}, in_doubt_{false};
 };
 
