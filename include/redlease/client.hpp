@@ -47,6 +47,10 @@ class REDLEASE_EXPORT Client {
   ///
   /// IPv6 literals are in brackets, and `%xx` stands for a byte in user, password and path. Throws
   /// std::invalid_argument for any other URL and for options out of bounds.
+  ///
+  /// For a URL with TLS, the constructor starts OpenSSL and loads the certificates, so that this does not count against
+  /// the timeout of a call. That has no time limit, and can take a second in a process with little CPU time. If the
+  /// files cannot be loaded, it does not throw: the first call tries again, and fails with Errc::tls_failed.
   explicit Client(std::string_view url, const ClientOptions& = {});
   /// The same. Throws std::invalid_argument for null, which std::getenv() returns if the variable is not set.
   explicit Client(const char* url, const ClientOptions& options = {})

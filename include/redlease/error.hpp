@@ -58,7 +58,9 @@ inline constexpr bool detail::is_named_enum<Errc> = true;
 /// What went wrong.
 struct REDLEASE_EXPORT Error {
   /// Whether trying again cannot help until somebody changes the configuration or the data: denied, not_a_lease,
-  /// unsupported, server_error and tls_failed. Every retry of the library decides by this.
+  /// unsupported, server_error and tls_failed. Every retry of the library decides by this. A Client that has connected
+  /// before reports not_ready instead of tls_failed if its own TLS files have changed since, because their rotation may
+  /// not be complete yet.
   bool is_final() const noexcept;
 
   /// For programs: compare it with an Errc.

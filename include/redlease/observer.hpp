@@ -34,6 +34,9 @@ struct Event {
     connect_failed,   ///< an attempt to connect has failed
     polling,          ///< the server cannot wake waiters, so they poll for their turn; reported once
     eviction_risk,    ///< the server evicts keys when it is full, so two clients could hold a lease; reported once
+    /// The TLS files cannot be loaded again, so new connections use those that were loaded before. It is reported once,
+    /// and again only after a load has succeeded in between.
+    tls_reload_failed,
     stalled,          ///< this process did not run for `elapsed`, although it should have
     dropped,          ///< `count` events were not reported, because the observers are too slow
     run_succeeded,    ///< a run of run_once() has ended with 0
@@ -97,7 +100,7 @@ class REDLEASE_EXPORT Logger final : public Observer {
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well
     info,     ///< acquired, busy, released, abandoned and run_succeeded
-    warning,  ///< all failures, polling, eviction_risk, stalled and dropped
+    warning,  ///< all failures, polling, eviction_risk, tls_reload_failed, stalled and dropped
     error,    ///< a lease was lost
   };
   /// Writes one line. It is called from several threads at once. Exceptions are ignored.

@@ -117,6 +117,9 @@ struct Credentials {
 /// For rediss:// URLs. All files are PEM, and an empty name means none. Without ca_file, the system's certificates are
 /// trusted. Without server_name, the server's certificate must name the URL's host. Give cert_file and key_file
 /// together or not at all.
+///
+/// The Client's constructor loads the files, and each new connection loads them again if they have changed. If that
+/// fails, the Client keeps those that it has, and reports Event::Kind::tls_reload_failed.
 struct TlsOptions {
   std::string ca_file{};      ///< the certificates that are trusted
   std::string cert_file{};    ///< the client's certificate

@@ -35,12 +35,17 @@ TEST_F(TlsAdvice, PlainUrlToTlsPortSuggestsRediss) {
   }
 }
 
-TEST_F(TlsAdvice, TlsUrlToPlainPortSuggestsRedis) {
+// A plain Redis server does not answer a TLS handshake, but neither does a TLS server that hangs.
+TEST_F(TlsAdvice, SilenceQuestionsThePortButDoesNotAdviseAgainstEncryption) {
   const std::string plain = "127.0.0.1:" + std::to_string(shared_server().port());
   Client client("rediss://" + plain, {.tls = {.ca_file = ca_.cert_file}});  // the system's take long to load
   const Error error = error_of(client.try_acquire(key, limited(3s)));
-  EXPECT_TRUE(contains(error.detail, " redis://")) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "TLS port")) << error.detail;
+  EXPECT_FALSE(contains(error.detail, "redis://")) << error.detail;
   expect_for_people(error, key, plain);
+  // This call gives up before its attempt to connect does, and so gets another message.
+  const Error early = error_of(client.try_acquire(key, limited(500ms)));
+  EXPECT_FALSE(contains(early.detail, "redis://")) << early.detail;
 }
 
 // With TLS 1.3 the server looks at the certificate when our side of the handshake is over: it may have closed the

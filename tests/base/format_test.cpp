@@ -62,7 +62,7 @@ TEST(Format, EventKindsAndLevelsPrintTheirNames) {
   expect_names(Event::Kind{},
                "acquired busy unknown unavailable wait_started wait_ended renewed renew_failed lost released "
                "release_failed abandoned withdrawn withdraw_failed connected connect_failed polling eviction_risk "
-               "stalled dropped "
+               "tls_reload_failed stalled dropped "
                "run_succeeded run_failed run_interrupted");
   expect_names(Logger::Level{}, "debug info warning error");
 }

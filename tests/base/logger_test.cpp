@@ -95,7 +95,7 @@ TEST_F(LoggerTest, EachKindHasItsDocumentedLevel) {
   EXPECT_EQ(kinds[Level::info], "acquired busy released abandoned run_succeeded ");
   EXPECT_EQ(kinds[Level::warning],
             "unknown unavailable renew_failed release_failed withdraw_failed connect_failed polling eviction_risk "
-            "stalled dropped "
+            "tls_reload_failed stalled dropped "
             "run_failed run_interrupted ");
   EXPECT_EQ(kinds[Level::error], "lost ");
 }

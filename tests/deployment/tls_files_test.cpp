@@ -1,10 +1,21 @@
-// Certificate files are parsed once, and again when they change.
+// Certificate files are parsed when a Client is made, and again when they change. If they can no longer be loaded, the
+// Client goes on with those that it has.
+#include <sys/stat.h>
+
 #include <array>
+#include <atomic>
+#include <cstdlib>
 #include <ctime>
+#include <filesystem>
 #include <fstream>
+#include <functional>
+#include <mutex>
+#include <thread>
+#include <vector>
 
 #include "backend/tls_redis_server.hpp"
 #include "deployment/lone_sentinel.hpp"
+#include "process/in_child.hpp"
 #include "redlease/leader.hpp"
 #include "resp/certificates.hpp"
 #include "support/sockets.hpp"
@@ -16,6 +27,45 @@ void overwrite(const std::string& file, const std::string& source, int copies = 
   std::ofstream out(file);
   for (int i = 0; i < copies; ++i) out << std::ifstream(source).rdbuf();
 }
+
+// A pipe stands for a file that is slow to read: its reader waits until the test has written to it and closed it.
+void replace_by_pipe(const std::string& file) {
+  std::filesystem::remove(file);
+  ASSERT_EQ(::mkfifo(file.c_str(), 0600), 0);
+}
+
+// The keys of Identity are of the type EC.
+void write_ed25519_key(const std::string& file) {
+  EVP_PKEY_CTX* const context = ::EVP_PKEY_CTX_new_id(EVP_PKEY_ED25519, nullptr);
+  EVP_PKEY* key = nullptr;
+  ASSERT_EQ(::EVP_PKEY_keygen_init(context), 1);
+  ASSERT_EQ(::EVP_PKEY_keygen(context, &key), 1);
+  BIO* const out = ::BIO_new_file(file.c_str(), "w");
+  EXPECT_EQ(::PEM_write_bio_PrivateKey(out, key, nullptr, nullptr, 0, nullptr, nullptr), 1);
+  ::BIO_free(out);
+  ::EVP_PKEY_free(key);
+  ::EVP_PKEY_CTX_free(context);
+}
+
+class TlsEvents final : public Observer {
+ public:
+  void on_event(const Event& event) noexcept override {
+    if (event.kind == Event::Kind::connect_failed) ++failed_connections;
+    if (event.kind != Event::Kind::tls_reload_failed) return;
+    const std::scoped_lock lock(mutex_);
+    warnings_.push_back(event.error->detail);
+  }
+  std::vector<std::string> take_warnings() {
+    const std::scoped_lock lock(mutex_);
+    return std::exchange(warnings_, {});
+  }
+
+  std::atomic<int> failed_connections{0};
+
+ private:
+  std::mutex mutex_;
+  std::vector<std::string> warnings_;
+};
 
 class TlsFiles : public ::testing::Test {
  protected:
@@ -40,7 +90,9 @@ class TlsFiles : public ::testing::Test {
                             "tls-key-file " + trusted.key_file, "tls-ca-cert-file " + trusted.cert_file}};
   const TlsOptions tls{
       .ca_file = dir.path() + "/ca", .cert_file = dir.path() + "/cert", .key_file = dir.path() + "/key"};
-  Client client{"rediss://127.0.0.1:" + port, {.tls = tls}};
+  const std::string url = "rediss://127.0.0.1:" + port;
+  const std::shared_ptr<TlsEvents> events = std::make_shared<TlsEvents>();
+  Client client{url, {.tls = tls, .observer = events}};
 };
 
 TEST_F(TlsFiles, LargeBundleIsParsedOnce) {
@@ -71,9 +123,124 @@ TEST_F(TlsFiles, ClientWithoutVerificationWeakensNoOther) {
   overwrite(tls.ca_file, unknown.cert_file);
   TlsOptions unverified = tls;
   unverified.verify = false;
-  Client careless("rediss://127.0.0.1:" + port, {.tls = unverified});
+  Client careless(url, {.tls = unverified});
   EXPECT_TRUE(acquires_at(careless, server));
   EXPECT_FALSE(reconnects());
+}
+
+TEST_F(TlsFiles, FilesThatCannotBeLoadedAgainAreKeptWithOneWarning) {
+  struct Damage {
+    std::string named_file;
+    std::function<void()> apply;
+  };
+  const std::vector<Damage> damages{
+      {tls.key_file, [&] { std::filesystem::remove(tls.key_file); }},
+      {tls.key_file, [&] { overwrite(tls.cert_file, unknown.cert_file); }},  // the new key has yet to come
+      {tls.key_file, [&] { write_ed25519_key(tls.key_file); }},              // the new certificate has yet to come
+      {tls.ca_file, [&] { std::filesystem::resize_file(tls.ca_file, 100); }},
+  };
+  ASSERT_TRUE(reconnects());
+  for (const Damage& damage : damages) {
+    damage.apply();
+    EXPECT_TRUE(reconnects());
+    EXPECT_TRUE(reconnects());
+    const std::vector<std::string> warnings = events->take_warnings();
+    ASSERT_EQ(warnings.size(), 1U);
+    EXPECT_TRUE(contains(warnings.front(), damage.named_file)) << warnings.front();
+
+    overwrite(tls.ca_file, trusted.cert_file);
+    present(trusted);
+    EXPECT_TRUE(reconnects());
+    EXPECT_TRUE(events->take_warnings().empty());
+  }
+}
+
+TEST_F(TlsFiles, GuardIsRenewedWithoutTheKeyFile) {
+  const LeaseOptions options{.ttl = 6s, .op_timeout = 2s};
+  Lease lease = taken(client, "job", options);
+  std::filesystem::remove(tls.key_file);
+  const LeaseGuard guard(client, std::move(lease), options);
+  const Deadline first = guard.deadline();
+  disconnect_clients(server);
+  EXPECT_TRUE(eventually([&] { return guard.deadline() > first; }, 20s));
+  EXPECT_TRUE(eventually([&] { return !events->take_warnings().empty(); }, 20s));
+}
+
+// A daemon makes its Client, forks, and then gives up the right to read its key.
+TEST_F(TlsFiles, ForkedChildKeepsTheFilesOfItsParent) {
+  Client early(url, {.tls = tls});
+  std::filesystem::remove(tls.key_file);
+  expect_well_in_child([&] { require(acquires_at(early, server, 30s), "no lease"); });
+}
+
+// OpenSSL reports no error if the system's certificates are missing, as they are after a chroot.
+TEST_F(TlsFiles, CertificatesOfTheSystemAreKeptToo) {
+  expect_well_in_child([&] {
+    ::setenv("SSL_CERT_FILE", tls.ca_file.c_str(), 1);
+    Client trusting(url, {.tls = {.cert_file = tls.cert_file, .key_file = tls.key_file}});
+    require(acquires_at(trusting, server, 30s), "no lease at first");
+    std::filesystem::remove(tls.ca_file);
+    disconnect_clients(server);
+    require(acquires_at(trusting, server, 30s), "no lease without the file");
+  });
+}
+
+// These files can be loaded, but the server does not accept them until the rotation is complete.
+TEST_F(TlsFiles, LeaderStaysACandidateWhileRotatedFilesAreRefused) {
+  ASSERT_TRUE(reconnects());
+  present(unknown);
+  disconnect_clients(server);
+  const Error error = error_of(client.try_acquire("job", limited(10s)));
+  EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
+  EXPECT_TRUE(contains(error.detail, "rotation")) << error.detail;
+
+  const int failures = events->failed_connections;
+  const std::jthread rotation([&] {
+    EXPECT_TRUE(eventually([&] { return events->failed_connections >= failures + 2; }, 20s));
+    RawClient(server.unix_url()).command({"CONFIG", "SET", "tls-ca-cert-file", unknown.cert_file});
+  });
+  bool has_led = false;
+  EXPECT_NO_THROW(run_as_leader(client, "job", limited(10s), {}, [&](const LeaseGuard&) { has_led = true; }));
+  EXPECT_TRUE(has_led);
+}
+
+TEST_F(TlsFiles, RefusalOfUnchangedFilesIsFinal) {
+  ASSERT_TRUE(reconnects());
+  RawClient(server.unix_url()).command({"CONFIG", "SET", "tls-ca-cert-file", unknown.cert_file});
+  disconnect_clients(server);
+  EXPECT_EQ(error_of(client.acquire("job", {.wait = 30s, .op_timeout = 10s})).code, Errc::tls_failed);
+}
+
+TEST_F(TlsFiles, SlowFirstLoadDoesNotCountAgainstTheTimeout) {
+  const Millis op_timeout = 3s;
+  replace_by_pipe(tls.ca_file);
+  const std::jthread slow_disk([&] {
+    std::ofstream pipe(tls.ca_file);
+    std::this_thread::sleep_for(op_timeout + 100ms);
+    pipe << std::ifstream(trusted.cert_file).rdbuf();
+  });
+  Client starting(url, {.tls = tls});
+  EXPECT_TRUE(acquires_at(starting, server, op_timeout));
+}
+
+TEST_F(TlsFiles, SlowReloadDelaysAForkButNoCall) {
+  ASSERT_TRUE(reconnects());
+  replace_by_pipe(tls.ca_file);
+  disconnect_clients(server);
+  EXPECT_TRUE(acquires_at(client, server, 4s));
+
+  std::ofstream pipe(tls.ca_file);  // from now on, the reload is certainly inside OpenSSL
+  const std::jthread forking([&] {
+    expect_well_in_child([&] {
+      const TlsOptions own{.ca_file = trusted.cert_file, .cert_file = tls.cert_file, .key_file = tls.key_file};
+      Client child(url, {.tls = own});
+      require(acquires_at(child, server, 30s), "no lease");
+    });
+  });
+  std::this_thread::sleep_for(100ms);
+  EXPECT_TRUE(acquires_at(client, server, 1'500ms));
+  pipe << std::ifstream(trusted.cert_file).rdbuf();
+  pipe.close();
 }
 
 TEST(TlsAtAQuorum, MissingFileEndsAWait) {

@@ -3,10 +3,12 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <fstream>
 #include <string>
 #include <thread>
 #include <vector>
 
+#include "backend/tls_redis_server.hpp"
 #include "in_child.hpp"
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -57,6 +59,29 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   EXPECT_EQ(failures, 0);
   RawClient raw(server.unix_url());
   EXPECT_TRUE(raw.keys("load:?").empty());
+}
+
+TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
+  const testing_support::TlsRedisServer server;
+  const TempDir dir;
+  ClientOptions changing;
+  changing.tls.ca_file = dir.path() + "/bundle";
+  for (int i = 0; i < 10; ++i) {
+    std::ofstream(changing.tls.ca_file, std::ios::app) << std::ifstream(server.options().tls.ca_file).rdbuf();
+  }
+  std::atomic<int> connections{0};
+  const std::jthread connecting([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) {
+      std::ofstream(changing.tls.ca_file, std::ios::app) << '\n';  // so that it is parsed again
+      const Client client(server.url(), changing);
+      EXPECT_EQ(testing_support::outcome_of(client.try_acquire("parents", lasting)), AcquireOutcome::acquired);
+      ++connections;
+    }
+  });
+  ASSERT_TRUE(eventually([&] { return connections > 0; }, Millis(30'000)));
+  for (int round = 0; round < 60 && !HasFailure(); ++round) {
+    expect_well_in_child([&] { (void)acquire(Client(server.url(), server.options()), "childs"); }, Millis(30'000));
+  }
 }
 
 }  // namespace

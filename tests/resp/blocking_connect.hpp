@@ -1,12 +1,29 @@
 #pragma once
+#include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "redlease/detail/resp/connect.hpp"
+#include "redlease/detail/resp/tls_loader.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
 
-inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, const ServerConfig& to, const Limits& limits) {
+// Gives the endpoint the context for its TLS files, as a Dialer does.
+inline std::optional<Error> load_tls_files(Loop& loop, ServerConfig& endpoint) {
+  const auto loader = std::make_shared<TlsLoader>(endpoint.tls);
+  const Limits unlimited{};
+  const Result<TlsChoice> choice = loop.run([&] { return loader->choose(loop, endpoint, unlimited); });
+  if (!choice.has_value()) return choice.error();
+  endpoint.tls_context = choice.value().context;
+  return std::nullopt;
+}
+
+inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, ServerConfig to, const Limits& limits) {
+  if (to.kind == ServerConfig::Kind::tls) {
+    if (std::optional<Error> error = load_tls_files(loop, to)) return *std::move(error);
+  }
   return loop.run([&] { return connect(loop, to, limits); });
 }
 

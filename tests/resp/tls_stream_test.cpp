@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "blocking_connect.hpp"
 #include "redlease/detail/resp/tls.hpp"
 #include "tls_server.hpp"
 
@@ -38,6 +39,7 @@ class TlsStreamTest : public testing::Test {
   void SetUp() override {
     ServerConfig endpoint = parse_server(server_.url());
     endpoint.tls.verify = false;
+    ASSERT_FALSE(load_tls_files(loop_, endpoint));
     std::error_code error;
     raw_.socket = System::real().connect(ip_address(endpoint.host, endpoint.port), error);
     ASSERT_FALSE(error);

@@ -173,7 +173,7 @@ TEST_F(Tls, ServerWithoutTlsIsReported) {
     // server.
     const std::string says = refusal(endpoint(url), reply.empty() ? Errc::connection_closed : Errc::tls_failed);
     EXPECT_TRUE(has(says, reply.empty() ? "maxclients" : "does not seem to speak TLS on this port")) << says;
-    EXPECT_TRUE(has(says, "redis://") && has(says, "does not seem to") != reply.empty()) << says;
+    EXPECT_TRUE(has(says, "redis://") != reply.empty() && has(says, "does not seem to") != reply.empty()) << says;
   }
 }
 
@@ -182,7 +182,7 @@ TEST_F(Tls, StalledHandshakeEndsAtDeadlineOrStop) {
   const ServerConfig silent = endpoint("rediss://127.0.0.1:" + std::to_string(listener.port()));
   expect_times_out(100ms, [&] { refusal(silent, Errc::timed_out, 100ms); });
   // On a busy machine the time may run out while the certificates are loaded.
-  EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "Does the server speak TLS"); }));
+  EXPECT_TRUE(eventually([&] { return has(refusal(silent, Errc::timed_out, 100ms), "is this not its TLS port?"); }));
   std::stop_source source;
   Result<std::unique_ptr<Connection>> result = Error{};
   std::jthread waiting([&] { result = connect_blocking(loop_, silent, within(30s, source.get_token())); });

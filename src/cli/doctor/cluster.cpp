@@ -300,10 +300,10 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
         Exit::usage, "usage",
         "--scratch-key: on a cluster, use a name without braces, since each primary needs a key in its own slots");
   }
-  const Limits limits{deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
   std::vector<ServerConfig> at;
   const ServerConfig whole = server_config(context);
   for (const ServerConfig& seed : whole.cluster) at.push_back(server_config(*context.node(seed)));
+  const Limits limits{deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
   cluster.seeds = ask_nodes(at, limits);
   for (const NodeView& seed : cluster.seeds) {
     // One that has been cut off or reset knows fewer primaries.

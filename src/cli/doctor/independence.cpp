@@ -10,6 +10,7 @@
 #include "cli/input/flags.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/server_config.hpp"
+#include "redlease/detail/resp/tls_loader.hpp"
 
 namespace redlease::cli::doctor {
 
@@ -70,7 +71,7 @@ namespace {
 std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, std::string& error) {
   ServerConfig endpoint = parse_server(url);
   endpoint.client_name = exam.endpoint().client_name;
-  endpoint.tls = exam.endpoint().tls;
+  detail::set_up_tls({&endpoint, 1}, exam.endpoint().tls);
   if (endpoint.user.empty() && !endpoint.password) {
     endpoint.user = exam.endpoint().user;
     endpoint.password = exam.endpoint().password;

@@ -152,8 +152,11 @@ const Context::Access& Context::access() const {
 // Returns Client::server(). Throws a Failure that names the source of an invalid URL. It does not quote the URL, which
 // may hold a password.
 std::string Context::checked_server(const std::string& url) const {
+  // This Client never connects. Without verification, it does not spend time on loading the system's certificates.
+  ClientOptions options{.tls = {.verify = false}};
+  if (validate(options)) options = {};  // this build has no TLS
   try {
-    return Client(url).server();
+    return Client(url, options).server();
   } catch (const std::invalid_argument& refused) {
     const char* variable = std::getenv("REDLEASE_URL");
     throw Failure(Exit::usage, "usage",

@@ -3,6 +3,7 @@
 #include "cli/input/exit_code.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
+#include "redlease/detail/resp/tls_loader.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -16,8 +17,7 @@ detail::ServerConfig server_config(const Context& context) {
   detail::ServerConfig server = detail::parse_server(server_urls(context.url_with_login()).front());
   const ClientOptions options = context.client_options();
   server.client_name = options.name;
-  server.tls = options.tls;
-  for (detail::ServerConfig& sentinel : server.sentinels) sentinel.tls = options.tls;
+  detail::set_up_tls({&server, 1}, options.tls);
   if (options.credentials && !server.password) {
     // A process has one password file, so all its connections share one cache.
     static const auto cache = std::make_shared<detail::CredentialCache>(options.credentials);
@@ -28,8 +28,9 @@ detail::ServerConfig server_config(const Context& context) {
 
 std::vector<std::unique_ptr<const Context>> all_servers(const Context& context) {
   if (!context.on_cluster()) return context.members();
-  const auto primaries =
-      detail::cluster_primaries(server_config(context), {deadline_in(context.timeout(cluster_timeout)), {}});
+  const detail::ServerConfig seeds =
+      server_config(context);  // it loads the TLS files, so the timeout begins afterwards
+  const auto primaries = detail::cluster_primaries(seeds, {deadline_in(context.timeout(cluster_timeout)), {}});
   if (!primaries.has_value()) throw failure(primaries.error());
   std::vector<std::unique_ptr<const Context>> nodes;
   for (const Endpoint& primary : primaries.value()) nodes.push_back(context.node(primary));

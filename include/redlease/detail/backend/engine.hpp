@@ -34,7 +34,7 @@ struct Store {
 };
 
 // Returns the store that a URL names. The options are valid. Throws std::invalid_argument for a URL that is not, and
-// for options that do not fit it.
+// for options that do not fit it. For a URL with TLS, it blocks while the certificates are loaded.
 Store open_store(std::string_view url, const ClientOptions&);
 
 }  // namespace redlease::inline v0::detail

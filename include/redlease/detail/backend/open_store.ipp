@@ -11,6 +11,7 @@
 #include "redlease/detail/backend/redis/cluster_router.hpp"
 #include "redlease/detail/backend/redis/redis_backend.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
+#include "redlease/detail/resp/tls_loader.hpp"
 #include "redlease/detail/route/sentinel/sentinels.hpp"
 
 namespace redlease::inline v0::detail {
@@ -82,14 +83,13 @@ Store open_store(std::string_view url, const ClientOptions& options) {
   for (ServerConfig& server : servers) {
     server.client_name = options.name;
     server.checks_eviction = true;
-    server.tls = options.tls;
     server.credential_cache = credentials;
     for (ServerConfig& sentinel : server.sentinels) {
-      sentinel.tls = options.tls;
       // Sentinels have users of their own, and most have none: they would refuse the primary's login.
       if (!sentinel.user.empty() && !sentinel.password) sentinel.credential_cache = credentials;
     }
   }
+  set_up_tls(servers, options.tls);
   return is_quorum(url) ? quorum_store(servers, options.quarantine, config) : redis_store(servers.front(), config);
 }
 

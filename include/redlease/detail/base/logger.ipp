@@ -44,6 +44,7 @@ constexpr auto event_rows = [] {
       {connect_failed, "connect_failed", warning},
       {polling, "polling", warning},
       {eviction_risk, "eviction_risk", warning},
+      {tls_reload_failed, "tls_reload_failed", warning},
       {stalled, "stalled", warning},
       {dropped, "dropped", warning},
       {run_succeeded, "run_succeeded", info},

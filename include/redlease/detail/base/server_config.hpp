@@ -12,6 +12,8 @@
 namespace redlease::inline v0::detail {
 
 class CredentialCache;
+class TlsLoader;
+struct TlsContext;
 
 // All that is needed to connect to a server: what its URL says, and what ClientOptions add.
 struct ServerConfig : Endpoint {
@@ -22,6 +24,8 @@ struct ServerConfig : Endpoint {
   std::string client_name{};    // for CLIENT SETNAME; empty: none
   bool checks_eviction{false};  // whether to ask the server for its eviction policy, for an observer
   TlsOptions tls{};
+  std::shared_ptr<TlsLoader> tls_loader{};              // loads the files of `tls`: see set_up_tls()
+  std::shared_ptr<const TlsContext> tls_context{};      // the Dialer sets it for each connection with TLS
   std::shared_ptr<CredentialCache> credential_cache{};  // if set, provides the login instead of `user` and `password`
 };
 

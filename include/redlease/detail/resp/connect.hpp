@@ -7,9 +7,10 @@
 
 namespace redlease::inline v0::detail {
 
-// Resolves the host, connects to the first address that accepts, and starts TLS if the endpoint uses it. Each address
-// gets an equal share of the time that is left. Errors: resolve_failed, connect_failed, timed_out, cancelled,
-// tls_failed, connection_closed (in the TLS handshake). `step`: if given, it is kept up to date as Dialer::step() is.
+// Resolves the host, connects to the first address that accepts, and starts TLS if the endpoint uses it. Addresses that
+// are known to be replicas are tried last, and each address gets an equal share of the time that is left. Errors:
+// resolve_failed, connect_failed, timed_out, cancelled, and those of start_tls(). If `step` is given, it is kept up to
+// date as Dialer::step() is.
 Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const ServerConfig&, const Limits&,
                                                   std::string_view* step = nullptr);
 

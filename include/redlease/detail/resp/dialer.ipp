@@ -1,5 +1,7 @@
 #include "redlease/detail/resp/dialer.hpp"
 
+#include <fmt/format.h>
+
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +11,7 @@
 #include "redlease/detail/resp/connect.hpp"
 #include "redlease/detail/resp/credential_cache.hpp"
 #include "redlease/detail/resp/handshake.hpp"
+#include "redlease/detail/resp/tls_loader.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -45,7 +48,38 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
 
 Dialer::Dialer(Loop& loop, ServerConfig endpoint) : loop_(loop), endpoint_(std::move(endpoint)) {}
 
+void Dialer::report_tls_warning() {
+  if (!endpoint_.tls_loader) return;
+  const std::optional<Error> warning = endpoint_.tls_loader->take_warning();
+  if (warning) loop_.report({.kind = Event::Kind::tls_reload_failed, .server = server(), .error = &*warning});
+}
+
 Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Limits& limits) {
+  if (endpoint.kind == ServerConfig::Kind::tls) return dial_with_tls(endpoint, limits);
+  return dial_with_credentials(endpoint, limits);
+}
+
+// With TLS 1.3 the server refuses a certificate only after the handshake, so the outcome is judged after the login.
+Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Limits& limits) {
+  ServerConfig target = endpoint;
+  if (!target.tls_loader) target.tls_loader = std::make_shared<TlsLoader>(target.tls);
+  begin_step("this process is still loading its TLS files");
+  const Result<TlsChoice> choice = co_await target.tls_loader->choose(loop_, target, limits);
+  if (!choice.has_value()) co_return choice.error();
+  target.tls_context = choice.value().context;
+
+  Opened opened = co_await dial_with_credentials(target, limits);
+  if (opened.has_value()) {
+    target.tls_loader->on_connected(choice.value());
+    co_return std::move(opened);
+  }
+  const std::string& rotation = choice.value().rotation;
+  if (opened.error().code != Errc::tls_failed || rotation.empty()) co_return std::move(opened);
+  // Several files never change at the same instant, and tls_failed would end every wait in between.
+  co_return Error{Errc::not_ready, fmt::format("{}. {}", opened.error().detail, rotation)};
+}
+
+Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const Limits& limits) {
   if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, limits);
   CredentialCache& cache = *endpoint.credential_cache;
   for (bool retry = false;; retry = true) {

@@ -69,6 +69,7 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   // The attempt ends just before its request does, which then gets the precise error.
   const Limits limits{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   Opened opened = co_await dialer_.open(limits);
+  dialer_.report_tls_warning();
 
   const LeaseClock::duration elapsed = loop().now() - begun;
   const Error* const error = opened.has_value() ? nullptr : &opened.error();

@@ -2,6 +2,15 @@
 
 #include <fmt/format.h>
 #include "redlease/detail/base/tls_support.hpp"
+
+namespace redlease::inline v0::detail {
+
+Error tls_error(Errc code, const ServerConfig& endpoint, std::string_view why) {
+  return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
+}
+
+}  // namespace redlease::inline v0::detail
+
 #ifndef REDLEASE_NO_TLS
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -12,21 +21,19 @@
 #include <string>
 #include <utility>
 
-#include "redlease/detail/io/future.hpp"
-#include "redlease/detail/io/helper_pool.hpp"
+#include "redlease/detail/resp/openssl_use.hpp"
 #include "redlease/detail/resp/tls_context.hpp"
 #include "redlease/detail/resp/tls_stream.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-Error failure(Errc code, const ServerConfig& endpoint, const std::string& why) {
-  return {code, fmt::format("no TLS connection to {}: {}", endpoint.display, why)};
+Error setup_failed(Errc code, const ServerConfig& endpoint) {
+  return tls_error(code, endpoint, fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message()));
 }
 
-Error setup_failed(const ServerConfig& endpoint) {
-  return failure(Errc::tls_failed, endpoint,
-                 fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message()));
+Error openssl_unusable(const ServerConfig& endpoint) {
+  return tls_error(Errc::tls_failed, endpoint, OpensslUse::why_unusable());
 }
 
 std::string expected_name(const ServerConfig& endpoint) {
@@ -36,12 +43,15 @@ std::string expected_name(const ServerConfig& endpoint) {
   return name;
 }
 
-Result<TlsSession> make_session(SSL_CTX* context, const ServerConfig& endpoint) {
+Result<TlsSession> make_session(const ServerConfig& endpoint) {
+  const OpensslUse use;
+  if (!use) return openssl_unusable(endpoint);
   ::ERR_clear_error();
-  TlsSession session(::SSL_new(context));
+  TlsSession session(::SSL_new(endpoint.tls_context->openssl.get()));
   std::unique_ptr<BIO, OpensslFree> in(::BIO_new(::BIO_s_mem()));
   std::unique_ptr<BIO, OpensslFree> out(::BIO_new(::BIO_s_mem()));
-  if (session == nullptr || in == nullptr || out == nullptr) return setup_failed(endpoint);
+  // These fail only for lack of memory, which may pass.
+  if (session == nullptr || in == nullptr || out == nullptr) return setup_failed(Errc::not_ready, endpoint);
   SSL* raw = session.get();
   ::SSL_set_bio(raw, in.release(), out.release());
   ::SSL_set_connect_state(raw);
@@ -51,40 +61,30 @@ Result<TlsSession> make_session(SSL_CTX* context, const ServerConfig& endpoint) 
   unsigned char ignored[sizeof(in6_addr)];
   const bool address =
       ::inet_pton(AF_INET, name.c_str(), ignored) == 1 || ::inet_pton(AF_INET6, literal.c_str(), ignored) == 1;
-  if (!address && ::SSL_set_tlsext_host_name(raw, name.c_str()) != 1) return setup_failed(endpoint);
+  if (!address && ::SSL_set_tlsext_host_name(raw, name.c_str()) != 1) return setup_failed(Errc::tls_failed, endpoint);
   if (!endpoint.tls.verify) return session;
   ::SSL_set_hostflags(raw, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(raw), literal.c_str())
                           : ::SSL_set1_host(raw, name.c_str());
-  if (set != 1) return setup_failed(endpoint);
+  if (set != 1) return setup_failed(Errc::tls_failed, endpoint);
   return session;
 }
 
-Error exiting(const ServerConfig& endpoint) {
-  return failure(Errc::tls_failed, endpoint, "OpenSSL is gone, since the process is exiting");
-}
-
-// Reads files, and may parse hundreds of certificates, so it does not run on a loop.
-Result<TlsSession> load_session(const ServerConfig& endpoint) {
-  const OpensslUse use;
-  if (!use) return exiting(endpoint);
-  const auto context = tls_context(endpoint.tls);
-  if (!context.has_value()) return failure(Errc::tls_failed, endpoint, context.error().detail);
-  return make_session(context.value().get(), endpoint);
-}
-
-// `end`: would_block if the limits were reached.
+// Says why a handshake has failed. The status of `end` is would_block if the limits were reached.
+//
+// Only a reply that is not TLS leads to the advice to use redis://. Silence or a closed connection may as well come
+// from a TLS server that is slow or full, and whoever followed the advice would then send the password unencrypted.
 Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig& endpoint, bool stopped) {
   const OpensslUse use;
-  if (!use) return exiting(endpoint);
+  if (!use) return openssl_unusable(endpoint);
   const auto error = [&](Errc code, std::string_view why, std::string_view what_to_do = "") {
-    return failure(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
+    return tls_error(code, endpoint, fmt::format("{}; no command was sent{}", why, what_to_do));
   };
   if (stopped) return error(Errc::cancelled, "stopped in the handshake");
   if (end.status == Transfer::Status::would_block) {
     if (stream.has_received()) return error(Errc::timed_out, "the handshake did not end in time");
     return error(Errc::timed_out, "no answer to the handshake in time",
-                 ". Does the server speak TLS on this port? If it does not, the URL must begin with redis://");
+                 ". Does the server hang, is the timeout too short, or is this not its TLS port?");
   }
   if (const long verdict = stream.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
     std::string why = fmt::format("the server's certificate was refused: {}", ::X509_verify_cert_error_string(verdict));
@@ -103,7 +103,7 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
   const int reason = is_tls_error(end.error)
                          ? ERR_GET_REASON(static_cast<unsigned long>(static_cast<unsigned>(end.error.value())))
                          : 0;
-  if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST || reason == SSL_R_UNEXPECTED_MESSAGE) {
+  if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
     return error(Errc::tls_failed, "the server does not seem to speak TLS on this port",
                  ". If it does not, the URL must begin with redis://");
   }
@@ -112,7 +112,7 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
     if (stream.has_received()) return error(Errc::connection_closed, "the server closed it in the handshake");
     return error(Errc::connection_closed,
                  "the server closed it before the handshake, as one does that has reached maxclients",
-                 ". If it has not, does it speak TLS on this port? If it does not, the URL must begin with redis://");
+                 ". If it has not, is this its TLS port?");
   }
   const bool by_tls = is_tls_error(end.error);  // otherwise the network failed, and a retry may help
   return error(by_tls ? Errc::tls_failed : Errc::connection_closed,
@@ -125,22 +125,10 @@ bool is_tls_error(const std::error_code& error) noexcept { return error.category
 
 Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const ServerConfig& endpoint,
                                      const Limits& limits) {
-  const auto loaded = std::make_shared<Future<Result<TlsSession>>>();
-  try {
-    ServerConfig target = endpoint;
-    target.credential_cache.reset();  // the thread may outlive the Client, and the provider must not
-    HelperPool::get().submit([loaded, target] { loaded->fulfil([&] { return load_session(target); }); });
-  } catch (const std::system_error&) {
-    loaded->fulfil([&] { return load_session(endpoint); });  // a delay is better than no connection
-  }
-  auto session = co_await loaded->get(loop, limits);
-  if (!session) {
-    co_return failure(limits.stop.stop_requested() ? Errc::cancelled : Errc::timed_out, endpoint,
-                      "the certificates were still being loaded; nothing was sent");
-  }
-  if (!session->has_value()) co_return session->error();
+  Result<TlsSession> session = make_session(endpoint);
+  if (!session.has_value()) co_return session.error();
 
-  auto encrypted = std::make_unique<TlsStream>(std::move(stream), std::move(*session).value());
+  auto encrypted = std::make_unique<TlsStream>(std::move(stream), std::move(session).value());
   for (short events = 0;;) {
     const Transfer step = encrypted->handshake(events);
     if (step.status == Transfer::Status::ok) break;
@@ -161,7 +149,7 @@ bool is_tls_error(const std::error_code&) noexcept { return false; }
 
 // parse_server refuses a URL with TLS in such a build, so no call comes here.
 Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint, const Limits&) {
-  co_return Error{Errc::tls_failed, fmt::format("no TLS connection to {}: {}", endpoint.display, tls_missing)};
+  co_return tls_error(Errc::tls_failed, endpoint, tls_missing);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -9,7 +9,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstdlib>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,7 +21,7 @@
 #include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/base/process_wide.hpp"
 #include "redlease/detail/os/file.hpp"
-#include "redlease/detail/resp/tls_stream.hpp"
+#include "redlease/detail/resp/openssl_use.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -30,38 +32,46 @@ Error no_context() {
   return {Errc::tls_failed, fmt::format("OpenSSL could not be set up: {}", take_openssl_error().message())};
 }
 
-Result<TlsContext> load_context(const TlsOptions& options) {
-  const auto unusable = [](std::string_view what, const std::string& file) {
-    return Error{Errc::tls_failed, fmt::format("{} '{}' cannot be used: {}; nothing was sent", what, file,
-                                               take_openssl_error().message())};
-  };
+Error unusable_file(std::string_view what, const std::string& file) {
+  return {Errc::tls_failed, fmt::format("{} '{}' cannot be used: {}", what, file, take_openssl_error().message())};
+}
+
+Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& options,
+                                                        const std::vector<TlsSource>& sources) {
+  const OpensslUse use;
+  if (!use) return Error{Errc::tls_failed, std::string(OpensslUse::why_unusable())};
   ::ERR_clear_error();
-  TlsContext context(::SSL_CTX_new(::TLS_client_method()), OpensslFree());
-  SSL_CTX* raw = context.get();
+  TlsContext context{std::unique_ptr<SSL_CTX, OpensslFree>(::SSL_CTX_new(::TLS_client_method())), sources};
+  SSL_CTX* raw = context.openssl.get();
   if (raw == nullptr || ::SSL_CTX_set_min_proto_version(raw, TLS1_2_VERSION) != 1) return no_context();
   ::SSL_CTX_set_options(raw, SSL_OP_NO_RENEGOTIATION);
   ::SSL_CTX_set_verify(raw, options.verify ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   // Without this OpenSSL asks on the terminal for the password of an encrypted key.
   ::SSL_CTX_set_default_passwd_cb_userdata(raw, const_cast<char*>(""));
+  if (!options.cert_file.empty() && ::SSL_CTX_use_certificate_chain_file(raw, options.cert_file.c_str()) != 1) {
+    return unusable_file("the certificate file", options.cert_file);
+  }
+  if (!options.key_file.empty()) {
+    // The first call compares the key with the certificate only if both are of one type, such as RSA.
+    if (::SSL_CTX_use_PrivateKey_file(raw, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        ::SSL_CTX_check_private_key(raw) != 1) {
+      return unusable_file("the key file (which must be PEM, unencrypted, and belong to the certificate)",
+                           options.key_file);
+    }
+  }
+  // The authorities come last because they take longest, and every connection repeats a load that has failed.
   if (options.verify) {
     if (options.ca_file.empty()) {
       if (::SSL_CTX_set_default_verify_paths(raw) != 1) return no_context();
     } else if (::SSL_CTX_load_verify_locations(raw, options.ca_file.c_str(), nullptr) != 1) {
-      return unusable("the CA file", options.ca_file);
+      return unusable_file("the CA file", options.ca_file);
     }
   }
-  if (!options.cert_file.empty() && ::SSL_CTX_use_certificate_chain_file(raw, options.cert_file.c_str()) != 1) {
-    return unusable("the certificate file", options.cert_file);
-  }
-  if (!options.key_file.empty() &&
-      ::SSL_CTX_use_PrivateKey_file(raw, options.key_file.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return unusable("the key file (which must be PEM, unencrypted, and belong to the certificate)", options.key_file);
-  }
-  return context;
+  return std::make_shared<const TlsContext>(std::move(context));
 }
 
-// The files and folders that load_context() reads. Equal lists give equal contexts.
-std::vector<std::string> sources_of(const TlsOptions& options) {
+// The files and folders that parse_context() reads. Equal lists give equal contexts.
+std::vector<std::string> paths_of(const TlsOptions& options) {
   if (!options.verify) return {options.cert_file, options.key_file};
   if (!options.ca_file.empty()) return {options.cert_file, options.key_file, options.ca_file};
   const auto setting = [](const char* variable, const char* otherwise) {
@@ -78,42 +88,61 @@ std::vector<std::string> sources_of(const TlsOptions& options) {
   }
 }
 
-// Changes when the file or folder does. A file is read, since two writes in a row may have the same time stamp.
-std::size_t fingerprint_of(const std::string& path) noexcept {
+TlsSource unreadable_source(const std::string& path) {
+  const std::error_code error(errno, std::system_category());
+  return {.path = path, .error = error};
+}
+
+// A file is read, since two writes in a row may have the same time stamp.
+TlsSource examine_source(const std::string& path) {
   struct stat status {};
-  if (::stat(path.c_str(), &status) != 0) return 0;
-  if (!S_ISREG(status.st_mode)) {
+  if (::stat(path.c_str(), &status) != 0) return unreadable_source(path);
+  if (S_ISDIR(status.st_mode)) {
     const timespec modified = modification_time(status);
-    return static_cast<std::size_t>(modified.tv_sec ^ modified.tv_nsec);
+    return {path, static_cast<std::size_t>(modified.tv_sec ^ modified.tv_nsec)};
   }
+  // A pipe can be read only once, so it counts as unchanged for as long as it is the same pipe.
+  if (!S_ISREG(status.st_mode)) return {path, static_cast<std::size_t>(status.st_ino)};
+
   const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (file.get() < 0) return unreadable_source(path);
   std::array<char, 16'384> chunk;
   std::size_t hash = 0;
   for (ssize_t size = 0; (size = ::read(file.get(), chunk.data(), chunk.size())) > 0;) {
     hash = hash * 31 + std::hash<std::string_view>{}({chunk.data(), static_cast<std::size_t>(size)});
   }
   ::OPENSSL_cleanse(chunk.data(), chunk.size());  // it may hold a private key
-  return hash;
+  return {path, hash};
+}
+
+// Returns an error if a source that could be read before cannot be read now. Parsing alone would not always notice:
+// when the system's certificates are out of reach, as after a chroot, OpenSSL makes a context that trusts nobody.
+std::optional<Error> lost_source(const std::vector<TlsSource>& before, const std::vector<TlsSource>& now) {
+  for (const TlsSource& source : now) {
+    const auto earlier = std::ranges::find(before, source.path, &TlsSource::path);
+    if (!source.error || earlier == before.end() || earlier->error) continue;
+    return Error{Errc::tls_failed, fmt::format("'{}' cannot be read: {}", source.path, source.error.message())};
+  }
+  return std::nullopt;
 }
 
 struct CachedContext {
-  explicit CachedContext(std::vector<std::string> paths) : sources(std::move(paths)) {}
-  const std::vector<std::string> sources;
-  Mutex mutex;  // held while loading, so that connections which begin together load once
-  std::size_t fingerprint REDLEASE_GUARDED_BY(mutex){0};
-  TlsContext context REDLEASE_GUARDED_BY(mutex);
+  explicit CachedContext(std::vector<std::string> of) : paths(std::move(of)) {}
+  const std::vector<std::string> paths;
+  Mutex mutex;  // held while parsing, so that Clients which begin together parse once
+  std::shared_ptr<const TlsContext> context REDLEASE_GUARDED_BY(mutex);
 };
 
 class ContextCache {
  public:
-  std::shared_ptr<CachedContext> entry(std::vector<std::string> sources) {
+  std::shared_ptr<CachedContext> entry(const std::vector<std::string>& paths) {
     const MutexLock lock(mutex_);
-    const auto found = std::ranges::find_if(entries_, [&](const auto& each) { return each->sources == sources; });
+    const auto found = std::ranges::find_if(entries_, [&](const auto& each) { return each->paths == paths; });
     if (found != entries_.end()) {
       std::rotate(found, found + 1, entries_.end());
     } else {
       if (entries_.size() == max_tls_contexts) entries_.erase(entries_.begin());
-      entries_.push_back(std::make_shared<CachedContext>(std::move(sources)));
+      entries_.push_back(std::make_shared<CachedContext>(paths));
     }
     return entries_.back();
   }
@@ -125,17 +154,24 @@ class ContextCache {
 
 }  // namespace
 
-Result<TlsContext> tls_context(const TlsOptions& options) {
-  const auto cached = process_wide<ContextCache>().entry(sources_of(options));
-  // Taken before loading: if a file changes meanwhile, the next connection loads it again.
-  std::size_t fingerprint = 0;
-  for (const std::string& path : cached->sources) fingerprint = fingerprint * 31 + fingerprint_of(path);
+Result<std::shared_ptr<const TlsContext>> load_tls_context(const TlsOptions& options,
+                                                           const std::shared_ptr<const TlsContext>& previous) {
+  const std::vector<std::string> paths = paths_of(options);
+  // The files are examined before they are parsed. If one changes in between, the next connection loads it again.
+  std::vector<TlsSource> sources;
+  sources.reserve(paths.size());
+  for (const std::string& path : paths) sources.push_back(examine_source(path));
+  if (previous) {
+    if (previous->sources == sources) return previous;
+    if (std::optional<Error> error = lost_source(previous->sources, sources)) return *std::move(error);
+  }
+
+  const auto cached = process_wide<ContextCache>().entry(paths);
   const MutexLock lock(cached->mutex);
-  if (cached->context == nullptr || cached->fingerprint != fingerprint) {
-    auto loaded = load_context(options);
-    if (!loaded.has_value()) return loaded;
-    cached->context = std::move(loaded).value();
-    cached->fingerprint = fingerprint;
+  if (cached->context == nullptr || cached->context->sources != sources) {
+    auto parsed = parse_context(options, sources);
+    if (!parsed.has_value()) return parsed;
+    cached->context = std::move(parsed).value();
   }
   return cached->context;
 }

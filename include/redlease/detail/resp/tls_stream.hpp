@@ -7,20 +7,6 @@
 
 namespace redlease::inline v0::detail {
 
-// OpenSSL frees its state at exit, while our threads and the program's static objects may still run. Hold one of these
-// around calls into OpenSSL: exit() waits for it. If it is false, the process is exiting and a call would crash.
-class OpensslUse {
- public:
-  OpensslUse() noexcept;
-  OpensslUse(const OpensslUse&) = delete;
-  OpensslUse& operator=(const OpensslUse&) = delete;
-  ~OpensslUse();
-  explicit operator bool() const noexcept { return usable_; }
-
- private:
-  bool usable_{false};
-};
-
 // The category of OpenSSL's errors. Their values are packed as ERR_get_error returns them.
 const std::error_category& tls_category();
 

@@ -5,12 +5,10 @@
 #include <openssl/err.h>
 
 #include <algorithm>
-#include <atomic>
-#include <cstdlib>
 #include <string>
-#include <thread>
 
 #include "redlease/detail/base/immortal.hpp"
+#include "redlease/detail/resp/openssl_use.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
@@ -21,22 +19,12 @@ using Chunk = char[record_size + 512];
 
 constexpr int openssl_is_gone = -1;
 
-constinit std::atomic<int> openssl_users{0};
-constinit std::atomic<bool> openssl_closing{false}, exit_handler_set{false};
-
-// Bounded, since a forked child also counts the users in its parent's threads.
-void drain_openssl_users() {
-  openssl_closing = true;
-  const Deadline until = deadline_in(Millis(2'000));
-  while (openssl_users > 0 && LeaseClock::now() < until) std::this_thread::sleep_for(Millis(1));
-}
-
 class TlsCategory final : public std::error_category {
  public:
   const char* name() const noexcept override { return "tls"; }
   std::string message(int packed) const override {
     const OpensslUse use;
-    if (packed == openssl_is_gone || !use) return "OpenSSL is gone, since the process is exiting";
+    if (packed == openssl_is_gone || !use) return std::string(OpensslUse::why_unusable());
     const auto whole = static_cast<unsigned long>(static_cast<unsigned>(packed));
     const char* reason = ::ERR_reason_error_string(whole);
     return reason != nullptr ? std::string(reason).append(advice(ERR_GET_REASON(whole))) : "TLS protocol error";
@@ -66,16 +54,6 @@ class TlsCategory final : public std::error_category {
 Transfer at_exit() noexcept { return {Transfer::Status::failed, 0, {openssl_is_gone, tls_category()}}; }
 
 }  // namespace
-
-OpensslUse::OpensslUse() noexcept {
-  ++openssl_users;
-  if (openssl_closing || ::OPENSSL_init_ssl(0, nullptr) != 1) return;
-  usable_ = true;
-  // Registered after OpenSSL's own handler, so it runs before that.
-  if (!exit_handler_set.exchange(true)) (void)std::atexit(drain_openssl_users);
-}
-
-OpensslUse::~OpensslUse() { --openssl_users; }
 
 const std::error_category& tls_category() { return immortal<TlsCategory>(); }
 

@@ -1,0 +1,29 @@
+#pragma once
+#include <string_view>
+
+namespace redlease::inline v0::detail {
+
+// Every call into OpenSSL must be made while the thread holds one of these. That protects it from two events:
+//
+// - exit() makes OpenSSL free its state, while our threads and the program's static objects may still run.
+// - fork() copies OpenSSL's locks as they are. If another thread holds one, it stays locked in the child for ever.
+//
+// Both wait until no thread holds an OpensslUse. A thread may hold several, but a task must not keep one across a
+// co_await.
+class OpensslUse {
+ public:
+  OpensslUse() noexcept;
+  OpensslUse(const OpensslUse&) = delete;
+  OpensslUse& operator=(const OpensslUse&) = delete;
+  ~OpensslUse();
+
+  // If this is false, a call into OpenSSL could crash or hang.
+  explicit operator bool() const noexcept { return usable_; }
+  // Says why that is so, for an error message.
+  static std::string_view why_unusable() noexcept;
+
+ private:
+  bool usable_{false};
+};
+
+}  // namespace redlease::inline v0::detail

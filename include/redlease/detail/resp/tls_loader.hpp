@@ -1,0 +1,64 @@
+#pragma once
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "redlease/detail/base/mutex.hpp"
+#include "redlease/detail/base/server_config.hpp"
+#include "redlease/detail/io/loop.hpp"
+#include "redlease/export.hpp"
+
+namespace redlease::inline v0::detail {
+
+// Gives the servers and their sentinels these options. If any of them uses TLS, they all get one TlsLoader, and this
+// function blocks while that loads the files. Starting OpenSSL and parsing the system's certificates takes over a
+// second under a tight CPU limit, so it must be done before the timeout of a call begins. If it fails, the first
+// connection tries again and reports the error.
+REDLEASE_EXPORT void set_up_tls(std::span<ServerConfig> servers, const TlsOptions&);
+
+// The context with which one connection is made.
+struct TlsChoice {
+  std::shared_ptr<const TlsContext> context;
+  // Says why a failed handshake may be due to a rotation of our own files that is not complete yet. It is empty if the
+  // files are still those with which the Client last connected, or if it has never connected with any.
+  std::string rotation{};
+};
+
+// Keeps the TLS context of one Client up to date. Each new connection makes it look for changes in the files. If they
+// cannot be loaded, it keeps the context that it has: a daemon may have given up the right to read its key, or a
+// rotation may have replaced the certificate but not yet the key. Thread-safe, and a forked child may go on using it.
+class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
+ public:
+  explicit TlsLoader(TlsOptions options) : options_(std::move(options)) {}
+
+  // Loads the files if they have changed, on the calling thread.
+  void load();
+
+  // Has a helper thread call load(), and returns the context for a connection to this server. If there is an earlier
+  // context, the wait takes at most a quarter of the time that is left. Errors: tls_failed, timed_out, cancelled.
+  Task<Result<TlsChoice>> choose(Loop&, const ServerConfig&, const Limits&);
+  // A server has accepted a connection with this choice.
+  void on_connected(const TlsChoice&);
+
+  // Returns why the files could not be loaded again, but only once until a load has succeeded.
+  std::optional<Error> take_warning();
+
+ private:
+  struct Reload;
+  std::shared_ptr<Reload> join_or_start_reload(Deadline now);
+  std::shared_ptr<const TlsContext> context();
+  Result<TlsChoice> current_choice(const ServerConfig&, const Limits&, bool is_reloaded);
+
+  const TlsOptions options_;
+  // It is locked only by a thread that holds an OpensslUse. A fork waits for those, so the child finds it unlocked.
+  Mutex mutex_;
+  std::shared_ptr<const TlsContext> context_ REDLEASE_GUARDED_BY(mutex_);   // of the latest load that succeeded
+  std::shared_ptr<const TlsContext> accepted_ REDLEASE_GUARDED_BY(mutex_);  // of the latest connection
+  std::string failure_ REDLEASE_GUARDED_BY(mutex_);                         // why the latest load failed, if it did
+  bool has_warned_ REDLEASE_GUARDED_BY(mutex_){false};
+  std::shared_ptr<Reload> reload_ REDLEASE_GUARDED_BY(mutex_);  // the one that is running
+};
+
+}  // namespace redlease::inline v0::detail
