@@ -1,6 +1,8 @@
 // Certificate files are parsed when a Client is made, and again when they change. If they can no longer be loaded, the
 // Client goes on with those that it has.
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <array>
 #include <atomic>
@@ -230,15 +232,17 @@ TEST_F(TlsFiles, SlowReloadDelaysAForkButNoCall) {
   EXPECT_TRUE(acquires_at(client, server, 4s));
 
   std::ofstream pipe(tls.ca_file);  // from now on, the reload is certainly inside OpenSSL
+  std::atomic<bool> has_forked{false};
+  // run_children() would flush all C streams first, and so wait for the one from which OpenSSL is reading.
   const std::jthread forking([&] {
-    expect_well_in_child([&] {
-      const TlsOptions own{.ca_file = trusted.cert_file, .cert_file = tls.cert_file, .key_file = tls.key_file};
-      Client child(url, {.tls = own});
-      require(acquires_at(child, server, 30s), "no lease");
-    });
+    const pid_t child = ::fork();
+    if (child == 0) ::_exit(0);
+    has_forked = true;
+    EXPECT_EQ(::waitpid(child, nullptr, 0), child);
   });
   std::this_thread::sleep_for(100ms);
   EXPECT_TRUE(acquires_at(client, server, 1'500ms));
+  EXPECT_FALSE(has_forked);
   pipe << std::ifstream(trusted.cert_file).rdbuf();
   pipe.close();
 }

@@ -13,6 +13,7 @@
 #include "redlease/redlease.hpp"
 #include "redlease/testing/redis_server.hpp"
 #include "support/raw_client.hpp"
+#include "support/sanitized.hpp"
 #include "support/sleepless.hpp"
 
 namespace redlease::inline v0 {
@@ -61,6 +62,8 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   EXPECT_TRUE(raw.keys("load:?").empty());
 }
 
+// ThreadSanitizer does not allow threads after a fork from among several.
+#ifndef REDLEASE_THREAD_SANITIZED
 TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
   const testing_support::TlsRedisServer server;
   const TempDir dir;
@@ -83,6 +86,7 @@ TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
     expect_well_in_child([&] { (void)acquire(Client(server.url(), server.options()), "childs"); }, Millis(30'000));
   }
 }
+#endif
 
 }  // namespace
 }  // namespace redlease::inline v0
