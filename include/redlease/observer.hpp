@@ -72,6 +72,7 @@ inline constexpr bool detail::is_named_enum<Event::Kind> = true;
 ///
 /// **Threads.** on_event is called from several threads at once, with no lock held.
 /// - The events of a blocking call are reported on its thread before it returns, so a slow observer delays the call.
+///   While run_once() waits for its lease, it reports a malformed record on the thread that reads it.
 /// - Those of asynchronous calls are reported on the one thread that serves them all, and not on the program's loop.
 ///   Only `wait_started` is reported by the call that starts the wait.
 /// - Those of the background (renewals, losses, withdrawals) are reported in order by one further thread. Up to 2^16

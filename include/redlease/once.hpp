@@ -117,8 +117,9 @@ struct [[nodiscard]] OnceResult {
 /// result is recorded, since the work may have ended early.
 ///
 /// LeaseOptions::wait is how long to wait for the server and for a run in progress. The period is fixed by the server's
-/// first reply. `stop` ends the waiting, and during the work it stops the guard's stop token. Recording the result is
-/// retried for up to 30 s, within the ttl.
+/// first reply. The call keeps its place in the queue for the whole wait, and returns within a few seconds if it has
+/// nothing left to run, even if it cannot get the lease. `stop` ends the waiting, and during the work it stops the
+/// guard's stop token. Recording the result is retried for up to 30 s, within the ttl.
 ///
 /// Throws std::invalid_argument, before anything is sent, for invalid options, LeaseOptions::min_hold and a quorum.
 /// With `memory:`, a Clock of yours counts as the time since 1970, and early callers really sleep.
@@ -153,6 +154,9 @@ class REDLEASE_EXPORT OnceRun {
  public:
   /// A step calls it on its own thread before it sleeps, and says for people what it is waiting for. It may be empty.
   using OnWait = std::function<void(std::string_view what)>;
+  /// Acquires the exclusive lease of the job's name, with this wait and this stop token. It keeps the guard, and
+  /// returns BasicAcquireResult::error().
+  using Request = std::function<Error(Millis wait, const std::stop_token& stop)>;
 
   /// Sends nothing. Throws std::invalid_argument as run_once() does.
   OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
@@ -161,11 +165,14 @@ class REDLEASE_EXPORT OnceRun {
   /// Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
   /// this took off `wait`.
   [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
-  /// Waits for up to `wait` by calling `request`, which must acquire the exclusive lease of `key` within the time that
-  /// it is given, keep the guard, and return BasicAcquireResult::error(). It may be called several times, because a
-  /// waiter reads the record now and then until it has seen its period start. Throws std::logic_error before prepare().
-  [[nodiscard]] bool acquire(Millis wait, const std::function<Error(Millis wait)>& request,
-                             const std::stop_token& = {});
+  /// Waits for the lease for up to `wait`, by calling `request` once on this thread.
+  ///
+  /// Meanwhile another thread reads the record every few seconds, and stops the request's token if the record shows
+  /// that this caller has nothing left to run. So `request` must not use this object, not even result(). The token also
+  /// stops when the token of this call does.
+  ///
+  /// Throws std::logic_error before prepare(), and std::system_error if no thread can be started.
+  [[nodiscard]] bool acquire(Millis wait, const Request& request, const std::stop_token& = {});
   /// Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
   /// guard does not have the lease of `key`.
   [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});

@@ -1,6 +1,7 @@
 // run_once while a run hangs, fails or is stopped, and while its server hangs or forgets.
 #include <optional>
 #include <stop_token>
+#include <string>
 #include <vector>
 
 #include "kinds/fixture.hpp"
@@ -52,6 +53,52 @@ TEST_P(Jobs, OverrunThatEndsDuringTheWaitIsNone) {
       start([&] { EXPECT_EQ(run_once(client, "job", tomorrow, {.wait = 1min}, succeed).outcome, succeeded); });
   sleep_for(20s);
   slow.request_stop();
+}
+
+TEST_P(Jobs, WaiterKeepsItsPlaceInTheQueue) {
+  LeaseGuard holder(other, "job");
+  std::vector<std::string> turns;
+  const auto work = [&](const LeaseGuard&, const RunRecord&) {
+    turns.emplace_back("job");
+    return 0;
+  };
+  auto job = start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, work).outcome, succeeded); });
+  auto later = start([&] {
+    const LeaseGuard guard(other, "job", {.wait = 1h});
+    turns.emplace_back("later caller");
+  });
+  sleep_for(1min);
+  holder.release();
+  job.join();
+  later.join();
+  EXPECT_EQ(turns, (std::vector<std::string>{"job", "later caller"}));
+}
+
+TEST_P(Jobs, WaiterLearnsTheResultWithoutGettingTheLease) {
+  const LeaseGuard winner(other, "job");
+  OnceRun run(other, "job", today, {});
+  ASSERT_TRUE(run.begin(winner));
+  auto waiter =
+      start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed).outcome, succeeded_earlier); });
+  sleep_for(1min);
+  run.finish(winner, 0);
+  const auto finished = sim::now();
+  waiter.join();
+  EXPECT_LT(sim::now() - finished, 5s);
+  EXPECT_EQ(info("job").waiters, 0U);
+}
+
+TEST_P(Jobs, StopEndsTheWaitAtOnce) {
+  const LeaseGuard holder(other, "job");
+  std::stop_source shutdown;
+  auto waiter = start([&] {
+    EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed, shutdown.get_token()).error, Errc::cancelled);
+  });
+  sleep_for(8s);
+  const auto stopped = sim::now();
+  shutdown.request_stop();
+  waiter.join();
+  EXPECT_LT(sim::now() - stopped, 100ms);
 }
 
 TEST_P(Jobs, AttemptsKeepTheirDelay) {
@@ -165,6 +212,26 @@ TEST_F(JobFaults, WaiterSeesAStartAfterALongWaitBehindAnEarlierPeriod) {
   sleep_for(5s);
   servers.primary().restart(sim::Node::Data::lost);
   waiter.join();
+}
+
+TEST_F(JobFaults, WaitersAtAFullServerLearnOfTheSuccess) {
+  const auto wait_for_result = [&](Millis wait) {
+    return start([&, wait] {
+      const OnceResult result = run_once(client, "job", today, {.wait = wait}, succeed);
+      EXPECT_EQ(result.outcome, succeeded_earlier) << "wait " << wait.count() << " ms: " << result.message;
+    });
+  };
+  LeaseGuard winner(other, "job");
+  const auto queued = wait_for_result(1h);
+  OnceRun run(other, "job", today, {});
+  ASSERT_TRUE(run.begin(winner));
+  servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
+  const auto never_queued = wait_for_result(1h);
+  sleep_for(5s);
+  // This wait ends before the record would be read beside it.
+  const auto brief = wait_for_result(500ms);
+  run.finish(winner, 0);
+  winner.release();
 }
 
 TEST_F(JobFaults, StartThatWasTakenBackIsNoLossOfData) {

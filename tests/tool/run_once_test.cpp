@@ -77,6 +77,29 @@ TEST_F(ToolRunOnce, BusyExitDoesNotHideAPeriodThatNobodyRuns) {
   EXPECT_PRED_FORMAT2(IsSubstring, "period 1 was not started", result.err);
 }
 
+TEST_F(ToolRunOnce, WaiterAtAFullServerLearnsOfTheSuccess) {
+  REDLEASE_RUNNING(first, today(), "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done");
+  raw_.config_set("maxmemory", "1");
+  Tool waiter(line(today(), {"false"}), with({}));
+  // The server keeps the waiter out of the queue, so only its subscription shows that it waits.
+  ASSERT_TRUE(becomes([&] { return !raw_.command({"PUBSUB", "CHANNELS"}).elements.empty(); })) << waiter.err();
+  std::ofstream(file("end")) << "";
+  EXPECT_EQ(first.wait().exit, 0);
+  const ToolResult result = waiter.wait();
+  EXPECT_EQ(result.exit, 0) << result.err;
+}
+
+TEST_F(ToolRunOnce, NewerRecordThatAppearsDuringTheWaitIsBusy) {
+  const Client client(server_.unix_url());
+  const LeaseGuard holder(client, "nightly");
+  Tool waiter(line(today(), {"true"}), with({}));
+  ASSERT_TRUE(becomes([&] { return raw_.exists("nightly:{nightly}lease:queue"); }));
+  raw_.set("nightly:{nightly}lease:once", "v2 anything");
+  const ToolResult result = waiter.wait();
+  EXPECT_EQ(result.exit, 75);
+  EXPECT_PRED_FORMAT2(IsSubstring, "a newer version of redlease", result.err);
+}
+
 TEST_F(ToolRunOnce, CommandThatExitsWithZeroAfterSigtermIsInterrupted) {
   REDLEASE_RUNNING(first, today(), "trap 'exit 0' TERM; echo $$ > $D/pid; while :; do sleep 1; done");
   first.signal(SIGTERM);

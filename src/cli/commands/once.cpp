@@ -123,10 +123,10 @@ std::optional<int> OnceSteps::prepare(Millis& wait, const StopOnSignal& signals)
   return report_skip(signals);
 }
 
-std::optional<int> OnceSteps::acquire(Millis wait, const std::function<Error(Millis)>& request, bool hides_busy,
+std::optional<int> OnceSteps::acquire(Millis wait, const OnceRun::Request& request, bool hides_busy,
                                       const StopOnSignal& signals) {
   if (!call_) {
-    (void)request(wait);
+    (void)request(wait, signals.token());
     return std::nullopt;
   }
   const OnceResult& result = call_->result();
@@ -136,15 +136,22 @@ std::optional<int> OnceSteps::acquire(Millis wait, const std::function<Error(Mil
     print_error(fmt::format("job {}: period {} is still running, since {}; {} waits for it", printable(key_),
                             result.last_run->period, utc_text(result.last_run->started_at), result.period));
   }
-  if (call_->acquire(wait, request, signals.token())) return std::nullopt;
+  Error refusal;
+  const auto noted_request = [&](Millis limit, const std::stop_token& stop) {
+    refusal = request(limit, stop);
+    return refusal;
+  };
+  if (call_->acquire(wait, noted_request, signals.token())) return std::nullopt;
   const auto is_skipped = [&] { return hides_busy && result.outcome == OnceOutcome::busy && !has_started(); };
-  if (is_skipped() && call_->acquire(time_to_record_start, request, signals.token())) return std::nullopt;
+  if (is_skipped() && call_->acquire(time_to_record_start, noted_request, signals.token())) return std::nullopt;
   if (is_skipped()) {
     throw Failure(Exit::busy, "busy",
                   fmt::format("period {} was not started, and no other process is running it: {}", result.period,
                               printable(result.message)));
   }
-  return result.outcome == OnceOutcome::busy ? std::nullopt : std::optional(report_skip(signals));
+  // A record of a newer version also counts as busy, but it has stopped the request, which then knows of no holder.
+  if (result.outcome == OnceOutcome::busy && refusal.code == Errc::busy) return std::nullopt;
+  return report_skip(signals);
 }
 
 std::optional<int> OnceSteps::begin(const Guard& guard, const StopOnSignal& signals) {

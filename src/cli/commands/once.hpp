@@ -26,8 +26,7 @@ class OnceSteps {
   std::optional<int> prepare(Millis& wait, const StopOnSignal&);
   /// Calls `request` at least once. Returns nothing also if the lease is merely busy, which the caller reports.
   /// `hides_busy`: the caller would not treat that as a failure, which it is unless another runs this period.
-  std::optional<int> acquire(Millis wait, const std::function<Error(Millis)>& request, bool hides_busy,
-                             const StopOnSignal&);
+  std::optional<int> acquire(Millis wait, const OnceRun::Request& request, bool hides_busy, const StopOnSignal&);
   std::optional<int> begin(const Guard&, const StopOnSignal&);
   void cancel();
   /// `stop_signal`: the signal that told the command to end, or 0. Returns the tool's exit code, which is never 0 for a

@@ -165,9 +165,9 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   OnceSteps once(context, client, request.keys.front(), given.once, options, reports_busy(given.busy_exit));
   if (const auto exit = once.prepare(options.wait, signals)) return *exit;
   BasicAcquireResult<Guard> guard;
-  const auto acquire = [&](Millis wait) {
+  const auto acquire = [&](Millis wait, const std::stop_token& stop) {
     options.wait = wait;
-    guard = report->request(client, request.target, options, signals);
+    guard = report->request(client, request.target, options, stop);
     return guard.error();
   };
   if (const auto exit = once.acquire(options.wait, acquire, given.busy_exit != number(Exit::busy), signals))

@@ -1,5 +1,6 @@
 #pragma once
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -32,7 +33,7 @@ class AcquireReport final : public Observer {
   template <class Holder>
   std::optional<Holder> acquire(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
                                 const StopOnSignal& signals) {
-    auto result = request(client, target, options, signals);
+    auto result = request(client, target, options, signals.token());
     if (!result) explain(result.outcome(), result.error(), result.busy(), signals.signal());
     return std::move(result).lease();
   }
@@ -40,11 +41,11 @@ class AcquireReport final : public Observer {
   /// The first half of acquire(): it reports the wait, but not its outcome.
   template <class Holder>
   BasicAcquireResult<Holder> request(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
-                                     const StopOnSignal& signals) {
+                                     const std::stop_token& stop) {
     client_ = &client;
     key_ = target.keys().front().str();
     kind_ = target.share().kind;
-    return client.acquire(target, options, signals.token());
+    return client.acquire(target, options, stop);
   }
   /// The second half, for a request that has failed. It returns or throws as acquire() does.
   void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;

@@ -23,9 +23,9 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   if (!call.prepare(lease.wait, stop)) return call.result();
 
   BasicAcquireResult<LeaseGuard> guard;
-  const auto request = [&](Millis wait) {
+  const auto request = [&](Millis wait, const std::stop_token& end_wait) {
     lease.wait = wait;
-    guard = client.acquire<LeaseGuard>(key, lease, stop);
+    guard = client.acquire<LeaseGuard>(key, lease, end_wait);
     return guard.error();
   };
   if (!call.acquire(lease.wait, request, stop) || !call.begin(*guard, stop)) return call.result();

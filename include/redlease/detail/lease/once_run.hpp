@@ -16,7 +16,7 @@ struct OnceRun::State {
   State(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&);
 
   bool prepare(Millis& wait, const std::stop_token&, const OnWait&);
-  bool acquire(Millis wait, const std::function<Error(Millis)>& request, const std::stop_token&);
+  bool acquire(Millis wait, const Request&, const std::stop_token&);
   bool begin(const Guard&, const std::stop_token&, const OnWait&);
   bool cancel();
   void finish(const Guard&, int exit_code);
@@ -28,6 +28,8 @@ struct OnceRun::State {
   detail::Limits few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
   // These return whether the period's next run may still start. If not, they have set the result.
   bool read_record(const detail::Limits& retries, const OnWait& = {});
+  bool reread_record(const std::stop_token&);
+  bool watch_record(const std::stop_token& wait_has_ended);
   bool on_record(detail::RecordReply);
   bool await_retry_delay(const Guard&, const std::stop_token&, const OnWait&);
   // These set the result, and return false.

@@ -4,21 +4,23 @@
 
 #include <algorithm>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/share.hpp"
 #include "redlease/detail/lease/guard_state.hpp"
+#include "redlease/detail/os/thread.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
 namespace {
 
 constexpr Millis max_finish_retries{30'000};
-// Callers that cron starts together all read the record before the winner has written it. So a waiter reads it again
-// after this time, and then at doubling intervals, since each reading costs it its place in the queue. Behind
-// an earlier period's run, the other waiters want the same job, and the place does not matter.
-constexpr Millis first_reread{1'000}, max_reread_behind_run{4'000};
+// Callers that cron starts together all read the record before the winner has written it, so a waiter reads it again
+// soon. The interval then doubles until it is about as long as that of the waiter's heartbeats.
+constexpr Millis first_reread{1'000};
+constexpr Millis max_reread_interval{4'000};
 
 // Returns false after a stop request.
 Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Limits& limits) {
@@ -160,23 +162,48 @@ bool OnceRun::State::prepare(Millis& wait, const std::stop_token& stop, const On
   return not_started({Errc::cancelled, fmt::format("a stop was requested before period {} began", period_.name)});
 }
 
-bool OnceRun::State::acquire(Millis wait, const std::function<Error(Millis)>& request, const std::stop_token& stop) {
-  if (period_.name.empty()) throw std::logic_error("redlease: OnceRun::acquire needs the period that prepare() fixes");
-  const Deadline deadline = deadline_after(core_->clock.now(), wait);
-  for (Millis interval = first_reread;; interval *= 2) {
-    if (last_ && last_->state == RunState::running) interval = std::min(interval, max_reread_behind_run);
-    const bool is_last = has_started() || wait <= interval;
-    const Error error = request(is_last ? wait : interval);
-    if (!error.code) return true;
-    if (error.is_final() || stop.stop_requested()) return not_acquired(error);
-    if (error.code == Errc::busy) {
-      // If this read fails, the previous one is the best that is known.
-      Result<RecordReply> reply = request_record(*core_, {key_}, {deadline_in(op_timeout_), stop});
-      if (reply.has_value() && !on_record(std::move(reply).value())) return false;
-    }
-    wait = wait_left(deadline, core_->clock.now());
-    if (is_last || wait == Millis(0)) return not_acquired(error);
+// If the server does not reply, the previous reading is still the best that is known, so this read is not repeated.
+bool OnceRun::State::reread_record(const std::stop_token& stop) {
+  Result<RecordReply> reply = request_record(*core_, {key_}, {deadline_in(op_timeout_), stop});
+  return !reply.has_value() || on_record(std::move(reply).value());
+}
+
+// A waiter has two reasons to read the record. It must have seen the run of its period to notice that the server has
+// forgotten it. And it may never get the lease, for example at a server that is full, although the period is done.
+bool OnceRun::State::watch_record(const std::stop_token& wait_has_ended) {
+  Millis interval = first_reread;
+  while (sleep_caller(*core_, interval, {Deadline::max(), wait_has_ended})) {
+    if (!reread_record(wait_has_ended)) return false;
+    interval = std::min(2 * interval, max_reread_interval);
   }
+  return true;
+}
+
+// The request is made only once, because a waiter that ends its wait loses its place in the queue. It blocks this
+// thread, so another one watches the record. Until that thread has been joined, it alone uses the members.
+bool OnceRun::State::acquire(Millis wait, const Request& request, const std::stop_token& stop) {
+  if (period_.name.empty()) throw std::logic_error("redlease: OnceRun::acquire needs the period that prepare() fixes");
+  std::stop_source end_wait;
+  const std::stop_callback on_stop(stop, [&] { end_wait.request_stop(); });
+  bool may_start = true;
+  std::jthread watcher;
+  if (wait > first_reread) {
+    watcher = start_thread("redlease-job", [&](const std::stop_token& wait_has_ended) {
+      may_start = watch_record(wait_has_ended);
+      if (!may_start) end_wait.request_stop();
+    });
+  }
+  const Error error = request(wait, end_wait.get_token());
+  watcher.request_stop();
+  join(watcher);
+
+  // With the lease, begin() reads the record again and decides.
+  if (!error.code) return true;
+  if (!may_start) return false;
+  // These errors come from a server that replies, so it can also say what has become of the period meanwhile.
+  const bool server_replies = error.code == Errc::busy || error.code == Errc::not_ready;
+  if (server_replies && !reread_record(stop)) return false;
+  return not_acquired(error);
 }
 
 // Sleeps with the lease, so that the other waiters stay queued.
@@ -286,7 +313,7 @@ OnceRun::~OnceRun() = default;
 bool OnceRun::prepare(Millis& wait, const std::stop_token& stop, const OnWait& on_wait) {
   return state_->prepare(wait, stop, on_wait);
 }
-bool OnceRun::acquire(Millis wait, const std::function<Error(Millis)>& request, const std::stop_token& stop) {
+bool OnceRun::acquire(Millis wait, const Request& request, const std::stop_token& stop) {
   return state_->acquire(wait, request, stop);
 }
 bool OnceRun::begin(const Guard& guard, const std::stop_token& stop, const OnWait& on_wait) {
