@@ -182,8 +182,9 @@ class REDLEASE_EXPORT OnceRun {
   /// not confirmed that. It does nothing before begin() and after finish().
   bool cancel();
   /// Records the result, where 0 means success. Call it before the release, or the next holder finds the run
-  /// interrupted. Throws std::logic_error unless begin() has returned true.
-  void finish(const Guard&, int exit_code);
+  /// interrupted. If the server is away, the request is repeated for up to 30 s, within the ttl. A stop ends these
+  /// retries, but the result is sent at least once. Throws std::logic_error unless begin() has returned true.
+  void finish(const Guard&, int exit_code, const std::stop_token& = {}, const OnWait& = {});
   /// Ends a run that was told to stop. Whatever the work has returned, it may have left something undone, so the run
   /// keeps no result and counts as interrupted. Sends nothing. Throws as finish() does.
   void interrupt();

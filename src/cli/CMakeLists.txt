@@ -66,6 +66,7 @@ add_library(redlease_tool_parts OBJECT
   leases/lease_json.cpp
   leases/lease_scan.cpp
   leases/lease_table.cpp
+  leases/release_retries.cpp
   leases/servers.cpp
   process/command.cpp
   process/descendants.cpp

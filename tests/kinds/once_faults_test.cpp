@@ -162,6 +162,16 @@ TEST_P(Jobs, RunLearnsThePreviousSuccessAndIsCounted) {
     EXPECT_PRED_FORMAT2(IsSubstring, line, metrics->to_prometheus());
 }
 
+TEST_P(Jobs, StopDoesNotKeepTheResultFromBeingSent) {
+  const LeaseGuard guard(client, "job");
+  OnceRun run(client, "job", today, {});
+  ASSERT_TRUE(run.begin(guard));
+  std::stop_source shutdown;
+  shutdown.request_stop();
+  run.finish(guard, 0, shutdown.get_token());
+  EXPECT_EQ(last_run(other, "job").value().value().state, RunState::succeeded);
+}
+
 TEST(JobRecords, RunThatHangsOutlastsTheRetention) {
   const Client client("memory:");
   const OnceOptions every_minute{.period = 1min, .tolerance = 0ms, .retention = 10min};

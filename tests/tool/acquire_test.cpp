@@ -252,14 +252,14 @@ TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
   const std::string token = acquired("held");
   ASSERT_EQ(run({"renew", "held", "--token", token}).exit, 0);
   FaultProxy proxy(server_.unix_url());
-  // An acquire also sends INFO when it connects. Only a refusal of that has a constant size.
+  // Both commands also send INFO when they connect. Only a refusal of that has a constant size.
   raw_.command({"ACL", "SETUSER", "default", "-info"});
   const std::size_t refusal = raw_.command({"INFO", "memory"}).text.size() + 3;
   // A renewal would be asked again: that is as good twice.
   for (const Words& arguments : {Words{"acquire", "nightly"}, Words{"release", "held", "--token", token}}) {
     // The whole introduction (SETNAME and TIME), and one byte of the reply, or two or three: the time has fewer digits
     // now and then.
-    proxy.on_next({.down = {.cut_after = 39 + (arguments[0] == "acquire" ? refusal : 0)}});
+    proxy.on_next({.down = {.cut_after = 39 + refusal}});
     Words all = arguments;
     all.insert(all.end(), {"--url", proxy.url(), "--json"});
     const auto result = run_tool(all);
@@ -268,6 +268,18 @@ TEST_F(ToolAcquire, MissingReplyReportsUnknownAndLeavesNoLease) {
   }
   EXPECT_FALSE(raw_.exists("held")) << "it was released all the same";
   EXPECT_TRUE(becomes([&] { return !raw_.exists("nightly"); })) << "what the acquire got is withdrawn";
+}
+
+TEST_F(ToolAcquire, ReleaseIsRepeatedUntilTheServerIsBack) {
+  const std::string token = acquired("nightly");
+  FaultProxy proxy(server_.unix_url());
+  proxy.refuse();
+  Tool release({"release", "nightly", "--token", token}, {.url = proxy.url()});
+  EXPECT_TRUE(is_repeating_release(release)) << release.err();
+  proxy.refuse(false);
+  const ToolResult result = release.wait();
+  EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_FALSE(raw_.exists("nightly"));
 }
 
 TEST_F(ToolAcquire, RenewalTakesEffectEvenIfOutputFails) {

@@ -70,10 +70,12 @@ TEST(ExitCode, ExitCodeShowsWhetherRenewalIsInDoubt) {
       [](const ScriptedServer::Command& command) { return command[0].starts_with("EVAL") ? "" : "+OK\r\n"; });
   const Words renew{"renew", "nightly", "--token", "t", "--json"};
   expect_error(run_tool(renew, {.url = silent.url()}), 74, "unknown_outcome");
-  for (const auto* verb : {"renew", "release"}) {
-    expect_error(run_tool({verb, "nightly", "--token", "t", "--json"}, {.url = "redis://127.0.0.1:1"}), 69,
-                 "connect_failed");
-  }
+  const ToolSetup unreachable{.url = "redis://127.0.0.1:1"};
+  expect_error(run_tool(renew, unreachable), 69, "connect_failed");
+  Tool release({"release", "nightly", "--token", "t", "--json", "--op-timeout", "1s"}, unreachable);
+  ASSERT_TRUE(is_repeating_release(release)) << release.err();
+  release.signal(SIGTERM);
+  expect_error(release.wait(Millis(15'000)), 69, "connect_failed");
 }
 
 TEST(ExitCode, ExitCodeReportsNameUnknownToSentinels) {

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <stdexcept>
+#include <thread>
 #include <utility>
 
 #include "background/renewer_support.hpp"
@@ -34,6 +35,14 @@ class ToolRunLost : public ToolRun {
     if (!proxy_.settled()) throw std::runtime_error("the server does not close its connections");
     const Deadline before = LeaseClock::now();
     return before + Millis(raw_.pttl("nightly"));
+  }
+  // Runs a command that exits with 3 just after the server has become unreachable.
+  std::unique_ptr<Tool> end_command_while_cut_off(const Words& options) {
+    auto tool = through_proxy(options, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
+    if (child_ == 0) throw std::runtime_error("the command was not started: " + tool->err());
+    cut_off();
+    std::ofstream(file("end")) << "";
+    return tool;
   }
   Deadline death_of_child() const {
     if (!becomes([&] { return gone(child_); }, Millis(30'000))) return Deadline::max();
@@ -203,11 +212,39 @@ TEST_F(ToolRunLost, ALossThatIsSeenOnlyAtTheEndIsALoss) {
 }
 
 TEST_F(ToolRunLost, FailedReleaseDoesNotFailCommand) {
-  auto tool = through_proxy({"--ttl", "30s"}, "echo $$ > $D/pid; while ! test -e $D/end; do sleep 0.02; done; exit 3");
-  ASSERT_GT(child_, 0);
-  cut_off();
-  std::ofstream(file("end")) << "";
+  auto tool = end_command_while_cut_off({"--ttl", "10m", "--op-timeout", "1s"});
+  ASSERT_TRUE(is_repeating_release(*tool)) << tool->err();
+  tool->signal(SIGTERM);
+  const auto result = tool->wait(15s);
+  EXPECT_EQ(result.exit, 3);
+  EXPECT_NE(result.err.find("could not be released"), std::string::npos) << result.err;
+}
+
+TEST_F(ToolRunLost, ReleaseIsRepeatedUntilTheServerIsBack) {
+  auto tool = end_command_while_cut_off({"--ttl", "10m", "--op-timeout", "1s", "--also", "second"});
+  EXPECT_TRUE(is_repeating_release(*tool)) << tool->err();
+  // The end of the Client alone would repeat the release for one op_timeout.
+  std::this_thread::sleep_for(1'500ms);
+  proxy_.refuse(false);
   const auto result = tool->wait();
+  EXPECT_EQ(result.exit, 3);
+  EXPECT_EQ(result.err.find("could not be released"), std::string::npos) << result.err;
+  EXPECT_FALSE(raw_.exists("nightly"));
+  EXPECT_FALSE(raw_.exists("second"));
+}
+
+TEST_F(ToolRunLost, ReleaseIsGivenUpWhenTheLeaseHasExpired) {
+  auto tool = end_command_while_cut_off({"--ttl", "3s", "--grace", "100ms"});
+  const auto result = tool->wait(20s);
+  // On a machine that stalls, the lease may be lost before the command has ended.
+  EXPECT_TRUE(result.exit == 3 || result.exit == 79) << result.exit << ": " << result.err;
+}
+
+TEST_F(ToolRunLost, SignalEndsTheRetriesOfAJob) {
+  auto tool = end_command_while_cut_off({"--ttl", "10m", "--op-timeout", "1s", "--period-id", "1"});
+  ASSERT_LT(death_of_child(), Deadline::max());
+  tool->signal(SIGTERM);
+  const auto result = tool->wait(15s);
   EXPECT_EQ(result.exit, 3);
   EXPECT_NE(result.err.find("could not be released"), std::string::npos) << result.err;
 }

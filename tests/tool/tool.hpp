@@ -93,4 +93,9 @@ bool becomes(Condition condition, Millis limit = Millis(10'000)) {
   return true;
 }
 
+/// Waits until the tool says that it is repeating a release. Returns false if it does not say so in time.
+inline bool is_repeating_release(const Tool& tool) {
+  return becomes([&] { return tool.err().find("the release is repeated") != std::string::npos; });
+}
+
 }  // namespace redlease::inline v0

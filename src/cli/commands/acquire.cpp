@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 
 #include "cli/commands/commands.hpp"
@@ -12,6 +13,7 @@
 #include "cli/input/exit_code.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/lease_options.hpp"
+#include "cli/leases/release_retries.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
 
@@ -26,31 +28,41 @@ Json about(const Lease& lease) {
   return out;
 }
 
+// Throws Failure unless the reader has the token of a lease that is still held. Printing may take long.
+void hand_out(const Context& context, const Lease& lease, const StopOnSignal& signals) {
+  if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
+  if (context.json()) {
+    Context::print_json(about(lease));
+  } else {
+    print(lease.token().str() + "\n");
+  }
+  if (!lease.held()) {
+    throw Failure(Exit::lost, "lost",
+                  fmt::format("{} was lost before its token was printed: this process was paused, or the reader of "
+                              "its output was too slow",
+                              printable(lease.key().str())));
+  }
+}
+
 int acquire(const Context& context, const Request& request, const LeaseOptions& options, int busy_exit) {
   context.insist_on_a_server();
   const StopOnSignal signals;
   const auto report = std::make_shared<AcquireReport>(context, busy_exit);
-  const Client client = context.client({.observer = report});
-  const LeaseKey& key = request.keys.front();
-  if (auto lease = report->acquire(client, Target<Lease>({key}, request.target.share()), options, signals)) {
-    if (signals.signal() != 0) throw interrupted(signals.signal(), "before the token was printed");
-    // Abandon the lease only after its token was printed and it is still held, since printing may take long. If
-    // printing fails, the destructor releases the lease.
-    if (context.json()) {
-      Context::print_json(about(*lease));
-    } else {
-      print(lease->token().str() + "\n");
-    }
-    if (!lease->held()) {
-      throw Failure(Exit::lost, "lost",
-                    fmt::format("{} was lost before its token was printed: this process was paused, or the reader of "
-                                "its output was too slow",
-                                printable(key.str())));
-    }
-    lease->abandon();
-    return number(Exit::ok);
+  const auto retries = std::make_shared<ReleaseRetries>(context);
+  const Client client = context.client({.observer = {report, retries}});
+  const Target<Lease> target({request.keys.front()}, request.target.share());
+  std::optional<Lease> lease = report->acquire(client, target, options, signals);
+  if (!lease) return busy_exit;
+  try {
+    hand_out(context, *lease, signals);
+  } catch (const Failure&) {
+    // Nobody has the token, so nobody else could release the lease.
+    const Deadline give_up = std::min(lease->deadline(), deadline_in(ReleaseRetries::max_time));
+    (void)retries->release([&] { return lease->release(); }, give_up);
+    throw;
   }
-  return busy_exit;
+  lease->abandon();
+  return number(Exit::ok);
 }
 
 struct Held {
@@ -92,11 +104,16 @@ int release(const Context& context, Held held) {
       std::max(held.ttl, 3 * std::min<Millis>(context.timeout({}), std::chrono::hours(8)));  // room for the timeout
   const bool quarantine = context.on_quorum() && context.quarantine() > Millis(0);
   if (quarantine) held.ttl = std::min(held.ttl, context.quarantine());  // a quorum refuses to renew for longer
-  Client client = context.client();
+  const auto retries = std::make_shared<ReleaseRetries>(context);
+  Client client = context.client({.observer = retries});
   Lease lease = adopted(client, held, context.op_timeout());
   // Otherwise the release fails while the slot moves, and wakes no waiters of a quorum.
   if (context.on_cluster() || context.on_quorum()) (void)lease.renew();
-  release_or_throw(lease);
+  // The Client repeats a release only for the ttl that it was given.
+  const Deadline give_up = deadline_in(std::min(held.ttl, ReleaseRetries::max_time));
+  const ReleaseRetries::Report report = retries->release([&] { return lease.release(); }, give_up);
+  const bool released_by_retry = report.first_try == ReleaseOutcome::unavailable && !report.may_be_held;
+  if (!released_by_retry) throw_unless_released(report.first_try, lease);
   if (context.json()) Context::print_json({{"key", held.key}, {"released", true}});
   return number(Exit::ok);
 }

@@ -88,7 +88,7 @@ class Bench {
     do {
       const Deadline before = LeaseClock::now();
       Lease lease = acquired(scratch_options(0ms));
-      release_or_throw(lease);
+      throw_unless_released(lease.release(), lease);
       latencies.add(LeaseClock::now() - before);
     } while (!over(end));
   }
@@ -131,7 +131,7 @@ class Bench {
           }
           const bool another = waiting();
           released = LeaseClock::now();
-          release_or_throw(lease);
+          throw_unless_released(lease.release(), lease);
           if (!another) enough.request_stop();
           // Without a queue, the one who released the lease could be the first to ask for it.
           while (!queue && begun == turn && !done()) std::this_thread::sleep_for(50us);

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <nlohmann/json.hpp>
+#include <stop_token>
 #include <system_error>
 #include <vector>
 
@@ -171,7 +172,12 @@ int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
   if (stop_signal != 0) {
     call_->interrupt();
   } else {
-    call_->finish(guard, exit_code);
+    // No thread listens for signals once the command has started, so this looks for one before each retry.
+    std::stop_source give_up;
+    const auto on_retry = [&](std::string_view) {
+      if (StopOnSignal::has_come()) give_up.request_stop();
+    };
+    call_->finish(guard, exit_code, give_up.get_token(), on_retry);
   }
   if (call_->result().error) print_error(printable(with_flags(call_->result().message)));
   return stop_signal != 0 && exit_code == 0 ? 128 + stop_signal : exit_code;

@@ -18,6 +18,7 @@
 #include "cli/input/flags.hpp"
 #include "cli/input/lease_options.hpp"
 #include "cli/input/quantity.hpp"
+#include "cli/leases/release_retries.hpp"
 #include "cli/process/command.hpp"
 #include "cli/process/events.hpp"
 #include "cli/process/stop_on_signal.hpp"
@@ -75,6 +76,12 @@ std::vector<std::string> environment_of(const Context& context, std::map<std::st
   return out;
 }
 
+// Returns when to give up a release that is repeated. Once all names have expired, waiting would gain nothing.
+Deadline end_of_retries(const Guard& guard) {
+  const Deadline last_expiry = std::ranges::max(guard.grants(), {}, &Guard::Grant::deadline).deadline;
+  return std::min(last_expiry, deadline_in(ReleaseRetries::max_time));
+}
+
 // Releases the lease at once if the work has not begun, whatever --min-hold says, so that another machine can do it.
 struct NotBegun {
   ~NotBegun() {
@@ -84,23 +91,21 @@ struct NotBegun {
   std::string cancel() {
     begun = true;
     once.cancel();
-    switch (guard.cancel()) {
-      case ReleaseOutcome::released: return "the lease was released";
-      case ReleaseOutcome::not_held: return "the lease had already ended";
-      case ReleaseOutcome::unknown:
-      case ReleaseOutcome::unavailable: break;
-    }
+    const ReleaseRetries::Report release = retries.release([&] { return guard.cancel(); }, end_of_retries(guard));
+    if (release.first_try == ReleaseOutcome::not_held) return "the lease had already ended";
+    if (!release.may_be_held) return "the lease was released";
     return "the lease could not be released and may stay held until it expires: " + user_message(guard.last_error());
   }
 
   Guard& guard;
   OnceSteps& once;
+  ReleaseRetries& retries;
   bool begun{false};
 };
 
-int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, OnceSteps& once,
-         const Request& request, const RunInput& given) {
-  NotBegun work{guard, once};
+int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewal& renewals, ReleaseRetries& retries,
+         OnceSteps& once, const Request& request, const RunInput& given) {
+  NotBegun work{guard, once, retries};
   if (const auto skipped = once.begin(guard, signals)) return *skipped;
   if (const int signal = signals.end()) throw interrupted(signal, "before the command was started");
   Events events;
@@ -120,20 +125,22 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
   if (const auto failure = command.start_failure()) {
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
+  // A job's result and the release share this time. A tool that has been told to stop does not wait for the server.
+  const Deadline give_up = supervisor.stop_signal() == 0 ? end_of_retries(guard) : LeaseClock::now();
   const int exit = supervisor.cut_short() ? number(Exit::lost) : once.finish(guard, status, supervisor.stop_signal());
-  const ReleaseOutcome released = guard.release();
+  const ReleaseRetries::Report release = retries.release([&] { return guard.release(); }, give_up);
   if (supervisor.cut_short()) {
     print_error(fmt::format("the command ended with exit code {}", status));
     return exit;
   }
-  if (released == ReleaseOutcome::not_held) {
+  if (release.first_try == ReleaseOutcome::not_held) {
     print_error(
         fmt::format("{} was lost while the command ran, and this was noticed only after it had ended (with exit code "
                     "{}): the command may have overlapped with another holder",
                     printable(most_at_risk(guard).key.str()), status));
     return number(Exit::lost);
   }
-  if (released != ReleaseOutcome::released) {
+  if (release.may_be_held) {
     context.remark(fmt::format("{} could not be released and stays held until it expires: {}", names,
                                user_message(guard.last_error())));
   }
@@ -156,8 +163,9 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   }
   const auto renewals = std::make_shared<LastRenewal>();
   const auto report = std::make_shared<AcquireReport>(context, given.busy_exit);
+  const auto retries = std::make_shared<ReleaseRetries>(context);
   StopOnSignal signals;
-  const Client client = context.client({.observer = {renewals, report}});
+  const Client client = context.client({.observer = {renewals, report, retries}});
   LeaseOptions options = given.options;
   options.stop_before = limits.stop;  // so that the lease is renewed early enough
   // Not the stop token: it fires only once, and may have fired for stop_before already.
@@ -172,7 +180,7 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   };
   if (const auto exit = once.acquire(options.wait, acquire, given.busy_exit != number(Exit::busy), signals))
     return *exit;
-  if (guard) return hold(context, *guard, signals, *renewals, once, request, given);
+  if (guard) return hold(context, *guard, signals, *renewals, *retries, once, request, given);
   report->explain(guard.outcome(), guard.error(), guard.busy(), signals.signal());
   return given.busy_exit;
 }

@@ -87,8 +87,8 @@ Lease lease_or_throw(AcquireResult result, const LeaseKey& key) {
   return *std::move(result);
 }
 
-void release_or_throw(Lease& lease) {
-  switch (lease.release()) {
+void throw_unless_released(ReleaseOutcome outcome, const Lease& lease) {
+  switch (outcome) {
     case ReleaseOutcome::released: return;
     case ReleaseOutcome::not_held: throw not_held(lease.key().str(), lease.loss());
     case ReleaseOutcome::unknown: throw Failure(Exit::unknown, "unknown_outcome", user_message(lease.last_error()));

@@ -65,8 +65,8 @@ class AcquireReport final : public Observer {
 /// Throws Failure for any outcome but `acquired`.
 Lease lease_or_throw(AcquireResult, const LeaseKey&);
 
-/// Releases the lease. Throws Failure for any outcome but `released`.
-void release_or_throw(Lease&);
+/// Takes the outcome of this lease's release, and throws Failure for any but `released`.
+void throw_unless_released(ReleaseOutcome, const Lease&);
 
 /// The failure of renewing or releasing a lease that is not held.
 Failure not_held(const std::string& key, std::optional<LossCause>);

@@ -2,6 +2,8 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+#include <array>
 #include <csignal>
 
 #include "cli/process/inherited.hpp"
@@ -11,19 +13,21 @@ namespace {
 
 constinit std::atomic<int> last_signal{0}, pending_signal{0};
 
+constexpr std::array stop_signals{SIGINT, SIGTERM, SIGQUIT, SIGHUP};
+
 sigset_t endings() {
   sigset_t set;
   sigemptyset(&set);
-  for (const int signal : {SIGINT, SIGTERM, SIGQUIT, SIGHUP, SIGUSR1}) sigaddset(&set, signal);  // USR1: see end()
+  for (const int signal : stop_signals) sigaddset(&set, signal);
+  sigaddset(&set, SIGUSR1);  // see end()
   return set;
 }
 
 }  // namespace
 
 StopOnSignal::StopOnSignal() {
-  sigset_t set = endings();
-  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
-  listener_ = std::jthread([this, set](const std::stop_token& over) {
+  block();
+  listener_ = std::jthread([this, set = endings()](const std::stop_token& over) {
     while (!over.stop_requested()) {
       int signal = 0;
       if (::sigwait(&set, &signal) != 0 || signal == SIGUSR1 || ignored(signal)) continue;
@@ -38,6 +42,19 @@ StopOnSignal::StopOnSignal() {
 int StopOnSignal::last() noexcept { return last_signal; }
 int StopOnSignal::pending() noexcept { return pending_signal; }
 void StopOnSignal::obeyed() noexcept { pending_signal = 0; }
+
+void StopOnSignal::block() noexcept {
+  const sigset_t set = endings();
+  ::pthread_sigmask(SIG_BLOCK, &set, nullptr);
+}
+
+bool StopOnSignal::has_come() noexcept {
+  if (pending() != 0) return true;
+  sigset_t blocked;
+  if (::sigpending(&blocked) != 0) return false;
+  return std::ranges::any_of(stop_signals,
+                             [&](int signal) { return sigismember(&blocked, signal) == 1 && !ignored(signal); });
+}
 
 int StopOnSignal::end() noexcept {
   if (listener_.joinable()) {

@@ -21,6 +21,11 @@ class StopOnSignal {
   static int pending() noexcept;
   /// What the signals so far were to end has ended. Output that follows is only interrupted by another signal.
   static void obeyed() noexcept;
+  /// Keeps these signals from ending the process from now on. It is for code that polls has_come() instead of making
+  /// such an object.
+  static void block() noexcept;
+  /// Whether one of these signals is pending(), or has come while it was blocked and nobody was listening.
+  static bool has_come() noexcept;
   /// The first signal received, or 0.
   int signal() const noexcept { return signal_.load(); }
   /// Stops listening and returns signal(). Later signals stay pending.

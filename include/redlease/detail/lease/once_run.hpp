@@ -19,7 +19,7 @@ struct OnceRun::State {
   bool acquire(Millis wait, const Request&, const std::stop_token&);
   bool begin(const Guard&, const std::stop_token&, const OnWait&);
   bool cancel();
-  void finish(const Guard&, int exit_code);
+  void finish(const Guard&, int exit_code, const std::stop_token&, const OnWait&);
   void interrupt();
   const OnceResult& result() const noexcept { return result_; }
 

@@ -59,9 +59,12 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 
 // Repeats the request while that may help. The error is unknown_outcome if any try may have changed the record.
 Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Limits& retries, const OnWait& on_wait) {
+  // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.
+  const bool only_reads = request.expected == request.desired;
+  const std::stop_token stop_request = only_reads ? retries.stop : std::stop_token();
   bool in_doubt = false;
   for (Backoff backoff(Millis(10), Millis(250));;) {
-    Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), retries.stop});
+    Result<RecordReply> reply = request_record(*core_, request, {deadline_in(op_timeout_), stop_request});
     if (reply.has_value()) return reply;
     Error error = reply.error();
     in_doubt = in_doubt || error.code == Errc::unknown_outcome;
@@ -283,7 +286,7 @@ void OnceRun::State::interrupt() {
   conclude(OnceOutcome::lost, "told to stop, so " + run_text(*result_.last_run), Errc::cancelled);
 }
 
-void OnceRun::State::finish(const Guard& guard, int exit_code) {
+void OnceRun::State::finish(const Guard& guard, int exit_code, const std::stop_token& stop, const OnWait& on_wait) {
   StoredRun run = exit_code == 0 ? end_run(RunState::succeeded, Event::Kind::run_succeeded)
                                  : end_run(RunState::failed, Event::Kind::run_failed);
   const std::string started = encode_record({run});
@@ -293,9 +296,9 @@ void OnceRun::State::finish(const Guard& guard, int exit_code) {
   const std::string finished = encode_record({run});
   // The last try and the release must fit into the lease, or finished work would look like a loss.
   const auto spare = time_left(guard.deadline(), core_->clock.now() + 2 * op_timeout_);
-  const Limits retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), {}};
+  const Limits retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), stop};
   // It needs no lease: the result is true as long as no other run has started.
-  const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries);
+  const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries, on_wait);
   Error error;
   if (!reply.has_value()) {
     error = reply.error();
@@ -320,7 +323,9 @@ bool OnceRun::begin(const Guard& guard, const std::stop_token& stop, const OnWai
   return state_->begin(guard, stop, on_wait);
 }
 bool OnceRun::cancel() { return state_->cancel(); }
-void OnceRun::finish(const Guard& guard, int exit_code) { state_->finish(guard, exit_code); }
+void OnceRun::finish(const Guard& guard, int exit_code, const std::stop_token& stop, const OnWait& on_wait) {
+  state_->finish(guard, exit_code, stop, on_wait);
+}
 void OnceRun::interrupt() { state_->interrupt(); }
 const OnceResult& OnceRun::result() const noexcept { return state_->result(); }
 
