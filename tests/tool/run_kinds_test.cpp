@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "redlease/testing/fault_proxy.hpp"
 #include "run_support.hpp"
 
 namespace redlease {
@@ -52,6 +53,25 @@ TEST_F(ToolKinds, PermitIsHeldAcrossCommands) {
   const SemaphoreGuard other(client_, "nightly", {.limit = 3});
   EXPECT_TRUE(says(tool({"release", "nightly", "--token", token}), 0, ""));
   EXPECT_TRUE(says(tool({"renew", "nightly", "--token", token}), 79, "released or broken"));
+}
+
+TEST_F(ToolKinds, NoFenceIsDeniedBeforeTheStartIfScriptsAreForbidden) {
+  raw_.command({"ACL", "SETUSER", "default", "-@scripting"});
+  EXPECT_TRUE(says(script("echo > $D/started", {"--no-fence"}), 77, "+eval +evalsha"));
+  EXPECT_FALSE(has("started"));
+  EXPECT_TRUE(says(call({"acquire", "other", "--no-fence"}), 77, "+eval +evalsha"));
+  EXPECT_TRUE(raw_.keys().empty());
+}
+
+TEST_F(ToolKinds, NoFenceIsDeniedAlsoIfTheServerWasAwayAtFirst) {
+  raw_.command({"ACL", "SETUSER", "default", "-@scripting"});
+  FaultProxy proxy(server_.unix_url());
+  proxy.refuse();
+  Tool tool(line({"--no-fence", "--wait", "1m"}, {"touch", file("started")}), {.url = proxy.url()});
+  ASSERT_TRUE(becomes([&] { return tool.err().find("waiting for") != std::string::npos; })) << tool.err();
+  proxy.refuse(false);
+  EXPECT_TRUE(says(tool.wait(), 77, "+eval +evalsha"));
+  EXPECT_FALSE(has("started"));
 }
 
 TEST_F(ToolKinds, NoFenceExcludesWhatNeedsIt) {

@@ -46,6 +46,25 @@ void AcquireReport::on_event(const Event& event) noexcept {
   }
 }
 
+// A quorum always uses scripts. An invalid request is left to the library, which refuses it before anything is sent.
+bool AcquireReport::takes_without_script(const LeaseOptions& options) const {
+  if (options.fenced || context_.on_quorum()) return false;
+  return kind_ == Share::Kind::exclusive && !validate(options);
+}
+
+// A server that forbids scripts still grants a lease by SET, but that lease could be neither renewed nor released. So
+// this renews with a token that holds nothing, which changes nothing at the server. It throws Failure if the server
+// refuses the script, and returns false if the server has not said.
+bool AcquireReport::try_renewal(const LeaseOptions& options) const {
+  const LeaseOptions trial_options{.ttl = options.ttl, .op_timeout = options.op_timeout, .fenced = false};
+  Lease trial = client_->adopt(key_, OwnerToken("redlease-trial-renewal"), trial_options);
+  if (trial.renew() == RenewOutcome::lost) return true;
+  const Error& error = trial.last_error();
+  if (!error.is_final()) return false;
+  throw failure(
+      {error.code, "the lease would be lost at its first renewal, which was tried in advance: " + error.detail});
+}
+
 void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Busy* busy, int signal) const {
   if (signal != 0) throw interrupted(signal, "while waiting for " + printable(key_));
   if (outcome != AcquireOutcome::busy) throw failure(error);

@@ -38,14 +38,19 @@ class AcquireReport final : public Observer {
     return std::move(result).lease();
   }
 
-  /// The first half of acquire(): it reports the wait, but not its outcome.
+  /// The first half of acquire(): it reports the wait, but not its outcome. It throws Failure if the server would grant
+  /// the lease, but refuse to renew it.
   template <class Holder>
   BasicAcquireResult<Holder> request(const Client& client, const Target<Holder>& target, const LeaseOptions& options,
                                      const std::stop_token& stop) {
     client_ = &client;
     key_ = target.keys().front().str();
     kind_ = target.share().kind;
-    return client.acquire(target, options, stop);
+    const bool needs_trial = takes_without_script(options) && !try_renewal(options);
+    BasicAcquireResult<Holder> result = client.acquire(target, options, stop);
+    // The server was away before the wait, so it can be asked only now.
+    if (result && needs_trial) (void)try_renewal(options);
+    return result;
   }
   /// The second half, for a request that has failed. It returns or throws as acquire() does.
   void explain(AcquireOutcome, const Error&, const Busy*, int signal) const;
@@ -54,6 +59,9 @@ class AcquireReport final : public Observer {
   void on_event(const Event&) noexcept override;
 
  private:
+  bool takes_without_script(const LeaseOptions&) const;
+  bool try_renewal(const LeaseOptions&) const;
+
   const Context& context_;
   const int busy_exit_;
   const Client* client_{nullptr};
