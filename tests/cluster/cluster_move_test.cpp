@@ -145,7 +145,9 @@ TEST_F(ClusterSlotMigration, StuckMigrationErrorNamesTheSlot) {
   EXPECT_LE(std::stol(node.info("total_commands_processed")) - before, 60) << "it asks without a pause";
 }
 
-TEST_F(ClusterSlotMigration, WaitersFollowSlotAndKeepOrder) {
+// This checks that a waiter's position moves with the slot, and that the new node wakes it. It does not check the order
+// after a release that comes at once: that release skips the waiters which have not subscribed at the new node yet.
+TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
   Lease lease = taken(client, key, {.ttl = 60s});
   std::atomic<int> turns{0};
   std::vector<std::jthread> waiters;
@@ -159,7 +161,8 @@ TEST_F(ClusterSlotMigration, WaitersFollowSlotAndKeepOrder) {
     EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == std::size_t(i) + 1; }));
   }
   move_slot(1);
-  std::this_thread::sleep_for(1'200ms);  // each asks within a heartbeat
+  // Within its heartbeat of one second, each waiter finds the new node and subscribes there.
+  std::this_thread::sleep_for(1'200ms);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   const Stopwatch watch;
   waiters.clear();
