@@ -31,7 +31,7 @@ enum class Errc {
   unsupported,   ///< the server lacks what was asked for
   server_error,  ///< an error reply that is none of the above
   bad_reply,     ///< the reply does not fit the request
-  overloaded,    ///< the server could not have answered in time, so the request was not sent
+  overloaded,    ///< not sent: the server could not have answered in time, or the Client has too many requests
 };
 
 }  // namespace redlease::inline v0

@@ -162,8 +162,9 @@ TEST_F(LinkTest, FullBacklogRefusesAcquiresButNotReleases) {
   for (std::size_t i = 1; i < Link::max_backlog; ++i) ASSERT_TRUE(submit("a").pending());
   const Call& refused = submit("b");
   EXPECT_EQ(refused.failure(), not_executed(Errc::overloaded));
-  EXPECT_TRUE(
-      refused.error.detail.starts_with("redis://test:6379/0 is overloaded or cannot be reached: 16384 requests"));
+  EXPECT_EQ(refused.error.detail,
+            "this Client has reached its own limit of 16384 requests that wait to be sent to redis://test:6379/0; "
+            "nothing was sent. Start fewer calls at a time, or use several Clients");
   EXPECT_TRUE(submit("R", {.priority = Link::Priority::release}).pending());
   abandon(first);
   EXPECT_TRUE(submit("c").pending());

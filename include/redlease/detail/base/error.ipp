@@ -49,7 +49,8 @@ constexpr auto error_rows = [] {
       {Errc::unsupported, "unsupported", final, "the server lacks what was asked for", errc::not_supported},
       {Errc::server_error, "server_error", final, "the server answered with an error"},
       {Errc::bad_reply, "bad_reply", transient, "the reply does not match the request"},
-      {Errc::overloaded, "overloaded", transient, "the server is overloaded, so the request was not sent",
+      {Errc::overloaded, "overloaded", transient,
+       "the server or the Client has too many requests, so this one was not sent",
        errc::resource_unavailable_try_again},
   });
 }();

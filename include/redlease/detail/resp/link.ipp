@@ -32,10 +32,11 @@ void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
 
   Backlog& backlog = backlogs_[static_cast<std::size_t>(priority)];
   if (backlog.size == max_backlog) {
-    return request.fail(Delivery::not_executed,
-                        {Errc::overloaded, fmt::format("{} is overloaded or cannot be reached: {} requests are waiting "
-                                                       "for it already; nothing was sent",
-                                                       server(), max_backlog)});
+    return request.fail(
+        Delivery::not_executed,
+        {Errc::overloaded, fmt::format("this Client has reached its own limit of {} requests that wait to be sent to "
+                                       "{}; nothing was sent. Start fewer calls at a time, or use several Clients",
+                                       max_backlog, server())});
   }
   backlog.requests.push_back(request);
   request.backlog_size_ = &++backlog.size;
