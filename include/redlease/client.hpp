@@ -31,7 +31,10 @@ struct Core;
 /// alive.
 ///
 /// **Threads.** All members are thread-safe. The Client connects on first use, and pipelines the calls of all threads
-/// on one connection. After fork() the child may use the Client, and gets connections of its own.
+/// on one connection. After fork() the child may use the Client, and gets connections of its own. End a wait with
+/// a stop token, because pthread_cancel() of a thread that waits in a call aborts the process.
+///
+/// **Out of memory.** If an allocation fails, a call may throw std::bad_alloc, but it may also end the process.
 class REDLEASE_EXPORT Client {
  public:
   /// Makes a Client for the servers that a URL names. It sends nothing.
