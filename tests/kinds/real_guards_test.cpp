@@ -4,9 +4,11 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <latch>
 #include <thread>
 #include <vector>
 
+#include "async/event_loop.hpp"
 #include "cluster/test_cluster.hpp"
 #include "redlease/redlease.hpp"
 
@@ -55,6 +57,21 @@ TEST(RealGuards, LossesRaceWithWaitsAndReleases) {
   threads.clear();
   EXPECT_EQ(turns[0] + turns[1], 200);
   EXPECT_FALSE(client.inspect("last").value().held);
+}
+
+// Both threads need the Client's background services for the first time, and both may begin to make them.
+TEST(NewClient, FirstBlockingAndFirstAsynchronousGuardMayComeAtTheSameMoment) {
+  for (int round = 0; round < 500; ++round) {
+    const Client client{"memory:"};
+    testing_support::AsyncCaller caller(client);
+    std::latch start(2);
+    const std::jthread blocking([&] {
+      start.arrive_and_wait();
+      EXPECT_NO_THROW((void)LeaseGuard(client, "blocking"));
+    });
+    start.arrive_and_wait();
+    EXPECT_NO_THROW((void)caller.hold("asynchronous", {}));
+  }
 }
 
 }  // namespace

@@ -40,6 +40,9 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
       options_(options),
       front_(front) {
   if (target.size > 1) several_.emplace(stop, deadline_after(core_->clock.now(), wait));
+  // The services must exist before keep_granted_name() needs them. If two threads make them at the same moment, one
+  // destroys its copy, and that takes the call loop's lock.
+  (void)core_->services.get();
   notice_ = make_notice();
   wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
 }
