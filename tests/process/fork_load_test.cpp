@@ -1,6 +1,9 @@
 // fork() while the parent's threads are in the middle of calls and hold whatever locks there are. Apart from the other
 // tests of fork, since it is not built for AddressSanitizer: its malloc may stay locked in the child.
 #include <gtest/gtest.h>
+#include <pthread.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <fstream>
@@ -64,6 +67,40 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
 
 // ThreadSanitizer does not allow threads after a fork from among several.
 #ifndef REDLEASE_THREAD_SANITIZED
+// While this is set, each fork takes 20 ms, as that of a process with much memory does. The handler is registered
+// before the library's, so it runs while the library keeps other threads out of OpenSSL.
+std::atomic<bool> forks_are_slow{false};
+[[gnu::constructor(101)]] void slow_down_forks() {
+  const auto before_fork = [] {
+    if (forks_are_slow) std::this_thread::sleep_for(Millis(20));
+  };
+  ::pthread_atfork(before_fork, nullptr, nullptr);
+}
+
+TEST(ForkUnderLoad, CallsOverTlsGetTheirTurnBetweenTwoForks) {
+  const testing_support::TlsRedisServer server;
+  ClientOptions options = server.options();
+  options.call_timeout = Millis(60'000);
+  const Client client(server.url(), options);
+  ASSERT_TRUE(client.ping().has_value());
+
+  std::vector<pid_t> children;
+  std::atomic<int> forks{0};
+  forks_are_slow = true;
+  std::jthread forker([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested() && forks < 500; ++forks) {
+      children.push_back(::fork());
+      if (children.back() == 0) ::_exit(0);
+    }
+  });
+  EXPECT_TRUE(eventually([&] { return forks > 0; }));
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(client.ping().has_value());
+  forker = {};
+  forks_are_slow = false;
+  for (const pid_t child : children) EXPECT_EQ(::waitpid(child, nullptr, 0), child);
+  EXPECT_LT(forks, 100) << "each call needs only a few turns";
+}
+
 TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
   const testing_support::TlsRedisServer server;
   const TempDir dir;

@@ -29,6 +29,9 @@ constexpr Millis fork_turn{10};
 constinit std::atomic<std::uint64_t> openssl_gate{0};
 constexpr std::uint64_t one_fork = std::uint64_t{1} << 32;
 
+// The threads that a fork has kept out, and that are waiting to get in.
+constinit std::atomic<int> threads_at_gate{0};
+
 constinit std::atomic<bool> openssl_closing{false};
 constinit std::atomic<bool> exit_handler_set{false};
 // This process was forked while a thread was using OpenSSL, so one of its locks may never be released.
@@ -36,6 +39,8 @@ constinit std::atomic<bool> forked_inside_openssl{false};
 constinit thread_local int openssl_uses_of_thread = 0;
 
 bool is_openssl_idle() noexcept { return openssl_gate % one_fork == 0; }
+
+bool is_nobody_at_gate() noexcept { return threads_at_gate == 0; }
 
 bool try_to_enter_openssl() noexcept {
   std::uint64_t state = openssl_gate;
@@ -57,6 +62,13 @@ bool becomes_true(bool (*condition)() noexcept, Millis limit) noexcept {
   return false;
 }
 
+void enter_openssl() noexcept {
+  if (try_to_enter_openssl()) return;
+  ++threads_at_gate;
+  if (!becomes_true(try_to_enter_openssl, max_wait_for_fork)) ++openssl_gate;
+  --threads_at_gate;
+}
+
 void drain_openssl_users() {
   openssl_closing = true;
   if (!forked_inside_openssl) (void)becomes_true(is_openssl_idle, max_exit_delay);
@@ -65,6 +77,9 @@ void drain_openssl_users() {
 // Loading certificates can take seconds. Renewals need OpenSSL too and must not wait that long, so the fork keeps them
 // out only for short turns.
 void keep_threads_out_of_openssl() {
+  // Those that waited for the previous fork go first. Otherwise a program that forks again and again, as a server does
+  // when it starts its workers, would keep the renewals out until their leases are lost.
+  (void)becomes_true(is_nobody_at_gate, max_wait_for_fork);
   openssl_gate += one_fork;
   if (is_openssl_idle()) return;
   // Waiting is useless if the user is a thread of our parent, or this thread itself, which forks in a signal handler.
@@ -82,6 +97,7 @@ void reopen_openssl_in_parent() { openssl_gate -= one_fork; }
 void reopen_openssl_in_child() {
   if (!is_openssl_idle()) forked_inside_openssl = true;
   openssl_gate = openssl_gate % one_fork;
+  threads_at_gate = 0;
 }
 
 // The handlers that are registered first run last before a fork. So registering ours at load lets the program's own
@@ -99,7 +115,7 @@ void free_openssl_state_of_thread() noexcept {
 }  // namespace
 
 OpensslUse::OpensslUse() noexcept {
-  if (openssl_uses_of_thread++ == 0 && !becomes_true(try_to_enter_openssl, max_wait_for_fork)) ++openssl_gate;
+  if (openssl_uses_of_thread++ == 0) enter_openssl();
   if (openssl_closing || forked_inside_openssl || ::OPENSSL_init_ssl(0, nullptr) != 1) return;
   usable_ = true;
   set_thread_cleanup(free_openssl_state_of_thread);
