@@ -203,6 +203,19 @@ TEST_P(DistantServers, BurstWithAShortTtlIsGranted) {
   EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
 }
 
+TEST_P(DistantServers, BurstIsGrantedSomeTimeAfterAStall) {
+  set_round_trip(100ms);
+  warm_up();
+  for (sim::Node& node : servers.nodes()) {
+    node.host().pause();
+    sim::after(600ms, [&node] { node.host().resume(); });
+  }
+  (void)try_at_once(100, {.op_timeout = 5s});
+  sleep_for(5s);
+  const Burst burst = try_at_once(400, {.ttl = 1s});
+  EXPECT_EQ(burst.granted, 400) << burst.last_refusal.detail;
+}
+
 TEST_P(DistantServers, BurstOnANewConnectionIsGranted) {
   ASSERT_TRUE(client.ping().has_value());  // a cluster's slots are looked up, which takes several round trips
   for (sim::Node& node : servers.nodes()) node.restart(sim::Node::Data::lost);

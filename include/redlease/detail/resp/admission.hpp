@@ -48,6 +48,13 @@ class LatencyModel {
     if (depth > min_window) remember_work();
   }
 
+  // The connection has had nothing to do for a while, so what it knows about the server's load is out of date. One
+  // stall would otherwise make it refuse the next burst, however much later that comes.
+  void on_long_idle() noexcept {
+    work_per_request_ = remembered_work_ = {};
+    max_depth_ = min_window;
+  }
+
   LeaseClock::duration distance() const noexcept { return distance_; }
 
   // In the following, `silence` is how long the requests in flight have had no reply.

@@ -22,6 +22,7 @@ constexpr std::size_t max_output = std::size_t{256} * 1024;
 constexpr int max_reads_per_turn = 32;
 // A shorter silence says more about a caller's timeout than about the connection.
 constexpr Millis min_stall{50};
+constexpr Millis long_idle{1'000};  // see LatencyModel::on_long_idle
 // What happens to a connection in so short a time may as well happen while the request is on its way.
 constexpr std::chrono::microseconds just_read{15};
 constexpr std::chrono::microseconds lately_read{1'000};
@@ -132,6 +133,7 @@ void Connection::send(Request& request) noexcept {
   request.response_.connection = state_.id;
   request.response_.sent_at = loop().cached_now();
   request.response_.refused_after = encoder.refused_after;
+  if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.on_long_idle();
   if (was_idle) progress_at_ = loop().cached_now();
   overdue_at_ = std::min(overdue_at_, request.time_.deadline);
   schedule_flush(was_idle);
