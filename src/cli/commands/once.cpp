@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <stop_token>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "cli/commands/commands.hpp"
@@ -174,7 +175,11 @@ int OnceSteps::finish(const Guard& guard, int exit_code, int stop_signal) {
   } else {
     // No thread listens for signals once the command has started, so this looks for one before each retry.
     std::stop_source give_up;
-    const auto on_retry = [&](std::string_view) {
+    bool has_said_so = false;
+    const auto on_retry = [&](std::string_view what) {
+      if (!std::exchange(has_said_so, true))
+        context_.remark(
+            fmt::format("the result of {} is waiting for {}", printable(key_), printable(with_flags(what))));
       if (StopOnSignal::has_come()) give_up.request_stop();
     };
     call_->finish(guard, exit_code, give_up.get_token(), on_retry);
