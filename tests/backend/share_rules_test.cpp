@@ -1,6 +1,8 @@
 // The scripts' rules for shares. They see a clock that only the test moves; keys outlast the test.
 #include <fmt/format.h>
 
+#include <chrono>
+
 #include "queue/queue_at_server.hpp"
 #include "redlease/detail/base/share.hpp"
 
@@ -214,6 +216,28 @@ TEST_F(ShareRules, SweepLetsTheKeyEndWithItsLastShare) {
   seconds += 2;
   acquire(writer);
   EXPECT_TRUE(truth.pttl(key) > 500'000 && truth.pttl(key) < 600'000) << truth.pttl(key);
+}
+
+// The key expires by the server's real clock, so the test allows for the real time that has passed since the sweep.
+TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
+  // A sweep meets the shares in the order of their grants, so the longest one takes each place in turn.
+  const Tokens readers{reader, second, third};
+  for (const std::string& longest : readers) {
+    truth.del(key);
+    for (const std::string& each : readers) ASSERT_NE(grant(each, each == longest ? "900000" : "600000"), "");
+    const std::string expired = token(5, "+r");
+    ASSERT_NE(grant(expired, "1000"), "");
+    seconds += 100;
+
+    const auto before_sweep = std::chrono::steady_clock::now();
+    ASSERT_EQ(grant(writer), "");
+    const long long key_remaining = truth.pttl(key);
+    const auto elapsed = std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - before_sweep);
+
+    ASSERT_EQ(truth.command({"HEXISTS", key, expired}).integer, 0) << "there was no sweep";
+    ASSERT_EQ(remaining(longest), 800'000);
+    EXPECT_GE(key_remaining + elapsed.count(), 800'000);
+  }
 }
 
 TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
