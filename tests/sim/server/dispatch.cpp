@@ -175,6 +175,24 @@ void feed_monitors(ServerState& server, std::string_view client, Words words) {
   for (const ClientId id : server.monitors) server.write(server.sessions.at(id), line);
 }
 
+std::optional<Redis::InjectedError> injected_error(const ServerState& server, const Session& session,
+                                                   const Command& command) {
+  const bool is_from_client = session.id != 0;
+  const bool has_keys = (command.flags & (Command::keyed | Command::script)) != 0;
+  if (!server.interference || !is_from_client || !has_keys) return std::nullopt;
+  return server.interference(command.name);
+}
+
+std::string run_counted(ServerState& server, Session& session, const Command& command, Words words) {
+  ++server.statistics[&command].calls;
+  try {
+    return command.run(server, session, words);
+  } catch (const CommandError& failure) {
+    ++server.statistics[&command].failed;
+    return resp::error(failure.text);
+  }
+}
+
 }  // namespace
 
 std::string ServerState::execute(Session& session, Words words, bool in_script) {
@@ -185,13 +203,10 @@ std::string ServerState::execute(Session& session, Words words, bool in_script) 
   if (!monitors.empty() && (command->flags & Command::admin) == 0) {
     feed_monitors(*this, in_script ? "lua" : session.address, words);
   }
-  ++statistics[command].calls;
-  try {
-    return command->run(*this, session, words);
-  } catch (const CommandError& failure) {
-    ++statistics[command].failed;
-    return resp::error(failure.text);
-  }
+  const auto injected = in_script ? std::nullopt : injected_error(*this, session, *command);
+  if (!injected) return run_counted(*this, session, *command, words);
+  if (injected->command_runs) run_counted(*this, session, *command, words);
+  return resp::error(injected->text);
 }
 
 void ServerState::process(Session& session) {
@@ -207,7 +222,9 @@ void ServerState::process(Session& session) {
       const std::string reply = execute(session, words);
       if (!is_word(words[0], "asking")) session.asking = false;
       write(session, reply);
+      running_command = words;
       commit();
+      running_command = {};
       session.offset = offset;
       if (observer) observer(session.address, words, reply);
     }

@@ -63,6 +63,8 @@ void Node::restart(Data data, Duration loading) {
     if (words[0] == "EVAL") ++usage.script_texts;
     if (observer) observer(client, words, reply);
   });
+  redis_->set_interference(
+      [this](std::string_view command) { return interference ? interference(command) : std::nullopt; });
   if (data == Data::kept) redis_->apply(disk_);
   redis_->set_loading(loading_ = loading > Duration(0));
   if (loading_) host_.after(loading, [this] { redis_->set_loading(loading_ = false); });

@@ -34,6 +34,7 @@ class Node final : Redis::Environment {
   Capacity capacity;
   Usage usage;  ///< through all restarts
   Redis::Observer observer;
+  Redis::Interference interference;
   std::function<void(const Changes&)> on_changes;  ///< of its data, also by replication and migration
   std::function<void()> on_up_or_down;
   Duration replication_lag{200'000};  ///< of what is sent to this node from now on

@@ -51,7 +51,7 @@ struct SentinelView {
 /// library and its tests send. Anything else gets an error reply.
 class Redis {
  public:
-  /// The world around it. These functions must not call back into the server.
+  /// The world around it. These functions may call only the const members of the server.
   class Environment {
    public:
     virtual ~Environment() = default;
@@ -79,6 +79,16 @@ class Redis {
   /// Is told of each client command and its reply in RESP, for traces and checks.
   using Observer = std::function<void(std::string_view client, std::span<const std::string_view>, std::string_view)>;
   void observe(Observer);
+  /// An error that a command gets in place of its reply.
+  struct InjectedError {
+    std::string text;
+    bool command_runs;  ///< as when a proxy has passed the command on, and then lost the server's reply
+  };
+  /// Is asked before each client command that has keys, and is given its name in lower case.
+  using Interference = std::function<std::optional<InjectedError>(std::string_view command)>;
+  void set_interference(Interference);
+  /// The words of the client's command whose changes Environment::propagate is being given. Empty for other changes.
+  std::span<const std::string_view> running_command() const;
 
   const std::string& run_id() const;
   std::string setting(const std::string& name) const;

@@ -119,6 +119,8 @@ struct ServerState {
   std::map<std::string, std::set<ClientId>, std::less<>> subscribers{};
   std::set<std::string, std::less<>> shard_channels{};  // among those
   Redis::Observer observer{};
+  Redis::Interference interference{};
+  Words running_command{};  // only while its changes are committed
   struct Statistics {
     std::uint64_t calls{0}, failed{0};
   };
