@@ -15,6 +15,7 @@
 namespace redlease::testing_support {
 
 struct GuardView {
+  const Guard& guard;
   std::function<Deadline()> deadline;
   std::function<std::optional<LossCause>()> loss;
   std::stop_token stop;
@@ -49,7 +50,7 @@ struct GuardRequest {
   }
 
   GuardView view_of(const Guard& guard) const {
-    GuardView view{[&] { return guard.deadline(); }, [&] { return guard.loss(); }, guard.stop_token()};
+    GuardView view{guard, [&] { return guard.deadline(); }, [&] { return guard.loss(); }, guard.stop_token()};
     const std::vector<Guard::Grant> grants = guard.grants();
     for (const LeaseKey& key : keys)
       view.fences.push_back(FencingToken{std::ranges::find(grants, key, &Guard::Grant::key)->fence});

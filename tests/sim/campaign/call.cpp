@@ -17,9 +17,22 @@ void Call::expect_by(Duration due, std::string_view what) const {
 
 void Call::record(std::string_view text) const { record_event(actor, fmt::format("{} {}", key, text)); }
 
-StopSignalCheck::StopSignalCheck(const Call& call, const LeaseOptions& options, const std::stop_token& stop,
-                                 std::function<Deadline()> deadline)
-    : call_(call), stop_before_(options.stop_before), deadline_(std::move(deadline)), stop_(stop) {}
+StopSignalCheck::StopSignalCheck(const Call& call, const LeaseOptions& options, const Guard& guard)
+    : call_(call), stop_before_(options.stop_before), guard_(guard), stop_(guard.stop_token()) {}
+
+void StopSignalCheck::watch_for(Duration duration) const {
+  constexpr Duration just_overdue = 6ms;  // a little more than Call::expect_by tolerates
+  const Host& host = call_.machine.host;
+  const Duration end = host.monotonic_time() + duration;
+  while (host.monotonic_time() < end) {
+    Duration wake_at = end;
+    if (!stop_.stop_requested()) {
+      expect_not_overdue();
+      wake_at = std::min(end, std::max(due(), host.monotonic_time()) + just_overdue);
+    }
+    sleep_for(wake_at - host.monotonic_time());
+  }
+}
 
 void StopSignalCheck::finish(bool held) const {
   if (stop_.stop_requested()) return;
@@ -28,8 +41,8 @@ void StopSignalCheck::finish(bool held) const {
     lost.expect_within(0ms, "the stop signal");
 }
 
-void StopSignalCheck::expect_not_overdue() const {
-  call_.expect_by(std::max(deadline_().time_since_epoch() - stop_before_, since_), "the stop signal");
-}
+Duration StopSignalCheck::due() const { return std::max(guard_.deadline().time_since_epoch() - stop_before_, since_); }
+
+void StopSignalCheck::expect_not_overdue() const { call_.expect_by(due(), "the stop signal"); }
 
 }  // namespace redlease::sim

@@ -3,6 +3,7 @@
 #include <stop_token>
 #include <string>
 
+#include "redlease/guard.hpp"
 #include "redlease/options.hpp"
 #include "scenario.hpp"
 
@@ -29,16 +30,20 @@ struct Call {
 /// Checks that a guard's stop token stops LeaseOptions::stop_before ahead of the deadline, while this object exists.
 class StopSignalCheck {
  public:
-  StopSignalCheck(const Call&, const LeaseOptions&, const std::stop_token&, std::function<Deadline()> deadline);
+  StopSignalCheck(const Call&, const LeaseOptions&, const Guard&);
+  /// Sleeps in place of the work, and wakes whenever the signal is due. A signal that never came would otherwise go
+  /// unnoticed if a late renewal moved the deadline afterwards.
+  void watch_for(Duration) const;
   /// Call it when the work is over. If the guard is no longer held, it waits for the signal.
   void finish(bool held) const;
 
  private:
+  Duration due() const;  // by the machine's clock
   void expect_not_overdue() const;
 
   const Call& call_;
   const Millis stop_before_;
-  const std::function<Deadline()> deadline_;
+  const Guard& guard_;
   const Duration since_{call_.machine.host.monotonic_time()};
   const std::stop_token stop_;
   const std::stop_callback<std::function<void()>> on_stop_{stop_, [this] { expect_not_overdue(); }};

@@ -2,28 +2,68 @@
 
 #include <algorithm>
 
+#include "formats.hpp"
 #include "history.hpp"
 
 namespace redlease::sim {
 namespace {
 
-// The name of the lease that a key belongs to. No name of the workload has a hash tag.
-std::string_view name_of(std::string_view key) { return key.substr(0, key.find(":{")); }
+// Returns how long after its grant a guard must end at the latest, if its options set a limit.
+std::optional<Millis> hold_limit_of(const LeaseOptions& options) {
+  if (options.renew.value_or(true)) return options.max_hold;
+  return std::min(options.ttl, options.max_hold.value_or(Millis::max()));
+}
 
 }  // namespace
 
-Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& options, FencingToken fence,
-                        std::function<Deadline()> deadline, Place place)
-    : checker_(checker), call_(call), ttl_(options.ttl), fence_(fence), deadline_(std::move(deadline)), place_(place) {
+Claim Claim::of(const Guard& guard, std::string_view name) {
+  const std::vector<Guard::Grant> grants = guard.grants();
+  const auto grant = std::ranges::find_if(grants, [&](const Guard::Grant& each) { return each.key.str() == name; });
+  if (grant == grants.end()) report_violation("outcome", name, "is missing from its guard");
+  return {.token = grant->token.str(),
+          .fence = FencingToken{grant->fence},
+          .place = {.slot = grant->slot},
+          .deadline = [&guard] { return guard.deadline(); },
+          .is_guard = true};
+}
+
+Claim Claim::of(const Lease& lease) {
+  return {.token = lease.token().str(),
+          .fence = lease.fencing_token().value_or(FencingToken{0}),
+          .place = {},
+          .deadline = [&lease] { return lease.deadline(); },
+          .is_guard = false};
+}
+
+Checker::Holder::Holder(Checker& checker, const Call& call, const LeaseOptions& options, Claim claim)
+    : checker_(checker),
+      call_(call),
+      ttl_(options.ttl),
+      claim_(std::move(claim)),
+      hold_limit_(claim_.is_guard ? hold_limit_of(options) : std::nullopt) {
+  const FencingToken fence = claim_.fence;
   ++summary().acquisitions;
-  call.record(fmt::format("acquired, fence {}", to_integer(fence)));
+  call.record(fmt::format("acquired, fence {}, token {}", to_integer(fence), claim_.token));
   if (fence <= options.fence_floor) report_violation("fence", call.key, "is not above its floor");
-  if (holds()) checker.check_grant(call, place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
+  if (options.fenced && !checker.keys_[call.key].ledger.has_given(fence, claim_.token))
+    report_violation("fence", call.key, fmt::format("of {} has a fence that no server gave to its token", call.actor));
+  if (holds()) checker.check_grant(call, claim_.place, {fence, call.begin, now(), options.min_hold.value_or(0ms)});
+  check_hold_limit();
   checker.check_expiry(*this);
   checker.keys_[call.key].holders.push_back(this);
 }
 
+// Renewals move the deadline forward, so a check at the end of the work sees if any of them went too far.
+void Checker::Holder::check_hold_limit() const {
+  if (!hold_limit_) return;
+  const Duration excess = deadline() - (since_ + *hold_limit_);
+  if (excess > 0s)
+    report_violation("max_hold", call_.key,
+                     fmt::format("of {} is held for {} longer than its options allow", call_.actor, in_millis(excess)));
+}
+
 Checker::Holder::~Holder() {
+  check_hold_limit();
   checker_.check_expiry(*this);
   if (superseded_ && holds() && !checker_.exclusion.applies_since(call_.key, call_.begin))
     report_violation("exclusion", call_.key, fmt::format("is held by {} again, after another had it", call_.actor));
@@ -37,10 +77,10 @@ void Checker::check_grant(const Call& call, const Place& place, const Grant& gra
   for (Holder* const other : key.holders) {
     const bool excused = exclusion.applies_since(call.key, std::min(call.begin, other->call_.begin));
     if (!excused && other->holds()) {
-      total.permits += other->place_.share.permits;
-      total.limit = std::min(total.limit, other->place_.share.limit);
+      total.permits += other->claim_.place.share.permits;
+      total.limit = std::min(total.limit, other->claim_.place.share.limit);
     }
-    if (!place.excludes(other->place_)) continue;
+    if (!place.excludes(other->claim_.place)) continue;
     other->superseded_ = other->superseded_ || !excused;
     if (!other->holds()) continue;
     if (!excused)
@@ -81,12 +121,11 @@ void Checker::check_succession(const Call& call, const Grant& last, const Grant&
 // has another 2 ms, which are left as this check's tolerance.
 void Checker::check_expiry(const Holder& holder) {
   const Call& call = holder.call_;
-  // The ledger knows a holder by its fence.
-  if (holder.fence_ == FencingToken{0} || !holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
+  if (!holder.holds() || exclusion.applies_since(call.key, call.begin)) return;
   const Duration term = Duration(holder.ttl_) * 99 / 100;
-  const Duration counted_from = call.machine.host.true_time(holder.deadline_().time_since_epoch() - term);
+  const Duration counted_from = call.machine.host.true_time(holder.deadline() - term);
   const std::size_t copies = copies_needed(call.key);
-  const Duration promised_from = keys_[call.key].ledger.promised_from(holder.fence_, holder.ttl_, copies);
+  const Duration promised_from = keys_[call.key].ledger.promised_from(holder.claim_.token, holder.ttl_, copies);
   if (promised_from == Duration::min())
     report_violation("expiry", call.key, fmt::format("is held by {}, but not at {} servers", call.actor, copies));
   if (counted_from > promised_from)
@@ -109,9 +148,16 @@ void Checker::check_record(const Call& call, const std::string& token, Ledger::S
                                stage == Ledger::Stage::start ? "start" : "result"));
 }
 
+bool Checker::has_recorded_result(const Call& call, const std::string& token) const {
+  return keys_.at(call.key).ledger.recorded_at(token, Ledger::Stage::result, Duration::min()) > 0;
+}
+
 // A deadline moves only after a server has written, so checking before each write sees every grant and renewal.
 // Checking after the write sees a lease that was ended under its holder.
-void Checker::on_changes(const Node& node, const Changes& changes) {
+void Checker::on_changes(Node& node, const Changes& changes) {
+  const auto has_migrated = [&](const auto& change) { return servers_.has_migrated(change.first); };
+  const bool is_from_other_clock = std::ranges::any_of(changes.keys, has_migrated) && clock_lag() > 0s;
+  writes_.on_changes(node, changes, is_from_other_clock ? WriteCheck::Clocks::may_differ : WriteCheck::Clocks::agree);
   for (const auto& [written, entry] : changes.keys) {
     const auto found = keys_.find(name_of(written));
     if (found == keys_.end()) continue;  // of fenced_set
@@ -136,7 +182,11 @@ void Checker::on_quarantine(const Node& node) {
 }
 
 bool Checker::explains_loss(const Call& call, LossCause cause, const LeaseOptions& options) const {
-  if (cause == LossCause::max_hold) return true;
+  if (cause == LossCause::max_hold) {
+    if (!options.max_hold) return false;
+    // With acks, a lease counts from what the key's remaining time proves, and that may be before the call began.
+    return scenario_.acks > 0 || call.machine.host.monotonic_time() - call.local_begin >= *options.max_hold;
+  }
   if (cause != LossCause::deadline) return exclusion.applies_since(call.key, call.begin);
   const bool renewable = options.renew.value_or(true) && options.op_timeout_or_default() >= scenario_.min_timeout;
   return !renewable || availability.applies_since(call.begin);

@@ -7,8 +7,11 @@
 
 #include "call.hpp"
 #include "ledger.hpp"
+#include "redlease/guard.hpp"
+#include "redlease/lease.hpp"
 #include "redlease/lease_info.hpp"
 #include "waiver.hpp"
+#include "write_check.hpp"
 
 namespace redlease::sim {
 
@@ -26,28 +29,44 @@ struct Place {
   std::optional<unsigned> slot{};
 };
 
+/// What a client believes that it holds.
+struct Claim {
+  /// The guard or the lease must outlive the result.
+  static Claim of(const Guard&, std::string_view name);
+  static Claim of(const Lease&);
+
+  std::string token;
+  FencingToken fence;  ///< 0 if the lease is not fenced
+  Place place;
+  /// Other processes call it, so it must not lock or read a clock.
+  std::function<Deadline()> deadline;
+  bool is_guard;  ///< only a guard obeys LeaseOptions::max_hold and LeaseOptions::renew
+};
+
 /// Checks the promises of docs/guarantees.md against what the clients see and what the servers store.
 class Checker {
  public:
   /// Exists from a grant until just before its release.
   class Holder {
    public:
-    /// Other processes call `deadline`, so it must not lock or read a clock. A lease that is not fenced has the fence
-    /// 0.
-    Holder(Checker&, const Call&, const LeaseOptions&, FencingToken, std::function<Deadline()> deadline, Place = {});
+    Holder(Checker&, const Call&, const LeaseOptions&, Claim);
+    Holder(Checker& checker, const Call& call, const LeaseOptions& options, const Guard& guard)
+        : Holder(checker, call, options, Claim::of(guard, call.key)) {}
     Holder(const Holder&) = delete;
     ~Holder();
 
    private:
     friend class Checker;
-    bool holds() const { return call_.machine.host.monotonic_time() < deadline_().time_since_epoch(); }
+    Duration deadline() const { return claim_.deadline().time_since_epoch(); }
+    bool holds() const { return call_.machine.host.monotonic_time() < deadline(); }
+    void check_hold_limit() const;
 
     Checker& checker_;
     const Call& call_;
     const Millis ttl_;
-    const FencingToken fence_;
-    const std::function<Deadline()> deadline_;
-    const Place place_;
+    const Claim claim_;
+    const Duration since_{call_.machine.host.monotonic_time()};
+    const std::optional<Millis> hold_limit_;
     bool superseded_{false};  // another has acquired it since
   };
 
@@ -60,7 +79,7 @@ class Checker {
   /// The process has crashed or exited, so it may leave something of the names that it has used.
   void on_process_end(const Machine&);
 
-  void on_changes(const Node&, const Changes&);
+  void on_changes(Node&, const Changes&);
   /// The server has lost its data, or lets it expire early. Waives exclusion for the names that this can affect.
   void on_data_loss(const Node&);
   /// The same for a server of a quorum that now grants nothing for the longest ttl. That waives nothing.
@@ -68,6 +87,7 @@ class Checker {
 
   /// The servers must have recorded this stage of a job's run, for the whole retention.
   void check_record(const Call&, const std::string& token, Ledger::Stage, Millis retention);
+  bool has_recorded_result(const Call&, const std::string& token) const;
   /// When no client has wanted a lease for a while.
   void check_leftovers() const;
 
@@ -98,6 +118,7 @@ class Checker {
   const Scenario& scenario_;
   Deployment& servers_;
   std::map<std::string, Key, std::less<>> keys_;
+  WriteCheck writes_;
   Waiver lost_fences_;  // at a server of a quorum, even if the others still have all leases
   Duration max_offset_{Duration::min()}, max_lag_{0};
 };

@@ -68,8 +68,7 @@ void full_server(const Experiment& experiment) {
     send(*node, {"CONFIG", "SET", "maxclients", std::to_string(node->redis().connections())});
 
   const LeaseGuard guard(experiment.client, *std::move(lease), options);
-  const Checker::Holder holder(experiment.world.checker, call, options, guard.fencing_token(),
-                               [&] { return guard.deadline(); });
+  const Checker::Holder holder(experiment.world.checker, call, options, guard);
   sleep_for(2 * options.ttl);
   if (!guard.held()) report_violation("loss", call.key, "was lost beside a working connection");
 }
@@ -85,8 +84,7 @@ void silent_subscriber(const Experiment& experiment) {
     for (; !done; ++turns) {
       const Call call = worker.begin(key);
       const LeaseGuard guard(worker.client, key, options);
-      const Checker::Holder holder(worker.world.checker, call, options, guard.fencing_token(),
-                                   [&] { return guard.deadline(); });
+      const Checker::Holder holder(worker.world.checker, call, options, guard);
       sleep_for(hold_time);
     }
   };

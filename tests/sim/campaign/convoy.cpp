@@ -13,8 +13,7 @@ bool take_turn(const Worker& worker, const std::stop_token& exit) {
   const LeaseOptions options{.ttl = 3s, .wait = forever, .label = worker.name};
   try {
     const LeaseGuard guard(worker.client, call.key, options, exit);
-    const Checker::Holder holder(worker.world.checker, call, options, guard.fencing_token(),
-                                 [&] { return guard.deadline(); });
+    const Checker::Holder holder(worker.world.checker, call, options, guard);
     if (convoy.released_at > 0s)
       convoy.slowest_hand_over = std::max(convoy.slowest_hand_over, now() - convoy.released_at);
     while (!convoy.moving && guard.held() && !worker.process.exiting) sleep_for(50ms);

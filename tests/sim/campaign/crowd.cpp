@@ -26,8 +26,7 @@ void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tall
     ++tally.granted;
     ++total_.granted;
     const AsyncGuard guard = *std::move(result).guard();
-    const Checker::Holder holder(experiment_.world.checker, call, {.ttl = options.ttl}, guard.fencing_token(),
-                                 [&] { return guard.deadline(); });
+    const Checker::Holder holder(experiment_.world.checker, call, {.ttl = options.ttl}, guard);
   });
 }
 

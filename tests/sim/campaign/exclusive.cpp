@@ -20,13 +20,26 @@ struct Attempt {
       AcquireResult result = worker.client.try_acquire(call.key, of_lease());
       call.expect_within(options.op_timeout_or_default(), "try_acquire");
       if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr) expect_fault("try_acquire");
+      if (result.busy() != nullptr) return try_again_at_expiry(*result.busy());
       return on_result(std::move(result));
     }
     const RandomStop stop(worker);
     AcquireResult result = worker.client.acquire(call.key, of_lease(), stop.token());
     call.expect_within(acquire_limit(options), "acquire");
     stop.on_return(call);
+    if (result.busy() != nullptr && !stop.token().stop_requested()) expect_whole_wait();
     on_result(std::move(result));
+  }
+
+  // A release hands the lease over in the same step. So a lease is free while others wait for it only in the few
+  // milliseconds after its expiry, and a try must aim at those to have a chance of overtaking them.
+  void try_again_at_expiry(const Busy& busy) const {
+    call.record("busy: " + busy.holder);
+    if (!busy.remaining || *busy.remaining > 500ms || !one_in(2)) return;
+    sleep_for(*busy.remaining + dice().up_to(2ms));
+    const Call again = worker.begin(call.key);
+    again.record("is tried again at its expiry");
+    Attempt{worker, again, options}.on_result(worker.client.try_acquire(call.key, of_lease()));
   }
 
   void contend_on_loop() const {
@@ -75,8 +88,7 @@ struct Attempt {
 
   void hold_by_hand(Lease lease) const {
     {
-      const Checker::Holder holder(worker.world.checker, call, options, lease.fencing_token().value_or(FencingToken{0}),
-                                   [&] { return lease.deadline(); });
+      const Checker::Holder holder(worker.world.checker, call, options, Claim::of(lease));
       for (sleep_for(worker.hold_time(options)); one_in(2) && lease.held(); sleep_for(between(10us, 20ms))) {
         const Deadline before = lease.deadline();
         const auto outcome =
@@ -117,11 +129,10 @@ struct Attempt {
 
   // False: the lease was lost, and there was time to signal that.
   bool work(const LeaseGuard& guard) const {
-    const auto deadline = [&] { return guard.deadline(); };
     const FencingToken fence = options.fenced ? guard.fencing_token() : FencingToken{0};
-    const Checker::Holder holder(worker.world.checker, call, options, fence, deadline);
-    const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
-    sleep_for(worker.hold_time(options));
+    const Checker::Holder holder(worker.world.checker, call, options, guard);
+    const StopSignalCheck signal(call, options, guard);
+    signal.watch_for(worker.hold_time(options));
     if (one_in(16)) {
       (void)worker.within(1s, call.key, "fenced_set",
                           [&] { return fenced_set(worker.client, "data:" + call.key, worker.name, fence); });
@@ -150,6 +161,15 @@ struct Attempt {
     LeaseOptions plain = options;
     plain.renew.reset();
     return plain;
+  }
+
+  // A waiter sends its last request a little early, so that the reply comes in time. It goes by the round trips that it
+  // has measured, which a fault can make as long as the whole wait.
+  void expect_whole_wait() const {
+    if (worker.world.checker.availability.applies_since(call.begin)) return;
+    const Duration waited = call.machine.host.monotonic_time() - call.local_begin;
+    if (waited < options.wait - 30ms - 40 * worker.world.scenario.latency)
+      report_violation("wait", call.key, fmt::format("of {}: the wait ended after {}", worker.name, in_millis(waited)));
   }
 
   // A request has failed.

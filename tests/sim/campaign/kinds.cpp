@@ -1,5 +1,6 @@
 // Workloads for semaphores, readers, several names, leaders and periodic jobs.
 #include <algorithm>
+#include <list>
 
 #include "history.hpp"
 #include "redlease/leader.hpp"
@@ -13,8 +14,16 @@ namespace {
 using testing_support::GuardRequest;
 using testing_support::GuardView;
 
+constexpr Millis job_retention = std::chrono::days(400);
+
 GuardRequest choose_request(const World& world, const std::string& key, const std::string& other) {
   return testing_support::random_request(dice(), key, other, !world.scenario.is(Topology::quorum));
+}
+
+Claim claim_of(const Guard& guard, const Call& call, const Share& share) {
+  Claim claim = Claim::of(guard, call.key);
+  claim.place.share = share;
+  return claim;
 }
 
 struct Turn {
@@ -27,14 +36,13 @@ struct Turn {
                                       request.keys.size(), request.async));
       world.checker.on_request(calls.back());
     }
-    request.run(client, options, stop, [&](const GuardView& guard) {
+    request.run(client, options, stop, [&](const GuardView& view) {
+      const Guard& guard = view.guard;
       on_grant();
       std::deque<Checker::Holder> holders;
-      for (std::size_t i = 0; i < calls.size(); ++i)
-        holders.emplace_back(world.checker, calls[i], options, guard.fences[i], guard.deadline,
-                             Place{share, guard.slot});
-      const StopSignalCheck signal(call, options, guard.stop, guard.deadline);
-      sleep_for(hold_time);
+      for (const Call& each : calls) holders.emplace_back(world.checker, each, options, claim_of(guard, each, share));
+      const StopSignalCheck signal(call, options, guard);
+      signal.watch_for(hold_time);
       const std::optional<LossCause> cause = guard.loss();
       signal.finish(!cause);
       // The guard does not tell which name was lost, so a fault at any of them explains it.
@@ -48,51 +56,90 @@ struct Turn {
     std::stop_source resign;
     bool deposed = false;
     run_as_leader(client, call.key, options, resign.get_token(), [&](const LeaseGuard& term) {
-      const auto deadline = [&] { return term.deadline(); };
-      const Checker::Holder holder(world.checker, call, options, term.fencing_token(), deadline);
-      const StopSignalCheck signal(call, options, term.stop_token(), deadline);
+      const Checker::Holder holder(world.checker, call, options, term);
+      const StopSignalCheck signal(call, options, term);
       call.record("leads");
-      sleep_for(hold_time);
+      signal.watch_for(hold_time);
       signal.finish(term.held());
       deposed = term.stop_token().stop_requested();
       if (one_in(2) || world.phase != World::Phase::faults) resign.request_stop();
+      if (resign.stop_requested() && !term.stop_token().stop_requested())
+        report_violation("leader", call.key, fmt::format("of {}: the stop has not reached the work", call.actor));
     });
     if (deposed && !resign.stop_requested())
       report_violation("leader", call.key, fmt::format("was lost, and {} did not stand again", call.actor));
   }
 
   void run_job() const {
-    const OnceOptions once{.period = 300ms, .attempts = world.scenario.attempts, .retention = std::chrono::days(400)};
-    const auto report = [&](const std::string& period, std::string_view what) {
-      report_violation("once", call.key, fmt::format("{} {}", period, what));
-    };
     std::string token;
+    bool was_told_to_stop = false;
     const auto work = [&](const LeaseGuard& guard, const RunRecord& run) {
-      const auto deadline = [&] { return guard.deadline(); };
-      const Checker::Holder holder(world.checker, call, options, guard.fencing_token(), deadline);
-      const StopSignalCheck signal(call, options, guard.stop_token(), deadline);
       token = guard.token().str();
-      world.checker.check_record(call, token, Ledger::Stage::start, *once.retention);
-      call.record(fmt::format("starts {}, attempt {}", run.period, run.attempt));
-      JobPeriod& period = world.periods[call.key + run.period];
-      period.first_request = std::min(period.first_request, call.begin);
-      if (!world.checker.exclusion.applies_since(call.key, period.first_request)) {
-        if (++period.starts > once.attempts) report(run.period, "has started too often");
-        if (period.confirmed && guard.held()) report(run.period, "has started after its success");
-      }
-      sleep_for(hold_time);
-      signal.finish(guard.held());
-      if (one_in(2)) return 1;
-      period.succeeded = true;
-      return 0;
+      const int exit_code = do_job(guard, run);
+      was_told_to_stop = guard.stop_token().stop_requested();
+      return exit_code;
     };
-    const OnceResult result = run_once(client, call.key, once, options, work, stop);
+    const OnceResult result = run_once(client, call.key, once_options(), options, work, stop);
+    if (was_told_to_stop && world.checker.has_recorded_result(call, token))
+      report_job(result.period, "has a result, although its work was told to stop");
+    check_job_result(result, token);
+  }
+
+  // A result may reach the server long after its lease has ended, when another run has started. With run_once that
+  // takes a rare delay, so this job uses the single steps, and releases its lease before it records the result.
+  void run_job_with_late_result() const {
+    OnceRun job(client, call.key, once_options(), options);
+    LeaseOptions lease = options;
+    BasicAcquireResult<LeaseGuard> guard;
+    const auto request = [&](Millis wait, const std::stop_token& end_wait) {
+      lease.wait = wait;
+      guard = client.acquire<LeaseGuard>(call.key, lease, end_wait);
+      return guard.error();
+    };
+    if (!job.prepare(lease.wait, stop) || !job.acquire(lease.wait, request, stop) || !job.begin(*guard, stop))
+      return check_job_result(job.result(), {});
+    const int exit_code = do_job(*guard, *job.result().last_run);
+    (void)guard->release();
+    call.record("is released before its result is recorded");
+    sleep_for(dice().up_to(1s));
+    job.finish(*guard, exit_code);
+    check_job_result(job.result(), guard->token().str());
+  }
+
+  OnceOptions once_options() const {
+    return {.period = 300ms, .attempts = world.scenario.attempts, .retention = job_retention};
+  }
+
+  // Returns the exit code.
+  int do_job(const LeaseGuard& guard, const RunRecord& run) const {
+    const Checker::Holder holder(world.checker, call, options, guard);
+    const StopSignalCheck signal(call, options, guard);
+    world.checker.check_record(call, guard.token().str(), Ledger::Stage::start, job_retention);
+    call.record(fmt::format("starts {}, attempt {}", run.period, run.attempt));
+    JobPeriod& period = world.periods[call.key + run.period];
+    period.first_request = std::min(period.first_request, call.begin);
+    if (!world.checker.exclusion.applies_since(call.key, period.first_request)) {
+      if (++period.starts > world.scenario.attempts) report_job(run.period, "has started too often");
+      if (period.confirmed && guard.held()) report_job(run.period, "has started after its success");
+    }
+    signal.watch_for(hold_time);
+    signal.finish(guard.held());
+    if (one_in(2)) return 1;
+    period.succeeded = true;
+    return 0;
+  }
+
+  void check_job_result(const OnceResult& result, const std::string& token) const {
     call.record(result.message);
     JobPeriod& period = world.periods[call.key + result.period];
-    if (result.done() && !period.succeeded) report(result.period, "counts as done without a success");
+    if (result.done() && !period.succeeded) report_job(result.period, "counts as done without a success");
     if (result.error || (result.outcome != OnceOutcome::succeeded && result.outcome != OnceOutcome::failed)) return;
-    world.checker.check_record(call, token, Ledger::Stage::result, *once.retention);
+    world.checker.check_record(call, token, Ledger::Stage::result, job_retention);
     if (result.outcome == OnceOutcome::succeeded) period.confirmed = true;
+  }
+
+  [[noreturn]] void report_job(const std::string& period, std::string_view what) const {
+    report_violation("once", call.key, fmt::format("{} {}", period, what));
   }
 
   World& world;
@@ -111,7 +158,10 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   const RandomStop stop(worker);
   Turn turn{world, worker.client, call, options, stop.token(), worker.hold_time(options)};
   const bool is_job = call.key.starts_with("job:");
-  if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) return turn.run_job();
+  if (is_job && !world.scenario.is(Topology::quorum) && one_in(3)) {
+    if (one_in(8)) return turn.run_job_with_late_result();
+    return turn.run_job();
+  }
 
   const bool leads = options.wait > 0ms && one_in(5);
   if (leads && options.max_hold) *options.max_hold += 1s;  // or each term may end before its work, which resigns
@@ -130,6 +180,41 @@ void contend_with_any_kind(const Worker& worker, const Call& call, LeaseOptions 
   } catch (const AcquireError& error) {
     call.record(error.what());
     if (!leads) on_return();
+  }
+}
+
+void keep_several_shares(const Worker& worker) {
+  struct KeptShare {
+    KeptShare(const Worker& of, Call request, const LeaseOptions& options, const Share& share, Guard granted)
+        : call(std::move(request)),
+          guard(std::move(granted)),
+          holder(of.world.checker, call, options, claim_of(guard, call, share)) {}
+    const Call call;
+    const Guard guard;
+    const Checker::Holder holder;
+  };
+  const Duration min_ttl = 6 * worker.world.scenario.min_timeout;
+  const bool reads = one_in(2);
+  std::list<KeptShare> kept;
+  for (int step = 0; step < 8 && worker.is_contending(); ++step) {
+    sleep_for(between(1ms, 500ms));
+    if (!kept.empty() && one_in(3)) {
+      kept.erase(std::next(kept.begin(), static_cast<std::ptrdiff_t>(dice().one_of(kept.size()))));
+      continue;
+    }
+    const Call call = worker.begin(reads ? "readers" : "permits");
+    const LeaseOptions options{.ttl = millis_between(min_ttl, 3s), .renew = !one_in(4)};
+    Share share{Share::Kind::reader, 1, Share::max_limit};
+    Target<Guard> target = shared_lease(call.key);
+    if (!reads) {
+      share = {Share::Kind::semaphore, 1, one_in(2) ? 4U : 8U};
+      target = semaphore(call.key, {share.limit, share.permits});
+    }
+    try {
+      kept.emplace_back(worker, call, options, share, Guard(worker.client, target, options));
+    } catch (const AcquireError& error) {
+      call.record(error.what());
+    }
   }
 }
 

@@ -1,25 +1,18 @@
-// docs/protocol.md describes the values that are parsed here.
 #include "ledger.hpp"
 
 #include <algorithm>
 
+#include "formats.hpp"
 #include "redlease/detail/base/helper_names.hpp"
-#include "redlease/detail/base/number.hpp"
 
 namespace redlease::sim {
 namespace {
 
 using namespace std::chrono_literals;
-using detail::take_word;
 
 // A key still exists during the millisecond that its expiry names.
 Duration to_monotonic(const Node& node, std::int64_t expires_at) {
   return node.host().monotonic_time() + (Millis(expires_at + 1) - node.host().wall_time());
-}
-
-std::int64_t take_number(std::string_view& text) {
-  const std::string_view word = take_word(text);
-  return detail::number_in<std::int64_t>(word.substr(0, word.find('/'))).value_or(0);
 }
 
 }  // namespace
@@ -30,28 +23,21 @@ void Ledger::on_write(const Node& node, std::string_view key, const std::optiona
     if (entry) add_holders(node, *entry);
   }
   if (!entry) return;
-  std::string_view text = entry->text;
-  take_word(text);  // the version
   if (key.ends_with(detail::meta_suffix)) {
-    const auto fence = static_cast<FencingToken>(take_number(text));
-    tokens_[fence].emplace(take_word(text));
+    const StoredGrant grant = grant_in(*entry);
+    fences_.emplace(grant.fence, grant.token);
   } else if (key.ends_with(detail::once_suffix)) {
-    const std::string token(take_word(text));
-    for (int field = 0; field < 5; ++field) take_word(text);  // up to the exit code
-    const Stage stage = take_word(text) == "-" ? Stage::start : Stage::result;
-    records_[stage].push_back({&node, token, to_monotonic(node, entry->expires_at)});
+    const StoredRecord record = record_in(*entry);
+    const Stage stage = record.has_result ? Stage::result : Stage::start;
+    records_[stage].push_back({&node, std::string(record.token), to_monotonic(node, entry->expires_at)});
   }
 }
 
 void Ledger::add_holders(const Node& node, const Entry& entry) {
-  if (entry.type == Entry::Type::string)
-    return leases_.push_back({&node, entry.text, to_monotonic(node, entry.expires_at)});
-  for (const auto& [token, value] : entry.fields) {
-    if (token.find('+') == token.npos) continue;  // no share
-    std::string_view share = value;
-    const std::int64_t expires_at = std::min(take_number(share), entry.expires_at);
-    tokens_[static_cast<FencingToken>(take_number(share))].insert(token);
-    leases_.push_back({&node, token, to_monotonic(node, expires_at)});
+  for (const StoredHolder& holder : holders_in(entry)) {
+    if (holder.fence != FencingToken{0}) fences_.emplace(holder.fence, holder.token);
+    const std::int64_t expires_at = std::min(holder.expires_at, entry.expires_at);
+    leases_.push_back({&node, std::string(holder.token), to_monotonic(node, expires_at)});
   }
 }
 
@@ -59,13 +45,10 @@ void Ledger::on_data_loss(const Node& node) {
   for (Copy& copy : leases_) copy.lost = copy.lost || copy.node == &node;
 }
 
-Duration Ledger::promised_from(FencingToken fence, Millis ttl, std::size_t servers) const {
-  const auto tokens = tokens_.find(fence);
-  if (tokens == tokens_.end()) return Duration::min();
+Duration Ledger::promised_from(std::string_view token, Millis ttl, std::size_t servers) const {
   std::vector<std::pair<Duration, const Node*>> starts;
   for (const Copy& copy : leases_) {
-    if (tokens->second.contains(copy.token))
-      starts.emplace_back(copy.node->host().true_time(copy.expiry - ttl), copy.node);
+    if (copy.token == token) starts.emplace_back(copy.node->host().true_time(copy.expiry - ttl), copy.node);
   }
   std::ranges::sort(starts, std::greater());
   std::set<const Node*> counted;

@@ -18,9 +18,11 @@ class Ledger {
   /// The server has lost its data, or let it expire early.
   void on_data_loss(const Node&);
 
-  /// The latest true time from which `servers` servers have all promised this grant a whole ttl, or Duration::min().
+  /// The latest true time from which `servers` servers have all promised this token a whole ttl, or Duration::min().
   /// A server that has lost its data still counts, because the holder cannot know of that.
-  Duration promised_from(FencingToken, Millis ttl, std::size_t servers) const;
+  Duration promised_from(std::string_view token, Millis ttl, std::size_t servers) const;
+  /// Whether any server has ever stored this fence for this token.
+  bool has_given(FencingToken fence, const std::string& token) const { return fences_.contains({fence, token}); }
   /// Whether this server has a lease that fewer than `others` other servers keep for as long.
   bool depends_on(const Node&, std::size_t others) const;
 
@@ -41,7 +43,7 @@ class Ledger {
   void add_holders(const Node&, const Entry&);
 
   std::vector<Copy> leases_;
-  std::map<FencingToken, std::set<std::string>> tokens_;  // two servers may give one fence to different tokens
+  std::set<std::pair<FencingToken, std::string>> fences_;  // two servers may give one fence to different tokens
   std::map<Stage, std::vector<Copy>> records_;
 };
 

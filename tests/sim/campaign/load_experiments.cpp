@@ -14,8 +14,7 @@ class KeptGuards {
     for (const std::string& key : keys) {
       const Call& call = calls_.emplace_back(worker.begin(key));
       const LeaseGuard& guard = guards_.emplace_back(worker.client, key, LeaseOptions{.ttl = ttl});
-      holders_.emplace_back(worker.world.checker, call, LeaseOptions{.ttl = ttl}, guard.fencing_token(),
-                            [&guard] { return guard.deadline(); });
+      holders_.emplace_back(worker.world.checker, call, LeaseOptions{.ttl = ttl}, guard);
     }
   }
   ~KeptGuards() {

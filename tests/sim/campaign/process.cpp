@@ -35,6 +35,12 @@ void run_process(World& world, Process& process) {
       number < 2 ? join_convoys(worker, exit.get_token()) : run_random_calls(worker);
     });
   }
+  if (one_in(3)) {
+    threads.emplace_back([&] {
+      run_long_holds(
+          {.world = world, .process = process, .client = client, .name = process.name + ".long", .lingers = true});
+    });
+  }
   while (!process.exiting) sleep_for(100ms);
   exit.request_stop();
 }

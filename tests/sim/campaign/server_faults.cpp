@@ -100,6 +100,31 @@ void deny_command(Fault& fault) {
   for (Node& node : fault.servers.nodes()) send(node, {"ACL", "SETUSER", "default", '+' + command});
 }
 
+// A pipeline is not atomic: a slot may move, or another client's script may hang, between two of its commands. The
+// other faults hardly ever hit so short a moment. This one lets a command succeed and the one behind it fail.
+void fail_single_commands(Fault& fault) {
+  Node& node = fault.servers.primary(fault.any_shard());
+  if (!fault.claim(&node.interference)) return;
+  std::vector<Redis::InjectedError> errors{
+      {.text = "BUSY Redis is busy running a script.", .command_runs = false},
+      {.text = "LOADING Redis is loading the dataset in memory", .command_runs = false},
+      {.text = "ERR the proxy has lost its connection to the server", .command_runs = true}};
+  if (fault.scenario.is(Topology::cluster)) {
+    errors.push_back({.text = "TRYAGAIN Multiple keys request during rehashing of slot", .command_runs = false});
+    errors.push_back({.text = "CLUSTERDOWN The cluster is down", .command_runs = false});
+  }
+  const Redis::InjectedError error = pick(errors);
+  const bool hits_all_reads = one_in(2);
+  fault.strike(fmt::format("{} answers {} with {}", node.host().ip,
+                           hits_all_reads ? "GET and GETRANGE" : "some commands", error.text));
+  node.interference = [=](std::string_view command) {
+    const bool is_hit = hits_all_reads ? command.starts_with("get") : dice().chance(30);
+    return is_hit ? std::optional(error) : std::nullopt;
+  };
+  fault.last();
+  node.interference = nullptr;
+}
+
 void send_garbage(Fault& fault) {
   const Host& host = pick(fault.world.nodes)->host();
   const std::string_view garbage[]{"HTTP/1.1 400\r\n", "*99999999\r\n", "$-x\r\n"};
@@ -172,6 +197,7 @@ void send(Node& node, const std::vector<std::string>& command) {
 std::vector<FaultKind> server_faults(const Scenario& scenario) {
   std::vector<FaultKind> kinds{pause_servers,   restart_server, restart_server, flush_scripts,   kill_clients,
                                refuse_commands, deny_command,   send_garbage,   slow_down_server};
+  kinds.push_back(fail_single_commands);
   kinds.push_back(one_in(2) ? send_surplus_replies : duplicate_replies);
   if (scenario.passwords) kinds.insert(kinds.end(), 2, change_password);
   if (scenario.lossy) kinds.insert(kinds.end(), 2, flush_data);

@@ -27,13 +27,22 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   return options;
 }
 
-void contend(const Worker& worker) {
-  const bool is_order = one_in(3);
-  const Call call = worker.begin(is_order ? World::order_key() : worker.world.shared_key());
-  const LeaseOptions options = random_options(worker, is_order);
-  const Millis timeout = options.op_timeout_or_default();
-  call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {}", options.ttl.count(),
-                          options.wait.count(), timeout.count(), options.min_hold.value_or(0ms).count()));
+// With these options a guard often ends during its work, also without a fault.
+LeaseOptions options_for_long_hold(const Worker& worker) {
+  LeaseOptions options{.ttl = millis_between(6 * worker.world.scenario.min_timeout, 1s), .label = worker.name};
+  if (one_in(2)) options.wait = millis_between(1ms, 1s);
+  if (!one_in(4)) options.stop_before = dice().up_to(options.ttl / 2);
+  if (one_in(2)) options.max_hold = options.stop_before + 1ms + dice().up_to(2 * options.ttl);
+  options.renew = !one_in(4);
+  return options;
+}
+
+void contend_for(const Worker& worker, std::string key, const LeaseOptions& options) {
+  const Call call = worker.begin(std::move(key));
+  call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {} max_hold {} stop_before {}",
+                          options.ttl.count(), options.wait.count(), options.op_timeout_or_default().count(),
+                          options.min_hold.value_or(0ms).count(), options.max_hold.value_or(0ms).count(),
+                          options.stop_before.count()));
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
   if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
   LeaseOptions plain = options;
@@ -41,6 +50,12 @@ void contend(const Worker& worker) {
   plain.label.clear();
   call.record("without a fence");
   contend_exclusively(worker, call, plain);
+}
+
+void contend(const Worker& worker) {
+  const bool is_order = one_in(3);
+  std::string key = is_order ? World::order_key() : worker.world.shared_key();
+  contend_for(worker, std::move(key), random_options(worker, is_order));
 }
 
 void administer(const Worker& worker) {
@@ -73,6 +88,7 @@ Call Worker::begin(std::string key) const {
 }
 
 Duration Worker::hold_time(const LeaseOptions& options) const {
+  if (lingers) return dice().up_to(3 * options.ttl);
   return one_in(long_hold_one_in) ? dice().up_to(std::min<Duration>(2 * options.ttl, 3s)) : between(10us, 5ms);
 }
 
@@ -94,11 +110,30 @@ void run_random_calls(const Worker& worker) {
   const Duration max_idle = between(5ms, 3s);
   if (world.phase == World::Phase::baseline) take_fair_turns(worker);
   await(worker, World::Phase::faults);
-  for (; world.phase == World::Phase::faults && !worker.process.exiting; sleep_for(dice().up_to(max_idle)))
-    one_in(12) ? administer(worker) : contend(worker);
+  for (; worker.is_contending(); sleep_for(dice().up_to(max_idle))) {
+    if (one_in(12)) {
+      administer(worker);
+    } else {
+      contend(worker);
+    }
+  }
   if (!await(worker, World::Phase::recovery)) return;
   probe(worker);
   take_fair_turns(worker);
+}
+
+void run_long_holds(const Worker& worker) {
+  const Scenario& scenario = worker.world.scenario;
+  const bool has_shares = scenario.all_kinds && !scenario.is(Topology::quorum);
+  await(worker, World::Phase::faults);
+  while (worker.is_contending()) {
+    if (has_shares && one_in(3)) {
+      keep_several_shares(worker);
+    } else {
+      contend_for(worker, "long:" + worker.name, options_for_long_hold(worker));
+    }
+    sleep_for(dice().up_to(300ms));
+  }
 }
 
 }  // namespace redlease::sim

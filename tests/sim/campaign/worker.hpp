@@ -20,11 +20,15 @@ struct Worker {
     return result;
   }
   Duration hold_time(const LeaseOptions&) const;
+  /// Whether the faults are going on, and the process is not about to exit.
+  bool is_contending() const { return world.phase == World::Phase::faults && !process.exiting; }
 
   World& world;
   Process& process;
   Client& client;
   const std::string name;
+  /// It keeps its leases for so long that they are renewed, and often until they end.
+  const bool lingers{false};
   // Habits last for the thread's life, so that some runs have many calls of a rare sort.
   const bool is_async{one_in(4)}, is_impatient{one_in(4)};
   const std::uint64_t long_hold_one_in{one_in(3) ? 4U : 200U}, stop_one_in{one_in(3) ? 1U : 10U};
@@ -47,10 +51,14 @@ class RandomStop {
 
 /// Follows World::phase until the run or the process ends.
 void run_random_calls(const Worker&);
+/// The same for a worker that lingers. It uses other names than the rest, who would otherwise seldom get a turn.
+void run_long_holds(const Worker&);
 /// One call for an exclusive lease, and the work under it: by hand, in a guard or on an event loop.
 void contend_exclusively(const Worker&, const Call&, const LeaseOptions&);
 /// One call for a semaphore, a reader, several names, a leader or a periodic job.
 void contend_with_any_kind(const Worker&, const Call&, LeaseOptions);
+/// Takes and releases shares of one name with different ttls, so that the server's sweeps find several live ones.
+void keep_several_shares(const Worker&);
 /// Waits for guards of random kinds, as all workers do at once while there is no fault. Each must be served.
 void take_fair_turns(const Worker&);
 /// Takes part in the convoy before the faults, and in the one after them.

@@ -1,0 +1,32 @@
+#pragma once
+#include <map>
+#include <string>
+
+#include "sim/server/node.hpp"
+
+namespace redlease::sim {
+
+/// Checks the rules that a server keeps by itself: the order of the queue, the expiry of the key of shares, and who may
+/// replace the record of a job or a fenced value. It compares what a server has stored before and after each command.
+///
+/// A client can tell that these rules were broken only while nothing else goes wrong. What one server does in one step
+/// does not depend on the network or on the clients' clocks, so this check goes on during all faults.
+class WriteCheck {
+ public:
+  /// Whether a key can have come from a server with another clock. A migration adapts the expiry of the key to the new
+  /// clock, but not the expiries of the shares inside it.
+  enum class Clocks : bool { agree, may_differ };
+
+  /// Call it for all changes of a server's data, also those by replication and migration.
+  void on_changes(Node&, const Changes&, Clocks);
+
+ private:
+  void remember_arrivals(const Entry& queue);
+
+  // A copy of each server's keys. The run_id tells the servers apart, since a restart may lose the data unannounced.
+  std::map<std::string, Keyspace> copies_;
+  // The earliest arrival that any queue has had for each token. A waiter keeps its position if its entry is lost.
+  std::map<std::string, double, std::less<>> arrivals_;
+};
+
+}  // namespace redlease::sim
