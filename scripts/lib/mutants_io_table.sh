@@ -704,3 +704,26 @@ mutant 'a stop ends a slow leave' lease/wait.ipp 's/!stopped && brief > max_leav
   topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
 mutant "a stop reaches a leader's work" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' \
   guards_test Election.StopReachesTheWork/memory
+
+# --- The order of the queue, the options of a guard and the stored state, in the simulation ---
+mutant 'a lease without a fence does not count from a repeated SET' backend/redis/redis_queue.ipp \
+  's/if (attempt.was_sent) waiter/if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter/' simulate single
+mutant 'a lease without a fence does not count from its reply' backend/redis/redis_backend.ipp \
+  's/counted_from = first_set;/counted_from = router_->lease_time();/' simulate single
+script 'a try does not overtake a waiter' acquire "s/and type(waiters) == 'number'/and args[7]/" simulate single
+script 'the shortcut for a free lease does not overtake a waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" simulate single
+mutant 'no renewal keeps a guard beyond its max_hold' plan/renewal_plan.ipp \
+  's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' simulate single
+mutant 'the work gets all of its stop_before' plan/renewal_plan.ipp 's/-Millis(stop_before_)/-Millis(stop_before_ \/ 2)/' simulate single
+mutant 'a renewal without a reply does not delay the stop signal' background/renewer_requests.ipp \
+  's/overdue_at, entry.plan.signal().at}/overdue_at}/; s/if (signal_at <= now) schedule/if (false) schedule/' simulate single 2
+script "a result does not overwrite another run's record" record \
+  "s/^if record == expected .*/if token == '' and desired ~= '' or record == expected and token == holder then/" simulate single
+script 'a stale fence writes no value' fenced_set 's/tonumber(newest) > fence + 0/false/' simulate single
+mutant 'a wait does not end early' plan/wait_plan.ipp 's/deadline_after(config_.give_up, -room_)/deadline_after(config_.give_up, -5 * room_)/' \
+  simulate single
+mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate single
+mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single
+script 'the key outlives each share after a sweep' lib/sweep 's/longest + 1/shortest/' simulate single
+script 'shares: a sweep leaves the key as long as the longest' lib/sweep 's/math.max(longest, each.remaining)/each.remaining/' \
+  script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
