@@ -727,3 +727,5 @@ mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.rene
 script 'the key outlives each share after a sweep' lib/sweep 's/longest + 1/shortest/' simulate single
 script 'shares: a sweep leaves the key as long as the longest' lib/sweep 's/math.max(longest, each.remaining)/each.remaining/' \
   script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
+script 'shares: the key outlives a share that is kept for a waiter' lib/admit '/covering_ttl(waiter.remaining)/d' \
+  script_rules_test ShareRules.KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified

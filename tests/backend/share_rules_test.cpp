@@ -240,6 +240,16 @@ TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
   }
 }
 
+TEST_F(ShareRules, KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified) {
+  ASSERT_NE(grant(writer), "");
+  const std::string brief_entry = "v1 " + reader + " 30000 400000 0 shares host:1 ";
+  run(Scripts::acquire, {reader, "30000", "0", "0", "host:1 ", retention, "q", brief_entry, "0", "400000", "shares"});
+  denied = "PUBLISH";
+  ASSERT_EQ(leave(writer), 2);
+  ASSERT_EQ(remaining(reader), 200'000) << "half of the waiter's lifetime";
+  EXPECT_GT(truth.pttl(key), 170'000);
+}
+
 TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
   grant(reader);
   grant(second);

@@ -84,7 +84,11 @@ local function publish_grant(lease, waiter)
   if publish(waiter.channel_id, waiter.token .. ' ' .. waiter.grant .. ' ' .. lease.now_text .. ' ' .. key) then return true end
   waiter.remaining = math.floor(waiter.lifetime / 2)
   if lease.type == 'hash' then
-    pcall(write_share, lease, waiter)
+    -- The time to ask may be longer than the waiter's ttl, and the key must outlive the share.
+    pcall(function()
+      must('PEXPIRE', key, covering_ttl(waiter.remaining))
+      write_share(lease, waiter)
+    end)
   else
     call('PEXPIRE', key, waiter.remaining)
   end

@@ -488,7 +488,10 @@ end
 if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
 waiter.remaining=math.floor(waiter.lifetime/2)
 if lease.type=='hash' then
-pcall(write_share,lease,waiter)
+pcall(function()
+must('PEXPIRE',key,covering_ttl(waiter.remaining))
+write_share(lease,waiter)
+end)
 else
 call('PEXPIRE',key,waiter.remaining)
 end
@@ -670,7 +673,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "e37f7173149df18204c56cce72101d64fdfe0a1f";
+inline constexpr std::string_view acquire_sha = "b0f367b8dfa6e97611d8daee6187011610588565";
 
 inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1129,7 +1132,10 @@ end
 if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
 waiter.remaining=math.floor(waiter.lifetime/2)
 if lease.type=='hash' then
-pcall(write_share,lease,waiter)
+pcall(function()
+must('PEXPIRE',key,covering_ttl(waiter.remaining))
+write_share(lease,waiter)
+end)
 else
 call('PEXPIRE',key,waiter.remaining)
 end
@@ -1241,7 +1247,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "9516155331b401930762b6b76366a261416fdf55";
+inline constexpr std::string_view break_sha = "241743c67c1b010b4dfa3da8a345334c31d919e5";
 
 inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -2342,7 +2348,10 @@ end
 if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
 waiter.remaining=math.floor(waiter.lifetime/2)
 if lease.type=='hash' then
-pcall(write_share,lease,waiter)
+pcall(function()
+must('PEXPIRE',key,covering_ttl(waiter.remaining))
+write_share(lease,waiter)
+end)
 else
 call('PEXPIRE',key,waiter.remaining)
 end
@@ -2487,7 +2496,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view release_sha = "7cbfd34387a9539fa8ae8953779804e0775685b4";
+inline constexpr std::string_view release_sha = "d2befad5767a2f2dec0ca9b50d350dbfbeb5b882";
 
 inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
