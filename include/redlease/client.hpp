@@ -112,9 +112,14 @@ class REDLEASE_EXPORT Client {
   /// ClientOptions::call_timeout. Throws std::invalid_argument if prefix and name together are no valid LeaseKey.
   Result<LeaseInfo> inspect(const LeaseKey&) const;
 
-  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. A key that
-  /// holds something else is left alone (not_a_lease). Takes as long and throws as inspect() does.
-  Result<bool> break_lease(const LeaseKey&) const;
+  /// Takes the lease from its holder, who learns of it at the next renewal. Returns whether there was one. Takes as
+  /// long and throws as inspect() does.
+  ///
+  /// A name is a Redis key, so it may hold the application's data. If its value is not one of our tokens, the call
+  /// therefore leaves it alone and fails with Errc::not_a_lease. To remove another library's lock, pass
+  /// BreakMode::force. Even that never deletes an empty string, a string of more than 256 bytes, or a foreign key of
+  /// another type, such as a hash or a list.
+  Result<bool> break_lease(const LeaseKey&, BreakMode = BreakMode::leases_only) const;
   /// The same for the one holder with this LeaseInfo::Holder::fence. Other holders of shares keep theirs. A quorum
   /// fails with Errc::unsupported.
   Result<bool> break_lease(const LeaseKey&, FencingToken) const;

@@ -44,6 +44,10 @@ struct Busy {
   std::uint32_t permits_held{1};  ///< by all holders. If the request would fit beside them, waiters are ahead of it
   std::uint32_t limit{1};         ///< the lowest among the holders. The request's own limit applies too
   Share::Kind kind{};             ///< of the holders
+
+  /// The key's value is not one of our tokens and never expires. So the name is probably that of the application's own
+  /// data, and waiting will not help. Choose another name, or set ClientOptions::key_prefix.
+  bool may_be_data{false};
 };
 
 /// What the server knew about a key at one moment. It may have changed since.
@@ -73,6 +77,11 @@ struct LeaseInfo {
   std::vector<Holder> holders{};      ///< oldest first; exactly one if an exclusive lease is held
   std::size_t waiters{};              ///< how many are in the queue; may include some whose process has died
   std::vector<Waiter> waiting{};      ///< the first 100 of them, in order
+
+  /// The key's value is not one of our tokens, so it is another library's lock, or data. Such a key counts as held.
+  bool foreign{};
+  /// The key is `foreign` and never expires. See Busy::may_be_data.
+  bool may_be_data{};
 };
 
 /// What a fenced resource replied.

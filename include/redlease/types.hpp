@@ -80,6 +80,12 @@ constexpr std::uint64_t to_integer(FencingToken fence) noexcept { return static_
 /// The same.
 constexpr std::uint64_t to_integer(SharedFence fence) noexcept { return static_cast<std::uint64_t>(fence); }
 
+/// What Client::break_lease() may delete.
+enum class BreakMode : std::uint8_t {
+  leases_only,  ///< only a lease that redlease has granted, in any process
+  force,        ///< also any other string of 1 to 256 bytes, which may be another library's lock, or data
+};
+
 /// How a lease was lost.
 enum class LossCause : std::uint8_t {
   deadline,  ///< the local deadline has passed

@@ -164,6 +164,10 @@ script 'only the holder frees' free 's/if value == token/if value/' \
   script_rules_test ScriptRules.OnlyTheHolderFrees
 script 'a break does not delete a key that is no lease' break '/return {-4/d' \
   script_rules_test ScriptRules.BreakLeavesNonLeaseKey
+script 'a break deletes a foreign value only if it is forced' break '/return {-5/d' \
+  data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/0
+script 'quorum: a break deletes a foreign value only if it is forced' quorum_break '/return {-5/d' \
+  data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/1
 script 'a break hands the lease to the first waiter' break "s/hand_over(value, retention)/must('DEL', key)/" \
   queue_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
 

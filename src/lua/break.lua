@@ -1,11 +1,13 @@
 -- Takes a name from all its holders, or from one, and admits the next waiters.
 --
--- KEYS: lease, meta, queue, seen. ARGV: retention in ms; for one holder also its fence
--- Replies: 1 removed; 2 removed, and a waiter could not be notified; 0 there was no such holder; {-4, bytes} the value is
---   no owner token
+-- KEYS: lease, meta, queue, seen
+-- ARGV: retention in ms; then the fence of one holder, or "force" to remove a foreign lock too
+-- Replies: 1 removed; 2 removed, and a waiter could not be notified; 0 there was no such holder; {-4, bytes} no lock has
+--   a value of that size; {-5, remaining ms} the value is not one of our tokens
 local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
-local retention, fence = args[1], args[2]
--- import read_key, open_lease, hand_over
+local retention, is_forced = args[1], args[2] == 'force'
+local fence = not is_forced and args[2]
+-- import read_key, open_lease, hand_over, is_foreign
 local value, totals = read_key('')
 if not value then return 0 end
 
@@ -27,6 +29,7 @@ end
 -- Another library's hash or sorted set is left alone, since it may as well be data.
 value = must('GET', key)
 if #value == 0 or #value > 256 then return {-4, #value} end
+if not is_forced and is_foreign(value) then return {-5, must('PTTL', key)} end
 local last = fence and parse_meta(must('GET', meta_key), value)
 if last and not (last.since and last.fence == fence) then return 0 end
 return hand_over(value, retention)

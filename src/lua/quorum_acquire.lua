@@ -14,7 +14,11 @@ local token, ttl, not_after, floor, who, retention = args[1], args[2], args[3], 
 local value = must('GET', key)
 local meta = must('GET', meta_key)
 local last = parse_meta(meta, value or token)
-if value and value ~= token then return {BUSY, must('PTTL', key), last.who or '', string.sub(value, 1, 64)} end
+if value and value ~= token then
+  -- import has_token_form
+  local unnamed = has_token_form(value) and ' ' or ''
+  return {BUSY, must('PTTL', key), last.who or unnamed, string.sub(value, 1, 64)}
+end
 
 -- import server_time, next_fence, write_meta
 local now, now_text = server_time()

@@ -28,7 +28,7 @@ class GrantRules : public QueueTest {
         {"acquire, repeated", Scripts::acquire, single, "t"},
         {"acquire by another", Scripts::acquire, {"other", "60000", "0", "0", "host:2 ", retention}, "", true},
         {"release", Scripts::release, {"old", retention}, "old", true},
-        {"break", Scripts::break_lease, {retention}, "old", true},
+        {"break", Scripts::break_lease, {retention, "force"}, "old", true},
         {"quorum_acquire", Scripts::quorum_acquire, quorum},
         {"quorum_acquire, repeated", Scripts::quorum_acquire, quorum, "t"}};
     if (floor == 0) all.push_back({"adopt", Scripts::adopt, {"t", "60000", retention}, "t"});

@@ -248,14 +248,14 @@ TEST_F(ScriptRules, OnlyTheHolderFrees) {
 
 TEST_F(ScriptRules, BreakLeavesNonLeaseKey) {
   truth.set(key, std::string(300, 'x'));
-  EXPECT_EQ(reply_of(Scripts::break_lease, {retention}), "[-4, 300]");
+  EXPECT_EQ(reply_of(Scripts::break_lease, {retention, "force"}), "[-4, 300]");
   EXPECT_TRUE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, BreakReportsFailedNotification) {
   hold();
   plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
-  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {retention}), "2");
+  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {retention, "force"}), "2");
 }
 
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {

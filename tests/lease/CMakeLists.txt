@@ -11,6 +11,7 @@ redlease_test(lease_test
     *.FenceStopsAtLargestExactNumber* *.FenceSurvivesCorruptHelperKey*
     # Real threads and signals.
     ManualClockAdvance.* *.GuardCanBeQueriedConcurrently *.NothingIsPrintedAndNoSignalIsRaised*)
+redlease_test(data_key_test data_key_test.cpp)
 
 add_test(NAME TemporaryResult.EachQuestionWarnsWithTheReason COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
   -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/temporary_result.cpp)

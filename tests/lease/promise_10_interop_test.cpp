@@ -110,12 +110,12 @@ TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise10Interop, BreakLeaseTakesAPlainLockButNoLongText) {
+TEST_P(Promise10Interop, ForcedBreakTakesAPlainLockButNoLongText) {
   ASSERT_TRUE(plain_lock(key, "plain"));
-  EXPECT_TRUE(client.break_lease(key).value());
+  EXPECT_TRUE(client.break_lease(key, BreakMode::force).value());
   EXPECT_FALSE(truth.exists(key));
   truth.set(key, std::string(257, 'x'));
-  const auto refused = client.break_lease(key);
+  const auto refused = client.break_lease(key, BreakMode::force);
   EXPECT_EQ(refused.error().code, Errc::not_a_lease);
   EXPECT_TRUE(contains(refused.error().detail, "257")) << refused.error().detail;
   EXPECT_TRUE(truth.exists(key));

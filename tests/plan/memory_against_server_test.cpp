@@ -221,7 +221,7 @@ class MemoryModel {
     return !reply.has_value() ? "refused" : reply.value() ? "broken" : "nothing to break";
   }
   Compared take(StillServer& server, std::string_view name) {
-    encode_break(server.script(), default_retention, name);
+    encode_break(server.script(), default_retention, name, BreakMode::force);
     return {"somebody breaks " + std::string(name), text_of(store_.break_lease(name, ample())),
             [](StillServer& at) { return text_of(decode_break(at.response())); }};
   }

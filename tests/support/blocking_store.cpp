@@ -40,7 +40,7 @@ Result<LeaseInfo> BlockingStore::inspect(std::string_view key, const Limits& lim
 }
 
 Result<bool> BlockingStore::break_lease(std::string_view key, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, limits); });
+  return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, BreakMode::force, limits); });
 }
 
 Result<Fenced> BlockingStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,

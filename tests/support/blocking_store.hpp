@@ -41,6 +41,7 @@ class BlockingStore {
   Renewal renew(const detail::RenewRequest&, const Limits&) const;
   Released release(const detail::ReleaseRequest&, const Limits&) const;
   Result<LeaseInfo> inspect(std::string_view key, const Limits&) const;
+  // This break is forced, since the tokens that tests choose do not look like ours.
   Result<bool> break_lease(std::string_view key, const Limits&) const;
   Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) const;
   Result<std::optional<std::string>> fenced_get(std::string_view key, const Limits&) const;

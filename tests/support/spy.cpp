@@ -31,9 +31,9 @@ class SpyBackend final : public Backend {
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits& limits) override {
     return real_->inspect(key, limits);
   }
-  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only,
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                  const Limits& limits) override {
-    return real_->break_lease(key, only, limits);
+    return real_->break_lease(key, only, mode, limits);
   }
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
                                   const Limits& limits) override {

@@ -62,7 +62,7 @@ TEST_F(ToolAcquire, ThePrefixIsPartOfTheKeyOnTheServer) {
 }
 
 TEST_F(ToolAcquire, AHeldKeyIsBusyAndSaysWhoHasIt) {
-  raw_.set("nightly", "someone");
+  raw_.set("nightly", OwnerToken::generate().str());
   const auto result = run({"acquire", "nightly"});
   EXPECT_EQ(result.exit, 75);
   EXPECT_EQ(result.out, "");
@@ -116,7 +116,7 @@ TEST_F(ToolAcquire, LongWaitReportsUnreachableServerEarly) {
 }
 
 TEST_F(ToolAcquire, BusyExitZeroSuppressesBusyMessage) {
-  raw_.set("nightly", "another's");
+  raw_.command({"SET", "nightly", "another's", "PX", "600000"});
   const auto silent = run({"acquire", "nightly", "--busy-exit", "0"});
   EXPECT_EQ(silent.exit, 0);
   EXPECT_EQ(silent.err, "");

@@ -281,7 +281,7 @@ TEST_F(ToolRunTerminal, CommandIsNotifiedOfTerminalResize) {
 }
 
 TEST_F(ToolRunTerminal, WaitOnTerminalShowsHolderAndCtrlCEndsIt) {
-  raw_.set("nightly", "someone");
+  raw_.command({"SET", "nightly", "someone", "PX", "600000"});
   JobShell shell(job("touch $D/ran", {"--wait", "forever"}), JobShell::Start::foreground);
   EXPECT_TRUE(shows(shell, "waiting for nightly: held by another")) << shell.shown();
   shell.type(ctrl_c);

@@ -226,7 +226,7 @@ TEST_F(ToolRun, MissingInterpreterIsReported) {
 }
 
 TEST_F(ToolRun, HeldKeyIsBusyAndCommandDoesNotRun) {
-  raw_.set("nightly", "someone");
+  raw_.command({"SET", "nightly", "someone", "PX", "600000"});
   const auto busy = script("touch $D/ran");
   EXPECT_EQ(busy.exit, 75);
   EXPECT_EQ(busy.out, "");

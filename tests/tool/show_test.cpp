@@ -86,6 +86,43 @@ TEST_F(ToolShow, BreakRequiresConfirmationThenRemovesLease) {
   EXPECT_EQ(run({"break", "list", "--yes"}).exit, 65);
 }
 
+TEST_F(ToolShow, EveryCommandSaysThatAKeyMayBeDataAndLeavesItAlone) {
+  const std::string data = R"({"name":"private"})";
+  raw_.set("user:1", data);
+  const std::vector<std::pair<std::vector<std::string>, int>> exit_codes{{{"show", "user:1"}, 0},
+                                                                         {{"acquire", "user:1"}, 75},
+                                                                         {{"run", "user:1", "--", "true"}, 75},
+                                                                         {{"wait", "user:1", "--wait", "0"}, 75},
+                                                                         {{"break", "user:1", "--yes"}, 65}};
+  for (const auto& [command, exit_code] : exit_codes) {
+    const ToolResult result = run(command);
+    const std::string said = result.out + result.err;
+    EXPECT_EQ(result.exit, exit_code) << said;
+    EXPECT_NE(said.find("may be data"), std::string::npos) << said;
+    EXPECT_NE(said.find("prefix"), std::string::npos) << said;
+    EXPECT_EQ(said.find("private"), std::string::npos) << said;
+    EXPECT_EQ(raw_.get("user:1"), data) << command[0];
+  }
+  EXPECT_EQ(json_of({"show", "user:1", "--json"}).at("may_be_data"), true);
+}
+
+TEST_F(ToolShow, BreakRemovesAForeignLockOnlyWithForce) {
+  raw_.command({"SET", "nightly", "someone", "PX", "600000"});
+  const Json shown = json_of({"show", "nightly", "--json"});
+  EXPECT_EQ(shown.at("foreign"), true);
+  EXPECT_EQ(shown.at("may_be_data"), false);
+
+  const ToolResult refused = run({"break", "nightly", "--yes"});
+  EXPECT_EQ(refused.exit, 65);
+  EXPECT_NE(refused.err.find("--force"), std::string::npos) << refused.err;
+  EXPECT_EQ(run({"break", "nightly", "--force"}).exit, 64) << "--force does not replace --yes";
+  EXPECT_EQ(run({"break", "nightly", "--yes", "--force", "--fence", "7"}).exit, 64);
+  EXPECT_TRUE(raw_.exists("nightly"));
+
+  EXPECT_EQ(run({"break", "nightly", "--yes", "--force"}).exit, 0);
+  EXPECT_FALSE(raw_.exists("nightly"));
+}
+
 TEST_F(ToolShow, WaitEndsWhenTheKeyIsFreeAndTakesNothing) {
   raw_.command({"SET", "nightly", "someone", "PX", "300"});
   EXPECT_EQ(run({"wait", "nightly"}).exit, 0);
@@ -93,7 +130,7 @@ TEST_F(ToolShow, WaitEndsWhenTheKeyIsFreeAndTakesNothing) {
 }
 
 TEST_F(ToolShow, TimedOutWaitIsBusyAndNamesHolder) {
-  raw_.set("nightly", "someone");
+  raw_.command({"SET", "nightly", "someone", "PX", "600000"});
   const auto result = run({"wait", "nightly", "--wait", "200ms"});
   EXPECT_EQ(result.exit, 75);
   EXPECT_NE(result.err.find("held by another"), std::string::npos) << result.err;

@@ -6,6 +6,7 @@
 
 #include "cli/terminal/shell_word.hpp"
 #include "redlease/testing/redis_server.hpp"
+#include "redlease/types.hpp"
 #include "resp/certificates.hpp"
 #include "support/sockets.hpp"
 #include "tool/doctor.hpp"
@@ -48,7 +49,7 @@ std::string suggested(const std::string& text, const std::string& verb, char end
 class Suggestion : public ::testing::Test {
  protected:
   void set_everywhere(const std::string& key) {
-    for (RawClient* raw : {&here_, &elsewhere_}) raw->set(key, "somebody");
+    for (RawClient* raw : {&here_, &elsewhere_}) raw->set(key, OwnerToken::generate().str());
   }
   RedisServer server_, other_;
   const std::vector<std::string> another_shell_{"REDLEASE_URL=" + other_.unix_url()};

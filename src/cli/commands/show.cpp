@@ -46,7 +46,19 @@ std::string share_rows(const LeaseInfo& info, const Screen& screen) {
   return out;
 }
 
+std::string data_rows(const Screen& screen) {
+  return row("state", screen.tinted(Tint::bad, "busy, but this key may be data: its value is not a redlease token")) +
+         row("expires", "never") +
+         row("advice", "a lease's name is a Redis key, so give the lease another name or a --prefix");
+}
+
+std::string_view unknown_holder(const LeaseInfo& info) {
+  if (info.foreign) return "unknown: the value is not a redlease token, so it is another library's lock, or data";
+  return "unknown: it has no fence";
+}
+
 std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
+  if (info.may_be_data) return data_rows(screen);
   std::string out;
   const auto row = [&](std::string_view name, std::string_view value) { out += cli::row(name, value); };
   row("state", info.released ? screen.tinted(Tint::warn, "released, busy until its min-hold is over")
@@ -54,8 +66,7 @@ std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
                              : screen.tinted(Tint::good, "free"));
   if (info.held) {
     const LeaseInfo::Holder holder = first_holder(info);
-    row("holder",
-        holder.holder.empty() ? "unknown: it has no fence, or uses another library" : printable(holder.holder));
+    row("holder", holder.holder.empty() ? std::string(unknown_holder(info)) : printable(holder.holder));
     if (!holder.label.empty()) row("label", printable(holder.label));
     if (holder.held_for) row("held for", show(*holder.held_for));
     row("expires", info.remaining
@@ -95,6 +106,7 @@ std::string described(const Result<LeaseInfo>& said, const Screen& screen) {
   const LeaseInfo& info = said.value();
   const std::string fence = "fence " + fence_of(info);
   if (!info.held) return fmt::format("{}, {}", screen.tinted(Tint::good, "free"), fence);
+  if (info.may_be_data) return fmt::format("{}, without an expiry, {}", screen.tinted(Tint::bad, "may be data"), fence);
   return fmt::format(
       "{}, {}, {}",
       screen.tinted(Tint::warn, (info.released ? "released by " : "held by ") + holder_name(first_holder(info))),
@@ -163,7 +175,16 @@ int show_one(const Context& context, const LeaseKey& key) {
   return number(Exit::ok);
 }
 
-int break_one(const Context& context, const LeaseKey& key, std::optional<FencingToken> fence, bool yes) {
+struct BreakArguments {
+  std::string key;
+  std::optional<FencingToken> fence;
+  bool yes{};
+  bool force{};
+};
+
+int break_one(const Context& context, const BreakArguments& given) {
+  const LeaseKey key = given.key;
+  const std::optional<FencingToken> fence = given.fence;
   context.insist_on_a_server();
   if (fence == FencingToken{})
     throw Failure(Exit::usage, "usage", "0 is not a valid fence: omit --fence to break the lease for all holders");
@@ -172,7 +193,7 @@ int break_one(const Context& context, const LeaseKey& key, std::optional<Fencing
                   "--fence cannot be used with a quorum, whose servers may store different fences for one holder");
   }
   Client client = context.client();
-  if (!yes) {
+  if (!given.yes) {
     throw Failure(
         Exit::usage, "usage",
         fmt::format(
@@ -180,7 +201,8 @@ int break_one(const Context& context, const LeaseKey& key, std::optional<Fencing
             printable(key.str()), fence ? "that holder" : "whoever holds it",
             context.command_line({"show"}, key.str())));
   }
-  const auto broken = fence ? client.break_lease(key, *fence) : client.break_lease(key);
+  const BreakMode mode = given.force ? BreakMode::force : BreakMode::leases_only;
+  const auto broken = fence ? client.break_lease(key, *fence) : client.break_lease(key, mode);
   if (!broken.has_value()) throw failure(broken.error());
   if (context.json()) {
     Context::print_json({{"key", key.str()}, {"broken", broken.value()}});
@@ -203,12 +225,7 @@ void add_show(CLI::App& app, Context& context) {
 }
 
 void add_break(CLI::App& app, Context& context) {
-  struct Given {
-    std::string key;
-    std::optional<FencingToken> fence;
-    bool yes{};
-  };
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<BreakArguments>();
   CLI::App* command = app.add_subcommand("break", "Take a lease away from its holder");
   command->footer("redlease break deploy --yes");
   command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
@@ -219,9 +236,8 @@ void add_break(CLI::App& app, Context& context) {
       ->check(whole_number)
       ->type_name("N");
   command->add_flag("--yes", given->yes, "Confirm, although the holder may still be working");
-  command->callback([&context, given] {
-    context.action = [&context, given] { return break_one(context, given->key, given->fence, given->yes); };
-  });
+  command->add_flag("--force", given->force, "Also delete a value that is not a redlease token")->excludes("--fence");
+  command->callback([&context, given] { context.action = [&context, given] { return break_one(context, *given); }; });
 }
 
 }  // namespace redlease::cli

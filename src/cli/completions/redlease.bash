@@ -14,7 +14,7 @@ _redlease_options() { # command
     show) ;;
     ls) echo --all ;;
     wait) echo --wait ;;
-    break) echo --fence --yes ;;
+    break) echo --fence --yes --force ;;
     reset) echo --yes ;;
     watch) echo --interval --for ;;
     trace) echo --pattern --for --interval --output ;;

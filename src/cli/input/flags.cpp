@@ -7,6 +7,7 @@ namespace {
 
 // Members that the library names in errors, and the options that set them.
 constexpr std::pair<std::string_view, std::string_view> flags[]{
+    {"BreakMode::force", "--force"},
     {"ClientOptions::acks", "--acks"},
     {"ClientOptions::fence_retention", "--fence-retention"},
     {"ClientOptions::credentials", "--password-file"},

@@ -20,6 +20,7 @@ namespace {
 
 std::string busy_text(const std::string& key, const Busy& busy, const Error& error) {
   if (busy.shares > 0) return user_message(error);  // the library says why the share does not fit
+  if (busy.may_be_data) return user_message(error);
   const std::string holder = busy.holder.empty() ? "another client" : participant(busy.holder);
   const std::string text =
       fmt::format("{} {} by {}", printable(key), busy.released ? "was released" : "is held", holder);

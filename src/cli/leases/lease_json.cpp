@@ -51,6 +51,8 @@ Json lease_json(const std::string& key, const LeaseInfo& info) {
   return {{"key", key},
           {"held", info.held},
           {"released", info.released},
+          {"foreign", info.foreign},
+          {"may_be_data", info.may_be_data},
           {"holder", first.holder},
           {"label", first.label},
           {"remaining_ms", millis(info.remaining)},

@@ -47,6 +47,8 @@ std::string wait_line(std::string_view what, const LeaseKey& key, const LeaseInf
   std::string line = fmt::format("{} for {}: ", what, printable(key.str()));
   if (!info.held) {
     line += "free, but not granted yet";  // the server refuses for now, or a quorum is in quarantine
+  } else if (info.may_be_data) {
+    line += "this key may be data, and never expires. Use another name or --prefix";
   } else if (is_shared(info)) {
     line += "held by " + holders_summary(info);
   } else {

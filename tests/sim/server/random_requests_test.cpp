@@ -167,7 +167,7 @@ class RedisModel {
         case 2:
           return encode_quorum_release(
               out_, retention, {std::string(key), token, flag ? Deadline::min() : Deadline::max(), true, min_hold});
-        case 3: return encode_quorum_break(out_, retention, key);
+        case 3: return encode_quorum_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
         default:
           return encode_quorum_acquire(out_, retention, request, deadline,
                                        simulated_.now + pick(dice, {-10'001, 0, 10'001}));
@@ -176,9 +176,9 @@ class RedisModel {
     switch (dice.one_of(20)) {
       case 0: return encode_renew(out_, retention, {key, token, ttl}, flag);
       case 1: return encode_adopt(out_, retention, {key, token, ttl});
-      case 2: return encode_break(out_, retention, key);
+      case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
       case 3:
-        return seed_ % 4 == 2 ? encode_break(out_, retention, key, fence)
+        return seed_ % 4 == 2 ? encode_break(out_, retention, key, BreakMode::leases_only, fence)
                               : encode_inspect(out_, key);  // shares have no order
       case 4: {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";

@@ -59,7 +59,8 @@ class Backend {
 
   // Client and fenced.hpp document these. `only`: the fence of the one grant that is to end.
   virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) = 0;
-  virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) = 0;
+  virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
+                                         const Limits&) = 0;
   virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
                                           const Limits&) = 0;
   virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) = 0;

@@ -19,10 +19,11 @@ void refuse_guard_options(const LeaseOptions& options) {
                   options.on_lost ? "on_lost" : "renew"));
 }
 
-Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only) {
+Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only,
+                         BreakMode mode) {
   const std::string key = core->full_name(name.str());
   const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.break_lease(key, only, limits); });
+  return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, limits); });
 }
 
 }  // namespace
@@ -65,10 +66,12 @@ Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {
   return core->run([&](Backend& backend) { return backend.inspect(key, limits); });
 }
 
-Result<bool> Client::break_lease(const LeaseKey& key) const { return break_grant(core_, key, std::nullopt); }
+Result<bool> Client::break_lease(const LeaseKey& key, BreakMode mode) const {
+  return break_grant(core_, key, std::nullopt, mode);
+}
 
 Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) const {
-  return break_grant(core_, key, fence);
+  return break_grant(core_, key, fence, BreakMode::leases_only);
 }
 
 Result<Unit> Client::ping() const {

@@ -45,7 +45,9 @@ constexpr std::array<Row, 20> error_table{{
     {"MOVED", {Errc::unsupported, Proof::not_executed}, "This is a cluster node: it needs a redis+cluster:// URL"},
     {"ASK", {Errc::unsupported, Proof::not_executed}, "This is a cluster node: it needs a redis+cluster:// URL"},
     {"CROSSSLOT", {Errc::unsupported, Proof::not_executed}, "Names with these braces can not be leased on a cluster"},
-    {"WRONGTYPE", {Errc::not_a_lease, Proof::not_executed}, "That key is used for something else. Choose another name"},
+    {"WRONGTYPE",
+     {Errc::not_a_lease, Proof::not_executed},
+     "That key is used for something else, and may be data. Choose another name or a prefix"},
     {"NOPROTO", {Errc::unsupported, Proof::not_executed}, ""},
 }};
 

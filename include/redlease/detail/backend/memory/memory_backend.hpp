@@ -23,7 +23,8 @@ class MemoryBackend final : public Backend {
   Task<Renewal> renew(const RenewRequest&, const Limits&) override;
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
-  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
+                                 const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override { co_return Unit{}; }

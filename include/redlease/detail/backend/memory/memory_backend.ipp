@@ -156,7 +156,9 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Limit
   co_return std::move(info);
 }
 
-Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) {
+// Only this library writes to the table, so there is no foreign lock for which the mode would matter.
+Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
+                                              const Limits&) {
   const MutexLock lock(table_.mutex);
   Entry* const entry = table_.find(key);
   if (entry != nullptr && entry->resource) co_return wrong_type(key, true);

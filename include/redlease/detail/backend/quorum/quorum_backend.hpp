@@ -36,7 +36,8 @@ class QuorumBackend final : public Backend {
     std::optional<Error> error;           // unless a majority has answered
   };
   Task<Inspection> inspect_each(std::string_view key, const Limits&, VoteCount::Until);
-  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
+                                 const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;

@@ -130,7 +130,7 @@ Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limit
   co_return merged(inspection.each);
 }
 
-Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                               const Limits& limits) {
   if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
   if (only) {
@@ -140,7 +140,7 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
     co_return named("break", key, error);
   }
   bool removed = false;
-  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key); };
+  const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_break(out, retention_, key, mode); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
     const Result<bool> broken = decode_break(result);
     removed = removed || (broken.has_value() && broken.value());

@@ -31,6 +31,6 @@ struct QuorumRelease {
   Unanswered unanswered{};
 };
 void encode_quorum_release(Encoder&, Millis retention, const QuorumRelease&);
-void encode_quorum_break(Encoder&, Millis retention, std::string_view key);
+void encode_quorum_break(Encoder&, Millis retention, std::string_view key, BreakMode);
 
 }  // namespace redlease::inline v0::detail

@@ -44,9 +44,10 @@ void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& 
               Decimal(retention), release.min_hold ? std::string_view(min_hold) : ""});
 }
 
-void encode_quorum_break(Encoder& out, Millis retention, std::string_view key) {
+void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode) {
   const HelperNames names(key);
-  out.script(Scripts::quorum_break, 2, {key, names.meta(), Decimal(retention)});
+  const std::string_view force = mode == BreakMode::force ? "force" : "";
+  out.script(Scripts::quorum_break, 2, {key, names.meta(), Decimal(retention), force});
 }
 
 }  // namespace redlease::inline v0::detail

@@ -25,7 +25,8 @@ void encode_plain_acquire(Encoder&, const AcquireRequest&);
 void encode_renew(Encoder&, Millis retention, const RenewRequest&, bool refresh_meta);
 void encode_adopt(Encoder&, Millis retention, const RenewRequest&);
 void encode_release(Encoder&, Millis retention, const ReleaseRequest&);
-void encode_break(Encoder&, Millis retention, std::string_view key, std::optional<FencingToken> only = {});
+// With `only`, the mode does not matter, since no foreign value has a fence.
+void encode_break(Encoder&, Millis retention, std::string_view key, BreakMode, std::optional<FencingToken> only = {});
 // Without `large_reply`, the server reports only a few hundred shares: see has_too_many_shares().
 REDLEASE_EXPORT void encode_inspect(Encoder&, std::string_view key, bool large_reply = false);
 void encode_fenced_set(Encoder&, std::string_view key, std::string_view value, FencingToken);

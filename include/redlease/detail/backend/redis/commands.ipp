@@ -96,11 +96,14 @@ void encode_release(Encoder& out, Millis retention, const ReleaseRequest& reques
   out.script(Scripts::release, 4, std::span(words).first(count));
 }
 
-void encode_break(Encoder& out, Millis retention, std::string_view key, std::optional<FencingToken> only) {
+void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode,
+                  std::optional<FencingToken> only) {
   const HelperNames names(key);
   const Decimal keep(retention), fence(only.value_or(FencingToken{}));
-  const std::array<std::string_view, 6> words{key, names.meta(), names.queue(), names.seen(), keep, fence};
-  out.script(Scripts::break_lease, 4, std::span(words).first(only ? 6 : 5));
+  const std::array<std::string_view, 5> words{key, names.meta(), names.queue(), names.seen(), keep};
+  if (!only && mode != BreakMode::force) return out.script(Scripts::break_lease, 4, words);
+  const std::array<std::string_view, 1> more{only ? std::string_view(fence) : "force"};
+  out.script(Scripts::break_lease, 4, words, more);
 }
 
 void encode_inspect(Encoder& out, std::string_view key, bool large_reply) {

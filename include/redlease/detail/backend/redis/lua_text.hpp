@@ -603,6 +603,9 @@ end
 remaining,holder,usage=request_turn(lease,request,waiter,has_waiters)
 if not remaining then return request.grant..' '..now_text end
 else
+local function has_token_form(value)
+return #value==49 and string.match(value,'^%x+()%.%x+$')==17
+end
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
 if not fence then
@@ -617,8 +620,7 @@ end
 local function holder_of(token)
 local who=parse_meta(call('GET',meta_key),token).who
 if who then return who end
-local dot,after=string.match(token,'^%x+()%.%x+()$')
-return dot==17 and after==50 and ' ' or ''
+return has_token_form(token) and ' ' or ''
 end
 remaining,holder=must('PTTL',key),holder_of(value)
 if waiter.how=='l' then leave_queue(token,waiter.entry) end
@@ -673,7 +675,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view acquire_sha = "b0f367b8dfa6e97611d8daee6187011610588565";
+inline constexpr std::string_view acquire_sha = "55d9ea1faee578a81a72f340566aaa074107e312";
 
 inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -815,7 +817,8 @@ return reply
 end
 local finished,script_reply=pcall(function()
 local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local retention,fence=args[1],args[2]
+local retention,is_forced=args[1],args[2]=='force'
+local fence=not is_forced and args[2]
 local TOTALS='redlease:shares:1'
 local TOTALS_FORMAT='<sdddddds'
 local function read_key(token,expects_hash)
@@ -1203,6 +1206,12 @@ hint_waiters()
 end
 return notify_failed and 2 or 1
 end
+local function has_token_form(value)
+return #value==49 and string.match(value,'^%x+()%.%x+$')==17
+end
+local function is_foreign(value)
+return not has_token_form(value) and not parse_meta(call('GET',meta_key),value).since
+end
 local value,totals=read_key('')
 if not value then return 0 end
 if totals then
@@ -1234,6 +1243,7 @@ return was_held and reply or 0
 end
 value=must('GET',key)
 if #value==0 or #value>256 then return {-4,#value} end
+if not is_forced and is_foreign(value) then return {-5,must('PTTL',key)} end
 local last=fence and parse_meta(must('GET',meta_key),value)
 if last and not (last.since and last.fence==fence) then return 0 end
 return hand_over(value,retention)
@@ -1247,7 +1257,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view break_sha = "241743c67c1b010b4dfa3da8a345334c31d919e5";
+inline constexpr std::string_view break_sha = "a9229eefb0364c24f98b47d3f85720246bda437d";
 
 inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1542,6 +1552,9 @@ end
 end
 return shares
 end
+local function has_token_form(value)
+return #value==49 and string.match(value,'^%x+()%.%x+$')==17
+end
 local value,totals=read_key('')
 local now,now_text=server_time()
 local lines
@@ -1558,7 +1571,9 @@ local remaining=must('PTTL',key)
 local waiters=tonumber(call('ZCARD',queue_key)) or 0
 local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
 if first.err then first={} end
-return {value and 1 or 0,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,lines}
+local state=value and 1 or 0
+if value and not totals and not last.since and not has_token_form(value) then state=2 end
+return {state,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,lines}
 end)
 if script_reply==1 then return request_id end
 local reply_type=type(script_reply)
@@ -1569,7 +1584,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view inspect_sha = "0249dfaa781ec0cbe3c5e3aad9f2da78eb7e6450";
+inline constexpr std::string_view inspect_sha = "cd797ab8de0f0e36ccc2b95fd1886bef66f028d8";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1599,7 +1614,13 @@ end
 local value=must('GET',key)
 local meta=must('GET',meta_key)
 local last=parse_meta(meta,value or token)
-if value and value~=token then return {BUSY,must('PTTL',key),last.who or '',string.sub(value,1,64)} end
+if value and value~=token then
+local function has_token_form(value)
+return #value==49 and string.match(value,'^%x+()%.%x+$')==17
+end
+local unnamed=has_token_form(value) and ' ' or ''
+return {BUSY,must('PTTL',key),last.who or unnamed,string.sub(value,1,64)}
+end
 local function server_time(time)
 time=time or must('TIME')
 local micros=time[2]..''
@@ -1668,7 +1689,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "ec2f320eac08b02894d726ea23c308007aa614e3";
+inline constexpr std::string_view quorum_acquire_sha = "d5d7a057e1760d5ebadbb58bd73e99a4a6321db7";
 
 inline constexpr std::string_view quorum_break_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]
@@ -1681,7 +1702,7 @@ if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,comm
 return reply
 end
 local finished,script_reply=pcall(function()
-local key,meta_key,retention=keys[1],keys[2],args[1]
+local key,meta_key,retention,is_forced=keys[1],keys[2],args[1],args[2]=='force'
 local function parse_meta(meta,token)
 local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
 if not fence then
@@ -1723,9 +1744,16 @@ local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/100
 local delay=ahead>ends_in and math.ceil(ahead) or ends_in
 call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
 end
+local function has_token_form(value)
+return #value==49 and string.match(value,'^%x+()%.%x+$')==17
+end
+local function is_foreign(value)
+return not has_token_form(value) and not parse_meta(call('GET',meta_key),value).since
+end
 local token=must('GET',key)
 if not token then return 0 end
 if #token==0 or #token>256 then return {-4,#token} end
+if not is_forced and is_foreign(token) then return {-5,must('PTTL',key)} end
 spend_token(token,retention)
 local ends_in=tonumber(call('PTTL',key)) or 0
 must('DEL',key)
@@ -1742,7 +1770,7 @@ end
 if not finished then error(script_reply,0) end
 return request_id..(reply_type=='number' and ':' or ' ')..script_reply
 )lua";
-inline constexpr std::string_view quorum_break_sha = "2529807a4146290ea596ef970adcf60eed599e15";
+inline constexpr std::string_view quorum_break_sha = "511a4b8c5ce829d6b2fa8550364c60902d1a1157";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(local keys,args=KEYS,ARGV
 local request_id=args[#args]

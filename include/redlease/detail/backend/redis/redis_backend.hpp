@@ -21,7 +21,8 @@ class RedisBackend final : public Backend {
   Task<Released> release(const ReleaseRequest&, const Limits&) override;
   ServerId server_of(std::string_view key) override { return router_->node_for(key); }
   Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
-  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, const Limits&) override;
+  Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
+                                 const Limits&) override;
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
   Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
   Task<Result<Unit>> ping(const Limits&) override;

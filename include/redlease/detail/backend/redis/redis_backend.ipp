@@ -200,9 +200,9 @@ Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits
   co_return named_result("inspect", key, decode_inspect(execution));
 }
 
-Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only,
+Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
                                              const Limits& limits) {
-  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, only); };
+  const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, mode, only); };
   const Command command{.key = key, .encode = encode};
   Execution execution;
   co_await execute(*router_, command, limits, execution);

@@ -99,10 +99,27 @@ Released gone_after_doubt(std::string_view server) {
                    server)}};
 }
 
-Error no_owner_token(std::string_view server, std::size_t size) {
+// The two refusals of a break never quote the value, since it may be private data.
+Error no_lock_has_that_size(std::string_view server, long long size) {
   return {Errc::not_a_lease,
-          fmt::format("the key at {} holds a value of {} bytes, and an owner token has 1 to 256; it was left alone",
+          fmt::format("the key at {} holds a value of {} bytes, but a lock has 1 to 256. It may be data, so it was "
+                      "left alone, and even a forced break does not delete it. Check the name and the prefix",
                       server, size)};
+}
+
+Error foreign_value(std::string_view server, long long remaining_ms) {
+  if (remaining_ms < 0) {
+    return {Errc::not_a_lease,
+            fmt::format("the key at {} may be data: its value is not a redlease token, and it never expires. It was "
+                        "left alone. Give your lease another name or a prefix. If you are sure that the key is a "
+                        "lock, delete it with BreakMode::force",
+                        server)};
+  }
+  return {Errc::not_a_lease,
+          fmt::format("the value of the key at {} is not a redlease token, so it was left alone. It is another "
+                      "library's lock or data, and expires in {} ms. If you are sure that it is a lock, delete it "
+                      "with BreakMode::force",
+                      server, remaining_ms)};
 }
 
 }  // namespace
@@ -113,6 +130,9 @@ Busy busy_of(const Reply& reply) {
   const HolderText holder(reply.items[2].text);
   busy.holder = holder.who;
   busy.released = holder.released;
+  // The scripts send at least a space for one of our tokens, even if they do not know its holder.
+  const bool is_foreign = reply.items[2].text.empty();
+  busy.may_be_data = is_foreign && !busy.remaining;
   return busy;
 }
 
@@ -213,10 +233,15 @@ Result<bool> decode_break(Response& response) {
   };
   if (!understood(response, fits)) return failure_of(response);
   if (response.reply.kind == Reply::Kind::integer) return response.reply.integer >= 1;
-  return no_owner_token(response.server, static_cast<std::size_t>(response.reply.items[1].integer));
+  constexpr long long is_foreign = -5;
+  const auto& items = response.reply.items;
+  if (items[0].integer == is_foreign) return foreign_value(response.server, items[1].integer);
+  return no_lock_has_that_size(response.server, items[1].integer);
 }
 
 Result<LeaseInfo> decode_inspect(Response& response) {
+  constexpr long long held = 1;
+  constexpr long long foreign = 2;
   const auto fits = [](const Reply& reply) { return has_shape(reply, "iittttia") || has_shape(reply, "iittttiaa"); };
   if (!understood(response, fits)) return failure_of(response);
   const auto& items = response.reply.items;
@@ -237,7 +262,9 @@ Result<LeaseInfo> decode_inspect(Response& response) {
   if (response.reply.elements == 9) {
     for (std::size_t i = 0; i < items[8].elements; ++i) info.holders.push_back(read_share(items[8].items[i].text, now));
     std::ranges::sort(info.holders, {}, &LeaseInfo::Holder::fence);
-  } else if (items[0].integer == 1) {
+  } else if (items[0].integer == held || items[0].integer == foreign) {
+    info.foreign = items[0].integer == foreign;
+    info.may_be_data = info.foreign && !info.remaining;
     LeaseInfo::Holder& holder = info.holders.emplace_back(LeaseInfo::Holder{.remaining = info.remaining});
     HolderText text(items[5].text);
     holder.holder = take_word(text.who);
