@@ -44,24 +44,23 @@ inline HostAndPort split_host(std::string_view text) noexcept {
   return {text.substr(0, colon), text.substr(colon + 1)};
 }
 
-}  // namespace detail
-
-/// The parts of `scheme://[user[:password]@]hosts[/path][?key=value&key=value]`, for programs that add a password to a
-/// URL or hide it. Each part is as written, still percent-encoded. parse_endpoint() gives the parts their meaning.
+// The parts of `scheme://[user[:password]@]hosts[/path][?key=value&key=value]`. Each part is as written, and so still
+// percent-encoded. parse_endpoint() gives the parts their meaning. The tool and the test kit use this type to add a
+// password to a URL, to hide one, or to replace the host.
 struct Url {
-  /// One `key=value` of the query.
+  // One `key=value` of the query.
   struct Parameter {
-    std::string key;                   ///< before the `=`
-    std::optional<std::string> value;  ///< none: there is no `=`
+    std::string key;                   // before the `=`
+    std::optional<std::string> value;  // none: there is no `=`
   };
-  std::string scheme;                   ///< "redis", "rediss+sentinel"
-  std::string user;                     ///< empty: none
-  std::optional<std::string> password;  ///< none: there is no `:` before the `@`
-  std::string hosts;                    ///< "a:1,b:2"; empty for a unix socket
-  std::string path;                     ///< with its leading '/'
-  std::vector<Parameter> query;         ///< in the order of the URL
+  std::string scheme;                   // "redis", "rediss+sentinel"
+  std::string user;                     // empty: none
+  std::optional<std::string> password;  // none: there is no `:` before the `@`
+  std::string hosts;                    // "a:1,b:2"; empty for a unix socket
+  std::string path;                     // with its leading '/'
+  std::vector<Parameter> query;         // in the order of the URL
 
-  /// Splits a URL. Returns nothing if the text has no "://", and checks nothing else.
+  // Splits a URL. Returns nothing if the text has no "://", and checks nothing else.
   static std::optional<Url> split(std::string_view text) {
     const auto take = [&text](std::size_t size, std::size_t separator) {
       std::string part(text.substr(0, size));
@@ -90,10 +89,10 @@ struct Url {
     return url;
   }
 
-  /// Whether there is a user or a password.
+  // Whether there is a user or a password.
   bool has_login() const noexcept { return password || !user.empty(); }
 
-  /// Joins the parts.
+  // Joins the parts.
   std::string str() const {
     std::string text = scheme + "://" + user;
     if (password) text.append(":").append(*password);
@@ -105,7 +104,7 @@ struct Url {
     return text;
   }
 
-  /// Decodes the %xx of a part. Returns nothing if a '%' is not followed by two hexadecimal digits.
+  // Decodes the %xx of a part. Returns nothing if a '%' is not followed by two hexadecimal digits.
   static std::optional<std::string> decoded(std::string_view text) {
     std::string out;
     for (; !text.empty(); text.remove_prefix(text.front() == '%' ? 3 : 1)) {
@@ -117,7 +116,7 @@ struct Url {
     return out;
   }
 
-  /// Percent-encodes all but letters, digits and the characters in `keep`.
+  // Percent-encodes all but letters, digits and the characters in `keep`.
   static std::string encoded(std::string_view text, std::string_view keep = "-._~") {
     constexpr std::string_view digits = "0123456789ABCDEF";
     std::string out;
@@ -132,12 +131,12 @@ struct Url {
     return out;
   }
 
-  /// Removes the first URL from a list with commas between them, and returns it. A comma may also stand in a password.
-  /// The one that ends a URL has the next URL behind it.
+  // Removes the first URL from a list with commas between them, and returns it. A comma may also stand in a password.
+  // The one that ends a URL has the next URL behind it.
   static std::string_view take_first(std::string_view& list) noexcept {
     const auto begins_url = [](std::string_view text) {
       const auto end = text.find("://");
-      return end != text.npos && detail::parse_scheme(text.substr(0, end));
+      return end != text.npos && parse_scheme(text.substr(0, end));
     };
     auto end = list.find(',');
     while (end != list.npos && !begins_url(list.substr(end + 1))) end = list.find(',', end + 1);
@@ -146,5 +145,13 @@ struct Url {
     return url;
   }
 };
+
+}  // namespace detail
+
+/// Encodes a user name or a password so that it can be written into a URL. Every byte other than a letter, a digit or
+/// one of `-._~` becomes `%XX`. Encode only that part, and not the whole URL:
+///
+///     Client redis{"redis://app:" + percent_encoded(password) + "@host"};
+inline std::string percent_encoded(std::string_view text) { return detail::Url::encoded(text); }
 
 }  // namespace redlease::inline v0

@@ -9,6 +9,7 @@
 
 #include "redlease/client.hpp"
 #include "redlease/detail/base/server_config.hpp"
+#include "redlease/url.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -251,6 +252,10 @@ TEST(Endpoint, ClientNamesItsServersWithoutLogins) {
   EXPECT_EQ(Client("redis+sentinel://:secret@a:6379,b:6379/main").server(), "redis+sentinel://a:6379,b:6379/main/0");
   for (const std::string third : {"redis://a", "redis+cluster://c,d", "redis+sentinel://c,d/main"})
     EXPECT_THROW(Client("quorum:redis://a,redis://b," + third), std::invalid_argument) << third;
+}
+
+TEST(Endpoint, PercentEncodedPasswordMayContainAnyPunctuation) {
+  EXPECT_EQ(percent_encoded("a-1._~ %/?@:,\xff"), "a-1._~%20%25%2F%3F%40%3A%2C%FF");
 }
 
 TEST(Endpoint, UrlErrorsNeverShowCredentials) {

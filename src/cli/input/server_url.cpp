@@ -12,6 +12,8 @@
 namespace redlease::cli {
 namespace {
 
+using detail::Url;
+
 bool names_password(const std::string& text) {
   const auto url = Url::split(text);
   return url && url->password;
