@@ -58,8 +58,10 @@ struct MetricsSnapshot {
 
   /// Acquires, renewals and releases whose request left and whose reply did not come.
   std::uint64_t unknown_outcomes{};
-  std::uint64_t orphans_withdrawn{};  ///< what these left on the server and the Client has removed
-  std::uint64_t orphans_dropped{};    ///< what was left to its ttl instead
+  /// Tokens that a failed or unanswered request may have left on the server, and that the Client has removed since.
+  std::uint64_t withdrawn{};
+  /// Such tokens that the Client could not remove. If one is on the server, its name stays busy until the ttl ends.
+  std::uint64_t withdraw_failed{};
 
   std::uint64_t connected{};                ///< connections made
   std::uint64_t connect_failed{};           ///< attempts that failed

@@ -104,7 +104,7 @@ class CutConnection : public OverBothWays {
     std::optional<Lease> next;
     if (cut.bytes % 61 == 7) next = lease_of(client.acquire(of, {.ttl = 50s, .wait = 5s}));
     std::this_thread::sleep_for(not_after);
-    EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn >= metrics->snapshot().unknown; }));
+    EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn >= metrics->snapshot().unknown; }));
     EXPECT_EQ(truth.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
   }
 

@@ -78,7 +78,7 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
     unknown_of(stopped.get());
   }).get();  // the request that has reached the proxy is the withdrawal
   proxy.heal();
-  EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn == 1; }));
+  EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
   for (std::size_t i = 0; i < callers; ++i) expect_own_grant(i, results[i].get());
   EXPECT_FALSE(client.inspect("stopped").value().held);
   EXPECT_FALSE(truth.exists(meta_of("stopped"))) << "it was granted";

@@ -212,8 +212,8 @@ TEST(MetricsEvents, EachEventHasItsCounter) {
   EXPECT_EQ(s.lost_by_max_hold, 1U);
   EXPECT_EQ(s.unknown_outcomes, 3U);
   EXPECT_EQ(s.renew_failed, 2U);
-  EXPECT_EQ(s.orphans_withdrawn, 1U);
-  EXPECT_EQ(s.orphans_dropped, 2U);
+  EXPECT_EQ(s.withdrawn, 1U);
+  EXPECT_EQ(s.withdraw_failed, 2U);
   EXPECT_EQ(s.connected, 1U);
   EXPECT_EQ(s.connect_failed, 1U);
   EXPECT_EQ(s.polling, 1U);

@@ -104,7 +104,7 @@ TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServe
   (void)unknown_of(doubtful.try_acquire(key, limited(300ms)));
   proxy.cut_all();  // the request dies on the way, which nobody here can know
   proxy.heal();
-  EXPECT_TRUE(eventually([&] { return metrics->snapshot().orphans_withdrawn == 1; }));
+  EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";
 }
 

@@ -84,7 +84,7 @@ struct Tally {
   std::array<Counter, 4> lost;  // by LossCause
   Counter released, release_failed;
   Counter unknown_outcomes;
-  Counter orphans_withdrawn, orphans_dropped;
+  Counter withdrawn, withdraw_failed;
   Counter connected, connect_failed;
   ServerCounts servers;
   Counter polling;
@@ -155,8 +155,8 @@ void Metrics::on_event(const Event& event) noexcept {
     case released: return tally.on_release(tally.released, event);
     case release_failed: tally.on_release(tally.release_failed, event); return tally.doubted(event);
     case abandoned: return tally.ended(event);
-    case withdrawn: return tally.orphans_withdrawn.add();
-    case withdraw_failed: return tally.orphans_dropped.add();
+    case withdrawn: return tally.withdrawn.add();
+    case withdraw_failed: return tally.withdraw_failed.add();
     case connected: tally.connected.add(); return tally.servers.add(event.server, true);
     case connect_failed: tally.connect_failed.add(); return tally.servers.add(event.server, false);
     case polling: return tally.polling.add();
@@ -196,8 +196,8 @@ MetricsSnapshot Metrics::snapshot() const {
   s.released = t.released.read();
   s.release_failed = t.release_failed.read();
   s.unknown_outcomes = t.unknown_outcomes.read();
-  s.orphans_withdrawn = t.orphans_withdrawn.read();
-  s.orphans_dropped = t.orphans_dropped.read();
+  s.withdrawn = t.withdrawn.read();
+  s.withdraw_failed = t.withdraw_failed.read();
   s.connected = t.connected.read();
   s.connect_failed = t.connect_failed.read();
   s.servers = t.servers.read();

@@ -113,8 +113,8 @@ std::string Metrics::to_prometheus(std::string_view labels) const {
 
   out.single("unknown_outcomes_total", "counter", "Acquires, renewals and releases sent and never answered.",
              s.unknown_outcomes);
-  out.counters("orphans_total", "Leases left on the server by unknown outcomes: withdrawn, or given up.", "outcome",
-               {{"withdrawn", s.orphans_withdrawn}, {"dropped", s.orphans_dropped}});
+  out.counters("withdrawals_total", "Withdrawals of tokens that may have stayed on the server.", "outcome",
+               {{"withdrawn", s.withdrawn}, {"failed", s.withdraw_failed}});
 
   out.counters("connects_total", "Attempts to connect to a server.", "outcome",
                {{"ok", s.connected}, {"failed", s.connect_failed}});
