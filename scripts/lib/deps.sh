@@ -17,7 +17,7 @@ optional_test_packages="$asio_packages $peer_packages $packaging_packages $examp
 # The static OpenSSL of Debian 13 needs zlib and zstd, which CMake learns from pkg-config.
 static_packages="pkg-config:pkg-config zlib1g-dev:- libzstd-dev:-"
 count_packages="valgrind:valgrind strace:strace"
-docs_packages="doxygen:doxygen"
+docs_packages="doxygen:doxygen universal-ctags:ctags-universal"
 coverage_packages="llvm:llvm-cov"
 clang_packages="clang:clang++ libclang-rt-dev:-"
 lint_packages="clang:clang++ clang-tidy:clang-tidy clang-format:clang-format lua-check:luacheck"
