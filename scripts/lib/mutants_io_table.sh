@@ -202,7 +202,7 @@ script 'a waiter keeps its position if the server refuses to tell the time' lib/
   queue_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
 script 'a waiter is told its grant' lib/admit 's/if publish(.*) then return true/if true then return true/' \
   queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
-script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit "/'PEXPIRE', key,/d" \
+script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit "/call('PEXPIRE', key,/d" \
   queue_test QueueReserve.UserDeniedPublishReservesInOrder
 script 'if the server does not count subscribers, the waiter is told to poll' lib/admit '/^    publish(/d' \
   queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
