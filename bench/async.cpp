@@ -13,7 +13,7 @@ using redlease::AsyncClient;
 using redlease::AsyncResult;
 
 void repeat_cycle(const AsyncClient& leases, const LeaseKey& key, bool fenced, Tally& tally) {
-  leases.acquire(key, {.fenced = fenced}, [&, fenced](AsyncResult result) {
+  leases.try_acquire(key, {.fenced = fenced}, [&, fenced](AsyncResult result) {
     auto guard = std::move(result).guard();
     if (!guard) return tally.add(false);
     leases.release(*std::move(guard), [&, fenced](redlease::ReleaseOutcome outcome) {
@@ -47,7 +47,8 @@ void async_waits(State& state) {
   Connection control(server.socket_path());
   Client client(server.unix_url());
   std::vector<redlease::Lease> held;
-  for (std::size_t i = 0; i < 100; ++i) held.push_back(client.try_acquire(key_name(i), {.ttl = 10min}).lease().value());
+  for (std::size_t i = 0; i < 100; ++i)
+    held.push_back(client.try_acquire<redlease::Lease>(key_name(i), {.ttl = 10min}).lease().value());
   EventLoop loop;
   const AsyncClient leases(client, loop.post());
   const auto await_queued = [&](std::size_t expected) {
@@ -65,8 +66,9 @@ void async_waits(State& state) {
   std::stop_source stop;
   Tally cancelled;
   for (std::size_t i = 0; i < waits; ++i) {
-    leases.acquire(held[i % held.size()].key(), {.wait = 1min}, stop.get_token(),
-                   [&](const AsyncResult& result) { cancelled.add(result.error().code == redlease::Errc::cancelled); });
+    leases.try_acquire(held[i % held.size()].key(), {.wait = 1min}, stop.get_token(), [&](const AsyncResult& result) {
+      cancelled.add(result.error().code == redlease::Errc::cancelled);
+    });
   }
   await_queued(waits);
   loop.run_for(2500ms);  // until idle threads have ended

@@ -14,7 +14,7 @@ void take_leases(const redlease::Client& client, bool fenced, int count) {
   redlease::LeaseOptions options = patient;
   options.fenced = fenced;
   for (int i = 0; i < count; ++i) {
-    redlease::Lease lease = *client.try_acquire("order:42", options);
+    redlease::Lease lease = client.acquire<redlease::Lease>("order:42", options);
     bench::require(lease.release() == redlease::ReleaseOutcome::released, "a release failed");
   }
 }

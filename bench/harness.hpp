@@ -36,7 +36,7 @@ inline std::string url_of(std::span<const RedisServer> servers) {
 }
 
 [[nodiscard]] inline bool try_cycle(Client& client, const LeaseKey& key, bool fenced = true) {
-  auto lease = client.try_acquire(key, {.fenced = fenced}).lease();
+  auto lease = client.try_acquire<redlease::Lease>(key, {.fenced = fenced}).lease();
   return lease && lease->release() == redlease::ReleaseOutcome::released;
 }
 

@@ -49,7 +49,7 @@ class BlockingCallers final : public OpenLoop::Callers {
   void serve() {
     while (const auto key = next_arrival()) {
       ++outcomes_.offered;
-      auto result = client_.try_acquire(*key);
+      auto result = client_.try_acquire<redlease::Lease>(*key);
       outcomes_.add(result.outcome());
       if (auto lease = std::move(result).lease()) outcomes_.add(lease->release());
     }
@@ -82,7 +82,7 @@ class AsyncCallers final : public OpenLoop::Callers {
 
   void start_cycle(LeaseKey key) override {
     ++outcomes_.offered;
-    leases_.acquire(key, {}, [this](redlease::AsyncResult result) {
+    leases_.try_acquire(key, {}, [this](redlease::AsyncResult result) {
       outcomes_.add(result.outcome());
       if (auto guard = std::move(result).guard()) {
         leases_.release(*std::move(guard), [this](redlease::ReleaseOutcome outcome) { outcomes_.add(outcome); });

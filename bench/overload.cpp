@@ -176,7 +176,8 @@ void distant(State& state, Topology topology) {
   const auto count = [&outcomes](const redlease::AsyncResult& result) { outcomes.add(result.outcome()); };
   while (state.KeepRunning()) {
     for (int burst = 0; burst < bursts; ++burst) {
-      for (int i = 0; i < tries_in_a_burst; ++i) leases.acquire(fmt::format("bench:{}", outcomes.offered++), {}, count);
+      for (int i = 0; i < tries_in_a_burst; ++i)
+        leases.try_acquire(fmt::format("bench:{}", outcomes.offered++), {}, count);
       loop.run_for(2s);  // longer than op_timeout, so that each try has ended
     }
   }

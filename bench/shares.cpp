@@ -37,7 +37,7 @@ class Crowd {
 
   std::int64_t ended() const { return tally.succeeded + tally.failed; }
   void start() {
-    leases_.acquire(target_, {.wait = 1min}, [this](redlease::BasicAcquireResult<SharedGuard> result) {
+    leases_.try_acquire(target_, {.wait = 1min}, [this](redlease::BasicAcquireResult<SharedGuard> result) {
       if (!result) return tally.add(false);
       holding_.push_back({*std::move(result), redlease::deadline_in(hold_)});
     });
@@ -87,7 +87,7 @@ void shares_idle(State& state) {
   state.counters["holders"] = static_cast<double>(holding.holders());
 
   const Client client(server.unix_url());
-  redlease::Lease share = *client.try_acquire(redlease::Target<redlease::Lease>(redlease::shared_lease("bench:idle")));
+  redlease::Lease share = client.acquire(redlease::Target<redlease::Lease>(redlease::shared_lease("bench:idle")));
   const double bytes_before = control.info("aof_current_size:");
   for (int i = 0; i < 100; ++i) require(share.renew() == redlease::RenewOutcome::renewed, "a renewal failed");
   state.counters["renewal_bytes"] = (control.info("aof_current_size:") - bytes_before) / 100;

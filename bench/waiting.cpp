@@ -19,7 +19,8 @@ namespace {
 constexpr std::size_t handoff_processes = 32;
 
 bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
-  auto lease = client.acquire("bench:contended", {.wait = redlease::forever}, std::move(stop)).lease();
+  auto lease =
+      client.try_acquire<redlease::Lease>("bench:contended", {.wait = redlease::forever}, std::move(stop)).lease();
   if (!lease) return false;
   std::this_thread::sleep_for(hold);
   return lease->release() == redlease::ReleaseOutcome::released;

@@ -14,13 +14,14 @@ int main() {
     return redlease::fenced_set(redis, "example:config", value, fence).value();
   };
 
-  auto slow = redis.acquire("example:config-writer", {.ttl = 1s, .wait = 5s}).lease().value();
-  const FencingToken old_fence = *slow.fencing_token();
+  // This guard is not renewed, so it loses its lease after a second, as that of a paused process would.
+  auto slow = redis.acquire("example:config-writer", {.ttl = 1s, .wait = 5s, .renew = false});
+  const FencingToken old_fence = slow.fencing_token();
   expect(write("one", old_fence).accepted, "the holder writes");
   expect(write("two", old_fence).accepted, "and writes again: an equal fence is accepted");
 
-  auto quick = redis.acquire("example:config-writer", {.wait = 30s}).lease().value();
-  const FencingToken new_fence = *quick.fencing_token();
+  auto quick = redis.acquire("example:config-writer", {.wait = 30s});
+  const FencingToken new_fence = quick.fencing_token();
   expect(write("three", new_fence).accepted, "the next holder writes");
 
   const redlease::Fenced reply = write("four", old_fence);
@@ -31,6 +32,6 @@ int main() {
 
   // A resource that remembers more than the server does (it lost its data, say) is healed by a floor.
   expect(quick.release() == redlease::ReleaseOutcome::released, "it is given back");
-  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen}).lease();
-  expect(next.has_value() && next->fencing_token() > reply.highest_seen, "the next fence is above the floor");
+  const auto next = redis.acquire("example:config-writer", {.wait = 5s, .fence_floor = reply.highest_seen});
+  expect(next.fencing_token() > reply.highest_seen, "the next fence is above the floor");
 }

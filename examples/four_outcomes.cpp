@@ -1,4 +1,4 @@
-// An acquire ends in one of four ways, and match() does not compile with one left out.
+// try_acquire ends in one of four ways, and match() does not compile with one left out.
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -19,8 +19,8 @@ pid_t server_pid() {
 
 AcquireOutcome report(redlease::AcquireResult result) {
   return std::move(result).match(
-      [](redlease::Lease lease) {
-        std::printf("acquired: ours for %lld ms\n", static_cast<long long>(lease.remaining().count()));
+      [](redlease::LeaseGuard lease) {
+        std::printf("acquired: %s is ours\n", lease.key().str().c_str());
         return AcquireOutcome::acquired;
       },
       [](redlease::Busy busy) {
@@ -42,7 +42,7 @@ AcquireOutcome report(redlease::AcquireResult result) {
 int main() {
   redlease::Client redis{server_url()};
 
-  const auto held = redis.acquire("example:held", {.wait = 5s, .label = "the other one"}).lease().value();
+  const auto held = redis.acquire("example:held", {.wait = 5s, .label = "the other one"});
   expect(report(redis.try_acquire("example:held")) == AcquireOutcome::busy, "busy");
   expect(report(redis.try_acquire("example:free")) == AcquireOutcome::acquired, "acquired");
 
@@ -50,7 +50,7 @@ int main() {
   expect(report(redis.try_acquire("example:free", {.op_timeout = 200ms})) == AcquireOutcome::unknown, "unknown");
   ::kill(server_pid(), SIGCONT);
   // The server now executes the request, and then the withdrawal that the Client has sent behind it.
-  expect(report(redis.acquire("example:free", {.wait = 10s})) == AcquireOutcome::acquired, "it was withdrawn");
+  expect(report(redis.try_acquire("example:free", {.wait = 10s})) == AcquireOutcome::acquired, "it was withdrawn");
 
   redlease::Client nowhere{"redis://127.0.0.1:1"};
   expect(report(nowhere.try_acquire("example:free")) == AcquireOutcome::unavailable, "unavailable");

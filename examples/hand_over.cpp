@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
   if (argc == 2) return take_over(argv[1]);
 
   redlease::Client redis{server_url()};
-  auto lease = redis.acquire(key, {.ttl = 30s, .wait = 5s, .label = "scheduler"}).lease().value();
+  auto lease = redis.acquire<redlease::Lease>(key, {.ttl = 30s, .wait = 5s, .label = "scheduler"});
   std::puts("scheduler: has the lease and hands it over");
 
   const std::string token = lease.token().str();

@@ -35,7 +35,7 @@ unsigned long long number(redlease::FencingToken fence) { return static_cast<uns
 
 redlease::FencingToken pay_everybody(const std::vector<pid_t>& servers) {
   redlease::Client quorum{server_url(), fresh_servers};
-  const redlease::LeaseGuard lease{quorum, key, {.ttl = ttl, .label = "first worker"}};
+  const auto lease = quorum.acquire(key, {.ttl = ttl, .label = "first worker"});
   std::printf("first worker:  has the lease, with fence %llu\n", number(lease.fencing_token()));
 
   // The work takes longer than the ttl. So the lease lasts only if the remaining servers renew it.
@@ -59,7 +59,7 @@ int main() {
   const redlease::FencingToken first = pay_everybody(server_processes());
 
   redlease::Client quorum{server_url(), fresh_servers};
-  const redlease::LeaseGuard lease{quorum, key, {.ttl = ttl, .wait = 10s, .label = "second worker"}};
+  const auto lease = quorum.acquire(key, {.ttl = ttl, .wait = 10s, .label = "second worker"});
   std::printf("second worker: has the lease, with fence %llu\n", number(lease.fencing_token()));
   expect(lease.fencing_token() > first, "the next holder has a higher fence");
   std::puts("               its fence is higher, so a database can refuse what the first may still send");

@@ -11,11 +11,11 @@ using namespace std::chrono_literals;
 int main() {
   redlease::Client redis{server_url()};
 
-  redlease::LeaseGuard first{redis, "example:stock:42", {.ttl = 30s, .wait = 5s}};
+  auto first = redis.acquire("example:lock:stock:42", {.ttl = 30s, .wait = 5s});
   std::puts("first: has the lease");
 
   try {
-    const redlease::LeaseGuard hasty{redis, "example:stock:42", {.ttl = 30s, .wait = 100ms}};
+    const auto hasty = redis.acquire("example:lock:stock:42", {.ttl = 30s, .wait = 100ms});
     expect(false, "a lease that is held is not granted again");
   } catch (const redlease::AcquireError& error) {
     // Errc::busy, unless the server was too slow to say so.
@@ -25,7 +25,7 @@ int main() {
   std::stop_source shutdown;
   shutdown.request_stop();
   try {
-    const redlease::LeaseGuard stopped{redis, "example:stock:42", {.ttl = 30s, .wait = 1h}, shutdown.get_token()};
+    const auto stopped = redis.acquire("example:lock:stock:42", {.ttl = 30s, .wait = 1h}, shutdown.get_token());
     expect(false, "a wait ends when a stop is requested");
   } catch (const redlease::AcquireError& error) {
     expect(error.code() == redlease::Errc::cancelled, "and says so");
@@ -33,7 +33,7 @@ int main() {
   }
 
   std::jthread second([&redis] {
-    const redlease::LeaseGuard lease{redis, "example:stock:42", {.ttl = 30s, .wait = 20s}};
+    const auto lease = redis.acquire("example:lock:stock:42", {.ttl = 30s, .wait = 20s});
     lease.ensure_held();
     std::puts("second: has the lease, after waiting for it");
   });

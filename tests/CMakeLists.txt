@@ -112,7 +112,7 @@ endfunction()
 
 redlease_test(support_test support/support_test.cpp support/support_children_test.cpp support/support_kit_test.cpp
   support/support_proxy_test.cpp support/support_server_test.cpp)
-set(REDLEASE_TEST_FOLDERS base io plan resp backend sentinel cluster quorum queue background lease kinds async safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
+set(REDLEASE_TEST_FOLDERS base io plan resp backend sentinel cluster quorum queue background lease kinds async compile safety process deployment fuzz sim CACHE STRING "The folders of tests to build")
 add_subdirectory(sim)  # the other folders link its libraries
 foreach(folder IN LISTS REDLEASE_TEST_FOLDERS)
   if(NOT folder STREQUAL "sim")

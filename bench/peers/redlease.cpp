@@ -55,7 +55,7 @@ class Contender {
       if (random_() % 4 == 0) options.wait = ttl_ / 3;
       // All else means "later": busy, not_a_lease (symfony/lock keeps a sorted set there), a limit that passed in a
       // pause.
-      auto lease = client_.acquire(key_, options).lease();
+      auto lease = client_.try_acquire<redlease::Lease>(key_, options).lease();
       if (lease) {
         hold(*lease);
       } else {
@@ -116,7 +116,7 @@ void run(const std::string& port, const redlease::LeaseKey& key, redlease::Milli
     std::size_t maximum = 0;
     words >> maximum;
     return bench::time_each(maximum, [&] {
-      auto lease = client.try_acquire(key, {.ttl = ttl}).lease();
+      auto lease = client.try_acquire<redlease::Lease>(key, {.ttl = ttl}).lease();
       if (!lease || lease->release() != redlease::ReleaseOutcome::released) {
         throw std::runtime_error("a cycle on a free key did not go through");
       }
@@ -127,7 +127,7 @@ void run(const std::string& port, const redlease::LeaseKey& key, redlease::Milli
     words >> end;
     std::optional<redlease::Lease> lease;
     const auto acquire = [&] {
-      lease = client.acquire(key, {.ttl = ttl, .wait = redlease::forever}).lease();
+      lease = client.try_acquire<redlease::Lease>(key, {.ttl = ttl, .wait = redlease::forever}).lease();
       if (!lease) throw std::runtime_error("an acquire came to nothing");
     };
     return bench::take_turns(end, acquire, [&] { lease->release(); });

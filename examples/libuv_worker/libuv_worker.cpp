@@ -98,7 +98,7 @@ class Worker {
       if (result.outcome() != redlease::AcquireOutcome::acquired) std::cerr << result.error().detail << '\n';
       feed.lease = std::move(result).guard();
     };
-    leases_.acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
+    leases_.try_acquire("feed:" + feed.name, {.ttl = 10s, .wait = redlease::forever}, shutdown_.get_token(), on_result);
     feed.pending = true;
   }
 

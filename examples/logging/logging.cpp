@@ -25,7 +25,7 @@ int main() try {
   const char* url = std::getenv("REDLEASE_URL");
   const redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = {logger, metrics}}};
 
-  const auto lease = redis.try_acquire<redlease::LeaseGuard>("invoices", {.ttl = 30s, .label = "nightly run"});
+  const auto lease = redis.try_acquire("invoices", {.ttl = 30s, .label = "nightly run"});
   if (!lease) {
     spdlog::info("no invoices tonight: {}", lease.outcome());  // enums and fences can be formatted
     return EXIT_SUCCESS;

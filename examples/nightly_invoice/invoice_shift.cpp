@@ -14,7 +14,7 @@ redlease::LeaseOptions lease_options(const Shift& shift) {
 }
 
 ExitCode try_to_post(redlease::Client& redis, const Shift& shift) {
-  return redis.acquire<redlease::LeaseGuard>(nightly_lease, lease_options(shift))
+  return redis.try_acquire(nightly_lease, lease_options(shift))
       .match([&](redlease::LeaseGuard guard) { return post_invoices(shift, std::move(guard)); },
              [&](redlease::Busy busy) {
                shift.log("skips the night: held by " + busy.holder);

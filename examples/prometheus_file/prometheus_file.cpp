@@ -15,7 +15,7 @@ namespace {
 void work(const std::shared_ptr<redlease::Metrics>& metrics) {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.observer = metrics}};
-  const redlease::LeaseGuard lease{redis, "report:monthly", {.ttl = 30s, .wait = 5s}};
+  const auto lease = redis.acquire("report:monthly", {.ttl = 30s, .wait = 5s});
   lease.ensure_held();
   std::cout << "report written, fence " << lease.fencing_token() << '\n';
 }  // the Client reports its last events here

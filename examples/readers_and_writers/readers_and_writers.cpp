@@ -25,10 +25,10 @@ int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   if (argc > 1 && std::string(argv[1]) == "write") {
-    const redlease::LeaseGuard writer{redis, "catalog", {.wait = 1min}};
+    const auto writer = redis.acquire("catalog", {.wait = 1min});
     for_each_item("writes", writer);
   } else {
-    const redlease::SharedLeaseGuard reader{redis, "catalog", {.wait = 1min}};
+    const auto reader = redis.acquire(redlease::shared_lease("catalog"), {.wait = 1min});
     for_each_item("reads", reader);
   }
 } catch (const std::exception& error) {  // no server, still busy, or the lease was lost

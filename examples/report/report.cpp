@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 int main(int argc, char** argv) try {
   redlease::Client redis{argc > 1 ? argv[1] : "redis://127.0.0.1:6379"};
   // Waits for the lease, at most 5 s. Renews it in the background, and releases it at the end of the block.
-  const redlease::LeaseGuard lease{redis, "lock:report:monthly", {.ttl = 30s, .wait = 5s}};
+  const auto lease = redis.acquire("lock:report:monthly", {.ttl = 30s, .wait = 5s});
   for (int page = 1; page <= 3; ++page) {
     lease.ensure_held();  // throws if the lease was lost
     std::cout << "page " << page << " with fence " << lease.fencing_token() << '\n';

@@ -21,7 +21,7 @@ int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379", {.credentials = read_token}};
 
-  const redlease::LeaseGuard lease{redis, "export", {.ttl = 4s, .wait = 10s}};
+  const auto lease = redis.acquire("export", {.ttl = 4s, .wait = 10s});
   for (int page = 1; page <= 6; ++page) {
     lease.ensure_held();
     std::cout << "page " << page << std::endl;

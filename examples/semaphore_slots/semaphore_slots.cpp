@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 int main() try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
-  const redlease::SemaphoreGuard permit{redis, "gpu", {.limit = 2}, {.wait = 1min}};
+  const auto permit = redis.acquire(redlease::semaphore("gpu", {.limit = 2}), {.wait = 1min});
   const redlease::SemaphoreGuard::Slot gpu = permit.slot().value();
   for (std::string frame; std::getline(std::cin, frame);) {
     permit.ensure_held();

@@ -15,10 +15,10 @@ int main(int argc, char** argv) try {
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
   for (std::string amount; std::getline(std::cin, amount);) {
-    const redlease::MultiLeaseGuard both{redis, {from, to}, {.wait = 1min}};
+    const auto both = redis.acquire(redlease::multi_lease("lock:" + from, "lock:" + to), {.wait = 1min});
     // Your transaction goes here. Each account checks its own fence.
-    std::cout << from << " -" << amount << " with fence " << both.fencing_token(from) << std::endl;
-    std::cout << to << " +" << amount << " with fence " << both.fencing_token(to) << std::endl;
+    std::cout << from << " -" << amount << " with fence " << both.fencing_token("lock:" + from) << std::endl;
+    std::cout << to << " +" << amount << " with fence " << both.fencing_token("lock:" + to) << std::endl;
   }
 } catch (const std::exception& error) {  // no server, still busy, or the same account twice
   std::cerr << error.what() << '\n';

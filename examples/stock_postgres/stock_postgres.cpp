@@ -50,7 +50,7 @@ int main() try {
 
   const char* url = std::getenv("REDLEASE_URL");
   redlease::Client redis{url != nullptr ? url : "redis://127.0.0.1:6379"};
-  const redlease::LeaseGuard lease{redis, "stock:42", {.ttl = 5s, .wait = 20s, .max_hold = 10min}};
+  const auto lease = redis.acquire("lock:stock:42", {.ttl = 5s, .wait = 20s, .max_hold = 10min});
   const bool corrected = correct_stock(db.get(), lease.fencing_token());
   std::cout << (corrected ? "corrected" : "refused: somebody else has counted since") << '\n';
   return corrected ? EXIT_SUCCESS : EXIT_FAILURE;

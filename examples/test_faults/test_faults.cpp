@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 
 // The job under test. One order takes less than 1.5 s.
 static void import_orders(redlease::Client& redis, const std::function<void()>& import_one) {
-  const redlease::LeaseGuard lease{redis, "orders", {.ttl = 4s, .wait = 10s, .stop_before = 1500ms}};
+  const auto lease = redis.acquire("orders", {.ttl = 4s, .wait = 10s, .stop_before = 1500ms});
   while (!lease.stop_token().stop_requested()) import_one();
 }
 
@@ -36,7 +36,7 @@ static bool stops_in_time(const std::string& url, const std::string& url_of_othe
   }};
   while (imported == 0) std::this_thread::sleep_for(1ms);
   fail();
-  const redlease::LeaseGuard next{other_process, "orders", {.wait = 10s}};
+  const auto next = other_process.acquire("orders", {.wait = 10s});
   const int before = imported;
   std::this_thread::sleep_for(100ms);
   const bool stopped = imported == before;

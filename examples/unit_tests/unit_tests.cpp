@@ -30,7 +30,7 @@ int main() {
 
   check(send_letters(redis, 3, [](int) {}) == 3, "all letters are sent");
   {
-    const redlease::LeaseGuard other{other_process, "letters"};
+    const auto other = other_process.acquire("letters");
     check(send_letters(redis, 3, [](int) {}) == 0, "nothing is sent while another process has the lease");
   }
   const auto pause_at_second = [&clock](int letter) {

@@ -18,7 +18,7 @@ class Cache {
   void refresh() {
     if (redlease::LeaseClock::now() < ask_redis_from_) return ask_source("without a lease");
     redis_.try_acquire("refresh:rates", {.ttl = 10s, .op_timeout = 100ms})
-        .match([](redlease::Lease) { ask_source("with the lease"); },  // released when this returns
+        .match([](redlease::LeaseGuard) { ask_source("with the lease"); },  // released when this returns
                [](redlease::Busy) { std::cout << "kept, since another process refreshes it" << std::endl; },
                // The server may have granted the lease. The Client withdraws it in the background.
                [this](redlease::Unknown unknown) { go_without(unknown.error); },

@@ -12,11 +12,12 @@
 namespace redlease::inline v0 {
 
 class Lease;
+class LeaseGuard;
 
 #define REDLEASE_NEEDS_A_VARIABLE                                                                     \
   [[deprecated(                                                                                       \
       "this is a temporary, so its lease is released before the work begins. Keep it in a variable: " \
-      "if (auto result = client.try_acquire(name)) work();")]]
+      "if (auto result = client.try_acquire(name); result) work();")]]
 
 /// The request was sent and no reply came, so the server may have granted the lease. Do not start the work. The Client
 /// withdraws the request in the background, until the server has replied or the ttl has passed.
@@ -38,12 +39,15 @@ struct Refusal {
   Busy busy{};
 };
 
+// Lets the library use the private constructors of public types.
+struct Access;
+
 // Selects the constructors that give a Guard the type of its kind. The caller has checked the kind.
 struct OfKind {};
 
 // A std::optional that warns if a temporary one is asked whether it has a lease.
 template <class Holder>
-class [[nodiscard]] OptionalHolder : public std::optional<Holder> {
+class [[nodiscard]] [[gnu::warn_unused]] OptionalHolder : public std::optional<Holder> {
  public:
   using std::optional<Holder>::optional;
   using std::optional<Holder>::operator=;
@@ -56,14 +60,19 @@ class [[nodiscard]] OptionalHolder : public std::optional<Holder> {
 
 }  // namespace detail
 
-/// The result of every acquire, blocking or asynchronous: exactly one of four outcomes. `Holder` is Lease or a guard.
-/// The result owns the holder, so destroying the result releases the lease:
+/// The result of every try_acquire, blocking or asynchronous: exactly one of four outcomes. `Holder` is a guard or
+/// Lease. The result owns the holder, so destroying the result releases the lease:
 ///
-///     if (auto result = client.try_acquire<LeaseGuard>("invoices")) send_invoices(*result);
+///     if (auto result = client.try_acquire("lock:invoices")) send_invoices(*result);
+///
+/// A result must be tested before the work begins. With -Wall, g++ and clang warn of one that is stored and never used.
+/// g++ does not count `if (auto result = …)` alone as a use. If the work does not mention the result, write
+/// `if (auto result = …; result)`. Questions to a temporary result give a warning or do not compile, since its lease
+/// ends with the statement.
 ///
 /// Move-only, and not thread-safe.
 template <class Holder>
-class [[nodiscard]] BasicAcquireResult {
+class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
  public:
   /// Makes an unavailable result. Asio needs a default constructor.
   BasicAcquireResult() : BasicAcquireResult(Unavailable{{Errc::cancelled, "no result"}}) {}
@@ -140,30 +149,43 @@ class [[nodiscard]] BasicAcquireResult {
   /// The same for a temporary, with a warning.
   REDLEASE_NEEDS_A_VARIABLE const Unavailable* unavailable() const&& noexcept { return unavailable(); }
   /// Why the lease was not acquired, whatever the outcome. The error has no code if it was acquired.
-  const Error& error() const noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
-
-  // For the library, which makes its results with these.
-  BasicAcquireResult(detail::Refusal refusal) noexcept : value_(std::move(refusal)) {}
-  template <class Other>
-  BasicAcquireResult(detail::OfKind kind, BasicAcquireResult<Other>&& other) noexcept
-      : value_(other ? Value(Holder(kind, std::get<Other>(std::move(other.value_))))
-                     : Value(std::get<detail::Refusal>(std::move(other.value_)))) {}
+  const Error& error() const& noexcept { return refusal() != nullptr ? refusal()->reason.error : detail::no_error(); }
+  const Error& error() const&& = delete;  // a temporary releases its lease before the work begins
 
  private:
-  template <class>
-  friend class BasicAcquireResult;
-  using Value = std::variant<Holder, detail::Refusal>;
+  friend struct detail::Access;
+
+  explicit BasicAcquireResult(detail::Refusal refusal) noexcept : value_(std::move(refusal)) {}
 
   const detail::Refusal* refusal() const noexcept { return std::get_if<detail::Refusal>(&value_); }
   void check() const {
     if (refusal() != nullptr) detail::throw_acquire_error(outcome(), error());
   }
 
-  Value value_;
+  std::variant<Holder, detail::Refusal> value_;
 };
 
-/// The result of Client::acquire and Client::try_acquire for a name.
-using AcquireResult = BasicAcquireResult<Lease>;
+/// The result of Client::try_acquire for a name. That of `try_acquire<Lease>` is a `BasicAcquireResult<Lease>`.
+using AcquireResult = BasicAcquireResult<LeaseGuard>;
+
+struct detail::Access {
+  template <class Holder>
+  static BasicAcquireResult<Holder> refused(Refusal refusal) noexcept {
+    return BasicAcquireResult<Holder>(std::move(refusal));
+  }
+
+  // Gives the Guard in a result the type of its kind, which the caller has checked.
+  template <class Kind, class Plain>
+  static BasicAcquireResult<Kind> of_kind(BasicAcquireResult<Plain>&& result) noexcept {
+    if (Plain* const guard = std::get_if<Plain>(&result.value_)) return Kind(OfKind{}, std::move(*guard));
+    return refused<Kind>(std::move(*std::get_if<Refusal>(&result.value_)));
+  }
+
+  template <class Target, class Keys>
+  static Target make_target(Keys sorted_keys, Share share) noexcept {
+    return Target(std::move(sorted_keys), share);
+  }
+};
 
 #undef REDLEASE_NEEDS_A_VARIABLE
 

@@ -37,25 +37,25 @@ class REDLEASE_EXPORT AsyncClient {
   AsyncClient(const AsyncClient&) = default;             ///< a move copies too
   AsyncClient& operator=(const AsyncClient&) = default;  ///< a move copies too
 
-  /// Acquires as Client::acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The handler
-  /// may be move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one was
-  /// decided before.
+  /// Acquires as Client::try_acquire does, but returns at once and calls `handler(AsyncResult)` on the loop. The
+  /// handler may be move-only. After a stop the outcome is unavailable (Errc::cancelled) or unknown, unless another one
+  /// was decided before.
   ///
-  /// Throws std::invalid_argument as Client::acquire does, and std::system_error if no thread can be started. Then
+  /// Throws std::invalid_argument as Client::try_acquire does, and std::system_error if no thread can be started. Then
   /// nothing has started, and the handler is not called.
   template <class Key = LeaseKey, std::invocable<detail::ResultFor<Key>> Handler>
-  void acquire(const Key& key, const AsyncOptions& options, const std::stop_token& stop, Handler handler) const {
+  void try_acquire(const Key& key, const AsyncOptions& options, const std::stop_token& stop, Handler handler) const {
     scope_.acquire(scope_.prepare(key, options), {}, stop, callback<detail::ResultFor<Key>>(std::move(handler)));
   }
   /// The same without a stop token.
   template <class Key = LeaseKey, std::invocable<detail::ResultFor<Key>> Handler>
-  void acquire(const Key& key, const AsyncOptions& options, Handler handler) const {
-    acquire(key, options, std::stop_token(), std::move(handler));
+  void try_acquire(const Key& key, const AsyncOptions& options, Handler handler) const {
+    try_acquire(key, options, std::stop_token(), std::move(handler));
   }
   /// The same for `co_await`, which starts it and returns the AsyncResult on the loop. Destroying the suspended
   /// coroutine cancels it; that must not run concurrently with the functions given to `post`.
   template <class Key = LeaseKey>
-  auto acquire(const Key& key, const AsyncOptions& options = {}, const std::stop_token& stop = {}) const {
+  auto try_acquire(const Key& key, const AsyncOptions& options = {}, const std::stop_token& stop = {}) const {
     auto start = [self = *this, request = scope_.prepare(key, options), token = stop](auto receiver,
                                                                                       auto cancel) mutable {
       self.scope_.acquire(std::move(request), std::move(cancel), token, {self.scheduler_, std::move(receiver)});

@@ -63,46 +63,61 @@ class REDLEASE_EXPORT Client {
   Client(const Client&) = default;             ///< a move copies too, so no Client is ever empty
   Client& operator=(const Client&) = default;  ///< a move copies too
 
-  /// Acquires the exclusive lease of a name. The Lease is renewed only on request; for a guard, see the next function.
+  /// Acquires the exclusive lease of a name, and returns its guard. Throws AcquireError if the lease was not acquired:
   ///
-  /// The call keeps trying until LeaseOptions::wait has passed, as long as that may help: while the lease is busy, the
-  /// server is not ready, connections fail or replies are missing. It returns at once if Error::is_final(). The first
-  /// attempt always gets a whole op_timeout. Waiters are served in the order in which they came, except at a quorum.
+  ///     auto lease = client.acquire("lock:invoices", {.wait = 5s});
+  ///     send_invoices(lease);
+  ///
+  /// The guard renews the lease in the background, and releases it in its destructor. To renew by hand instead, call
+  /// `acquire<Lease>`. The call waits as try_acquire() does, and throws the same other exceptions.
+  template <detail::CanHold<LeaseGuard> Holder = LeaseGuard>
+  Holder acquire(const LeaseKey& key, const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
+    return *try_acquire<Holder>(key, options, stop);
+  }
+  /// Acquires any Target, and returns the guard of its kind, or the `Holder` that the call names. Throws AcquireError
+  /// if the target was not acquired:
+  ///
+  ///     auto gpu = client.acquire(semaphore("lock:gpu", {.limit = 4}), {.wait = 1min});  // a SemaphoreGuard
+  template <class Holder = void, detail::CanBeHeldBy<Holder> Kind>
+  detail::HolderFor<Holder, Kind> acquire(const Target<Kind>& target, const LeaseOptions& options = {},
+                                          const std::stop_token& stop = {}) const {
+    return *try_acquire<Holder>(target, options, stop);
+  }
+
+  /// Acquires the exclusive lease of a name, and returns a result that says whether that worked. The result owns the
+  /// guard, or with `try_acquire<Lease>` a lease that is renewed only by hand:
+  ///
+  ///     if (auto lease = client.try_acquire("lock:invoices")) send_invoices(*lease);
+  ///
+  /// By default it tries once, which takes at most one op_timeout. With a LeaseOptions::wait, it keeps trying for that
+  /// long, as long as that may help: while the lease is busy, the server is not ready, connections fail or replies are
+  /// missing. It returns at once if Error::is_final(). The first attempt always gets a whole op_timeout. Waiters are
+  /// served in the order in which they came, except at a quorum.
   ///
   /// At the end of the wait, the outcome is unknown if the last request may have been executed, busy if the last reply
   /// was busy, and unavailable otherwise. A stop ends the wait within 50 ms, or 60 ms if the server does not reply. The
   /// outcome is then unavailable with Errc::cancelled if nothing is left on the server, and otherwise unknown.
   ///
-  /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if they ask a Lease for
-  /// `renew` or `on_lost`, or if prefix and name together are no valid LeaseKey.
-  AcquireResult acquire(const LeaseKey& key, const LeaseOptions& options = {}, const std::stop_token& stop = {}) const {
-    return acquire_lease({&key}, options, options.wait, stop);
+  /// Throws std::invalid_argument, before anything is sent, if the options are invalid, if they ask a Lease for what
+  /// only a guard does, or if prefix and name together are no valid LeaseKey. For a guard, it throws std::system_error
+  /// if no thread can be started for the renewals; the lease is then released.
+  template <detail::CanHold<LeaseGuard> Holder = LeaseGuard>
+  BasicAcquireResult<Holder> try_acquire(const LeaseKey& key, const LeaseOptions& options = {},
+                                         const std::stop_token& stop = {}) const {
+    return acquire_as<Holder>({&key}, options, stop);
   }
-  /// The same for any Target. The result holds the guard of the target's kind, unless the call names another `Holder`:
-  ///
-  ///     auto gpu = client.acquire(semaphore("gpu", {.limit = 4}), {.wait = 1min});  // a SemaphoreGuard
-  ///     auto job = client.acquire<LeaseGuard>("invoices", {.wait = 5s});
-  ///
-  /// For a guard, it also throws std::system_error if no thread can be started for the renewals.
-  template <class Holder>
-  BasicAcquireResult<Holder> acquire(const Target<Holder>& target, const LeaseOptions& options = {},
-                                     const std::stop_token& stop = {}) const {
-    return acquire_as<Holder>(target.view(), options, options.wait, stop);
-  }
-
-  /// Is acquire() with a wait of zero, whatever LeaseOptions::wait says. Takes at most one op_timeout.
-  AcquireResult try_acquire(const LeaseKey& key, const LeaseOptions& options = {}) const {
-    return acquire_lease({&key}, options, Millis(0), {});
-  }
-  /// The same for any Target. MultiLeaseGuard says how long several names may take.
-  template <class Holder>
-  BasicAcquireResult<Holder> try_acquire(const Target<Holder>& target, const LeaseOptions& options = {}) const {
-    return acquire_as<Holder>(target.view(), options, Millis(0), {});
+  /// Acquires any Target in the same way. The result owns the guard of its kind, or the `Holder` that the call names.
+  /// MultiLeaseGuard says how long several names may take.
+  template <class Holder = void, detail::CanBeHeldBy<Holder> Kind>
+  BasicAcquireResult<detail::HolderFor<Holder, Kind>> try_acquire(const Target<Kind>& target,
+                                                                  const LeaseOptions& options = {},
+                                                                  const std::stop_token& stop = {}) const {
+    return acquire_as<detail::HolderFor<Holder, Kind>>(detail::view_of(target), options, stop);
   }
 
   /// Takes over a lease from another process, which has called Lease::abandon() and passed on the token. It sends
   /// nothing. The lease is not held, and has no fence, until renew() succeeds. If it is dropped before that, nothing is
-  /// released. Give min_hold here again; it counts from the grant. Throws std::invalid_argument as acquire() does.
+  /// released. Give min_hold here again; it counts from the grant. Throws std::invalid_argument as try_acquire() does.
   ///
   /// At a quorum, or if the server has forgotten the grant, the fence may be higher than the one that the other process
   /// had. Use only the new one from then on, since a resource that has seen it refuses the old one.
@@ -135,16 +150,15 @@ class REDLEASE_EXPORT Client {
   friend struct detail::Core;
   explicit Client(std::shared_ptr<detail::Core>) noexcept;
 
-  AcquireResult acquire_lease(detail::TargetView, const LeaseOptions&, Millis wait, const std::stop_token&) const;
-  BasicAcquireResult<Guard> acquire_guard(detail::TargetView, const LeaseOptions&, Millis wait,
-                                          const std::stop_token&) const;
+  BasicAcquireResult<Lease> acquire_lease(detail::TargetView, const LeaseOptions&, const std::stop_token&) const;
+  BasicAcquireResult<Guard> acquire_guard(detail::TargetView, const LeaseOptions&, const std::stop_token&) const;
   template <class Holder>
-  BasicAcquireResult<Holder> acquire_as(detail::TargetView target, const LeaseOptions& options, Millis wait,
+  BasicAcquireResult<Holder> acquire_as(detail::TargetView target, const LeaseOptions& options,
                                         const std::stop_token& stop) const {
     if constexpr (std::same_as<Holder, Lease>) {
-      return acquire_lease(target, options, wait, stop);
+      return acquire_lease(target, options, stop);
     } else {
-      return {detail::OfKind{}, acquire_guard(target, options, wait, stop)};
+      return detail::Access::of_kind<Holder>(acquire_guard(target, options, stop));
     }
   }
 
@@ -152,3 +166,6 @@ class REDLEASE_EXPORT Client {
 };
 
 }  // namespace redlease::inline v0
+
+// Whoever calls acquire() needs its guard. That header needs Client, so it comes last.
+#include "redlease/lease_guard.hpp"

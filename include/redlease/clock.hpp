@@ -11,9 +11,11 @@ namespace redlease::inline v0 {
 using Millis = std::chrono::milliseconds;
 #pragma push_macro("forever")
 #undef forever  // Qt defines it as for (;;)
-/// As a wait: no limit. deadline_in() makes it Deadline::max(); `+` would overflow. Where Qt's
-/// macro of this name is defined, write Millis::max().
-inline constexpr Millis forever = Millis::max();
+/// As a wait, this means no limit. It is the longest time that also fits into nanoseconds, about 292 years. Adding it
+/// to a time point would overflow, so use deadline_in(), which gives Deadline::max().
+///
+/// Qt defines a macro of this name. There, write `.wait = std::chrono::nanoseconds::max()`.
+inline constexpr Millis forever = std::chrono::floor<Millis>(std::chrono::nanoseconds::max());
 #pragma pop_macro("forever")
 
 /// The clock of all deadlines. On Linux (CLOCK_BOOTTIME) and macOS it counts a suspend, as the server's ttl does.

@@ -29,9 +29,9 @@ struct GuardState;
 /// **Loss.** When a lease is lost, held() turns false, stop_token() stops and LeaseOptions::on_lost is called. The
 /// deadline is a local timer, so a loss is signalled in time even if the server does not reply.
 ///
-/// **Callbacks.** on_lost and stop callbacks run on threads that renew nothing, with no lock held and all signals
-/// blocked. They may take long, acquire leases, and release or destroy guards and Clients. No other lease is delayed as
-/// long as fewer than 64 of each run in one Client. A fork() inside one must end in exec or _exit.
+/// **Callbacks.** At a loss, on_lost and stop callbacks run on threads that renew nothing, with no lock held and all
+/// signals blocked. They may take long, acquire leases, and release or destroy guards and Clients. No other lease is
+/// delayed as long as fewer than 64 of each run in one Client. A fork() inside one must end in exec or _exit.
 ///
 /// Releasing or destroying a guard follows the rule of std::stop_callback: it waits for an on_lost that is running on
 /// another thread. So that on_lost must not wait for the releasing thread. For example, the on_lost of two guards must
@@ -43,23 +43,23 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
  public:
   /// Acquires the target, and waits for up to LeaseOptions::wait or until `stop`.
   ///
-  /// Throws AcquireError if the target was not acquired. Throws std::invalid_argument as Client::acquire does, and
+  /// Throws AcquireError if the target was not acquired. Throws std::invalid_argument as Client::try_acquire does, and
   /// std::system_error if no thread can be started for the renewals; the lease is then released.
   [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, const LeaseOptions& options = {},
                       const std::stop_token& stop = {})
-      : Guard(client, target.view(), options, stop) {}
-  /// Tries once. If the target is busy, nothing is thrown: owns() is false, and busy() says who holds it. The tag's
-  /// type is deduced, so that `{}` as the third argument means the options.
+      : Guard(client, detail::view_of(target), options, stop) {}
+  /// Tries once, whatever LeaseOptions::wait says. If the target is busy, nothing is thrown: owns() is false, and
+  /// busy() says who holds it. The tag's type is deduced, so that `{}` as the third argument means the options.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] Guard(const Client& client, const Target<Guard>& target, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, target.view(), tag, options) {}
+      : Guard(client, detail::view_of(target), tag, options) {}
 
   Guard(Guard&&) noexcept;  ///< leaves the other guard without leases; renewals go on
   /// Releases what was held before. `guard = LeaseGuard(client, key)` acquires the new lease before it releases the old
   /// one, so call release() first if both have the same name.
   Guard& operator=(Guard&&) noexcept;
-  /// Releases the leases. That takes at most one op_timeout for them all. The guard of an asynchronous call does not
-  /// wait for the server: see Async.
+  /// Releases the leases. That takes at most one op_timeout for them all. It does not wait for the server if
+  /// LeaseOptions::await_release is false, or if the guard is from an asynchronous call.
   ~Guard();
 
   /// Whether the leases were acquired and not released. It stays true when a lease is lost; held() tells that.
@@ -74,15 +74,20 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   explicit operator bool() const&& = delete;
   bool held() const&& = delete;
   const Busy* busy() const&& = delete;
+  std::stop_token stop_token() const&& = delete;
 
   /// Throws LeaseLost unless held(). The message names the lease and the server, and says how the lease was lost.
   /// Call it between the steps of the work.
   void ensure_held() const;
 
-  /// Stops when a lease is lost, or LeaseOptions::stop_before ahead of its deadline. It never stops if the guard never
-  /// owned a lease, or released it in time. In a forked child this returns a token that has stopped; a token that was
-  /// taken before the fork never stops there.
-  std::stop_token stop_token() const noexcept;
+  /// Tells the work to stop. A guard that does not hold its leases has a token that has stopped: after a loss, after
+  /// the release, after a failed try, and in a forked child. It also stops LeaseOptions::stop_before ahead of the
+  /// deadline.
+  ///
+  /// Tokens that were taken earlier stop too, except in a forked child. When the guard is released or destroyed, they
+  /// stop before the release is sent. Their stop callbacks then run on the releasing thread, as those of a std::jthread
+  /// do, so that thread must not hold a lock that they take. Use on_lost or loss() to tell a loss from a release.
+  std::stop_token stop_token() const& noexcept;
 
   /// Until when all leases are held if no more renewal succeeds, by ClientOptions::clock. Deadline::min() if this guard
   /// never owned a lease.
@@ -110,9 +115,9 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// The state of each name, sorted by name. The list is empty if this guard never owned a lease.
   std::vector<Grant> grants() const;
 
-  /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. held() and owns() are
-  /// false before the first byte leaves, and on_lost is not called after the return. If the server does not confirm a
-  /// release, the Client repeats it in the background.
+  /// Releases the leases now, and waits for the server's replies but not for a renewal in flight. Before the first
+  /// byte leaves, stop_token() has stopped, and held() and owns() are false. on_lost is not called after the return. If
+  /// the server does not confirm a release, the Client repeats it in the background.
   ///
   /// Returns released if all leases were, and not_held if any was not held, as after a loss or a second release.
   ReleaseOutcome release() noexcept;
@@ -121,10 +126,8 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   /// Why the release, or the try of the constructor, did not succeed. The error has no code if it did.
   const Error& last_error() const noexcept;
 
-  // For BasicAcquireResult.
-  Guard(detail::OfKind, Guard&& other) noexcept : Guard(static_cast<Guard&&>(other)) {}
-
  protected:
+  Guard(detail::OfKind, Guard&& other) noexcept : Guard(static_cast<Guard&&>(other)) {}
   Guard(const Client&, detail::TargetView, const LeaseOptions&, const std::stop_token&);
   Guard(const Client&, detail::TargetView, std::try_to_lock_t, const LeaseOptions&);
   // The fence of this name, or of key() for null. Throws LeaseLost if this guard never owned a lease,
@@ -132,6 +135,7 @@ class [[nodiscard]] REDLEASE_EXPORT Guard {
   std::uint64_t fence_of(const LeaseKey*) const;
 
  private:
+  friend struct detail::Access;
   friend struct detail::GuardState;
   struct FailedTry;
   explicit Guard(std::unique_ptr<detail::GuardState>) noexcept;

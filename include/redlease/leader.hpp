@@ -17,7 +17,7 @@ namespace redlease::inline v0 {
 /// The work gets the guard. It should check held() before each step: after a pause of the process, that is false at
 /// once, while another thread has yet to stop the token. The guard's stop_token() also stops on `stop`, and its fence
 /// is the number of the term. LeaseOptions::label is what followers see, such as an address. LeaseOptions::wait limits
-/// each candidacy, and is `forever` by default.
+/// each candidacy. Here its default of zero means no limit.
 ///
 /// A LeaseLost from `work` counts as a loss; other exceptions pass, after the release. Throws as LeaseGuard's
 /// constructor if a limited wait ends or waiting cannot help, as with a wrong password. Outages do not end it.

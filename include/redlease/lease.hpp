@@ -12,7 +12,8 @@ namespace detail {
 struct LeaseState;
 }
 
-/// The right to act under a key until deadline(). It is renewed only when you call renew().
+/// The right to act under a key until deadline(). It is renewed only when you call renew(), so most programs want a
+/// LeaseGuard instead. `client.acquire<Lease>(name)` and `client.try_acquire<Lease>(name)` give one.
 ///
 /// |          | held() | renew()                | release()           | time passes deadline() |
 /// |----------|--------|------------------------|---------------------|------------------------|
@@ -49,7 +50,9 @@ class [[nodiscard]] REDLEASE_EXPORT Lease {
 
   /// The fence of the grant. None if this Lease is not fenced, was moved from, or was adopted and not yet renewed. The
   /// fence of a share has the limits of a SharedFence.
-  std::optional<FencingToken> fencing_token() const noexcept;
+  std::optional<FencingToken> fencing_token() const& noexcept;
+  // A temporary releases its lease before the work begins.
+  std::optional<FencingToken> fencing_token() const&& = delete;
 
   /// How it was lost, if it was: `deadline` as soon as that has passed; `gone` or `taken` if renew() or release() found
   /// that out before.

@@ -13,9 +13,9 @@ namespace redlease::inline v0 {
 
 /// The exclusive lease of one name, tied to a scope. Guard describes renewal, loss and threads.
 ///
-///     const LeaseGuard lease{client, "invoices", {.ttl = 30s, .wait = 5s}};
+///     auto lease = client.acquire("lock:invoices", {.ttl = 30s, .wait = 5s});
 ///
-/// `client.acquire<LeaseGuard>("invoices")` does the same, and returns a failure instead of throwing it.
+/// The constructor does the same as Client::acquire. Client::try_acquire returns a failure instead of throwing it.
 class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
  public:
   /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws AcquireError if the lease was
@@ -28,7 +28,11 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   [[nodiscard]] LeaseGuard(const Client& client, const LeaseKey& key, Tag tag, const LeaseOptions& options = {})
       : Guard(client, detail::TargetView{&key}, tag, options) {}
 
-  /// Takes over a Lease of this Client, and renews it from now on. An adopted lease is renewed at once.
+  /// Takes over a Lease of this Client, and renews it from now on, with the ttl and op_timeout that it has. An adopted
+  /// lease is renewed at once. Throws as the next constructor does.
+  [[nodiscard]] LeaseGuard(const Client&, Lease);
+  /// Takes over a Lease of this Client, and renews it from now on with other options. These replace those of the Lease,
+  /// so name the ttl here too, or it becomes the default of 30 s.
   ///
   /// The new ttl applies from the next renewal on, and the other options at once, but `fenced` stays as it was.
   /// max_hold counts from the grant, or after Client::adopt from the first renewal. If that time is over already, the
@@ -37,13 +41,15 @@ class [[nodiscard]] REDLEASE_EXPORT LeaseGuard : public Guard {
   /// Throws LeaseLost if the lease is not held and cannot be renewed. Throws std::invalid_argument for invalid options,
   /// for the lease of another Client, and for a share. After any exception the Lease is destroyed, which releases it
   /// unless it was adopted and never renewed.
-  [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions& = {});
+  [[nodiscard]] LeaseGuard(const Client&, Lease, const LeaseOptions&);
 
   /// The number to pass to the resource with every write. Throws LeaseLost if this guard never owned a lease, and
   /// std::logic_error if it was acquired with LeaseOptions::fenced = false.
-  FencingToken fencing_token() const { return FencingToken{fence_of(nullptr)}; }
+  FencingToken fencing_token() const& { return FencingToken{fence_of(nullptr)}; }
+  FencingToken fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 
-  // For BasicAcquireResult.
+ protected:
+  friend struct detail::Access;
   LeaseGuard(detail::OfKind, Guard&& guard) noexcept : Guard(std::move(guard)) {}
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 #include <concepts>
+#include <iterator>
 #include <mutex>
 #include <stop_token>
 #include <utility>
@@ -11,10 +12,31 @@
 
 namespace redlease::inline v0 {
 
+namespace detail {
+
+template <class Range>
+concept RangeOfNames = std::convertible_to<decltype(*std::begin(std::declval<Range&>())), LeaseKey>;
+
+template <RangeOfNames Range>
+std::vector<LeaseKey> keys_of(Range&& names) {
+  std::vector<LeaseKey> keys;
+  for (auto&& name : names) keys.emplace_back(name);
+  return keys;
+}
+
+}  // namespace detail
+
 /// Returns the target for the exclusive leases of all these names. Throws std::invalid_argument for no name, and for
 /// the same name twice.
 REDLEASE_EXPORT Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys);
-/// The same for names that are written out: `client.acquire(multi_lease("account:7", "account:3"), {.wait = 5s})`.
+/// Returns that target for any range of names, such as a std::set of std::string, or a view.
+template <detail::RangeOfNames Range>
+Target<MultiLeaseGuard> multi_lease(Range&& names) {
+  return multi_lease(detail::keys_of(names));
+}
+/// Returns that target for names that are written out:
+///
+///     auto both = client.acquire(multi_lease("lock:account:7", "lock:account:3"), {.wait = 5s});
 template <std::convertible_to<LeaseKey>... Keys>
 Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
   return multi_lease(std::vector<LeaseKey>{LeaseKey(keys)...});
@@ -22,7 +44,7 @@ Target<MultiLeaseGuard> multi_lease(const Keys&... keys) {
 
 /// Exclusive leases of several names, all or none, tied to a scope. Guard describes renewal, loss and threads.
 ///
-///     const MultiLeaseGuard both{client, {"account:7", "account:3"}, {.wait = 5s}};
+///     const MultiLeaseGuard both{client, {"lock:account:7", "lock:account:3"}, {.wait = 5s}};
 ///
 /// The names are acquired one by one in sorted order, so two such guards cannot deadlock. They may be in different
 /// cluster slots. Earlier names are held and renewed during the wait for later ones. If one is lost meanwhile, all
@@ -39,17 +61,29 @@ class [[nodiscard]] MultiLeaseGuard : public Guard {
   /// again.
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, const LeaseOptions& options = {},
                                 const std::stop_token& stop = {})
-      : Guard(client, multi_lease(std::move(keys)).view(), options, stop) {}
+      : Guard(client, detail::view_of(multi_lease(std::move(keys))), options, stop) {}
   /// Tries each name once. If one is busy, nothing is thrown: owns() is false, and key() and busy() say which and why.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] MultiLeaseGuard(const Client& client, std::vector<LeaseKey> keys, Tag tag,
                                 const LeaseOptions& options = {})
-      : Guard(client, multi_lease(std::move(keys)).view(), tag, options) {}
+      : Guard(client, detail::view_of(multi_lease(std::move(keys))), tag, options) {}
+  /// Acquires all names of any range, such as a std::set of std::string, or a view.
+  template <detail::RangeOfNames Range>
+  [[nodiscard]] MultiLeaseGuard(const Client& client, Range&& names, const LeaseOptions& options = {},
+                                const std::stop_token& stop = {})
+      : MultiLeaseGuard(client, detail::keys_of(names), options, stop) {}
+  /// Tries each name of any range once.
+  template <detail::RangeOfNames Range, std::same_as<std::try_to_lock_t> Tag>
+  [[nodiscard]] MultiLeaseGuard(const Client& client, Range&& names, Tag tag, const LeaseOptions& options = {})
+      : Guard(client, detail::view_of(multi_lease(names)), tag, options) {}
 
   /// The fence of one name. Throws LeaseLost if this guard never owned any, and std::invalid_argument for another name.
-  FencingToken fencing_token(const LeaseKey& key) const { return FencingToken{fence_of(&key)}; }
+  FencingToken fencing_token(const LeaseKey& key) const& { return FencingToken{fence_of(&key)}; }
+  // A temporary releases its lease before the work begins.
+  FencingToken fencing_token(const LeaseKey&) const&& = delete;
 
-  // For BasicAcquireResult.
+ protected:
+  friend struct detail::Access;
   MultiLeaseGuard(detail::OfKind, Guard&& guard) noexcept : Guard(std::move(guard)) {}
 };
 

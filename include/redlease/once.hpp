@@ -3,7 +3,6 @@
 #include <concepts>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -109,7 +108,7 @@ struct [[nodiscard]] OnceResult {
 };
 
 /// Calls `work` on this thread, holding the lease, unless this period has had its run. Missed periods are not made up.
-/// The work returns its exit code, which is 0 for success.
+/// The work returns its exit code, which is 0 for success. Work that returns nothing has succeeded unless it throws.
 ///
 /// The start is recorded on the server first, as durably as ClientOptions::acks and on_disk ask. If the server loses
 /// that record, the period runs again, except for callers that had seen it: they count the run as interrupted. If
@@ -136,7 +135,25 @@ inline OnceResult run_once(const Client& client, const LeaseKey& key, const Once
 namespace detail {
 template <class Work>
 concept returns_bool = std::same_as<bool, std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>>;
+template <class Work>
+concept returns_nothing = std::same_as<void, std::invoke_result_t<Work&, const LeaseGuard&, const RunRecord&>>;
 }  // namespace detail
+
+/// Runs work that returns nothing, at most once in this period. It has succeeded unless it throws.
+template <detail::returns_nothing Work>
+OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options,
+                    const LeaseOptions& lease_options, Work&& work, const std::stop_token& stop = {}) {
+  const auto with_exit_code = [&work](const LeaseGuard& guard, const RunRecord& run) {
+    std::invoke(work, guard, run);
+    return 0;
+  };
+  return run_once(client, key, options, lease_options, with_exit_code, stop);
+}
+/// Runs work that returns nothing, with the default LeaseOptions.
+template <detail::returns_nothing Work>
+OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions& options, Work&& work) {
+  return run_once(client, key, options, {}, work);
+}
 
 // The work returns an exit code, so `true` would be recorded as a failure. Return 0 for success.
 template <detail::returns_bool Work>
@@ -144,58 +161,6 @@ OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, const Le
                     const std::stop_token& = {}) = delete;
 template <detail::returns_bool Work>
 OnceResult run_once(const Client&, const LeaseKey&, const OnceOptions&, Work&&) = delete;
-
-/// The steps of run_once(), for a job that acquires its leases itself, such as one that needs several names. Call
-/// prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns false,
-/// the job must not run, and result() says why.
-///
-/// The steps block. The object is neither copied nor moved, and not thread-safe.
-class REDLEASE_EXPORT OnceRun {
- public:
-  /// A step calls it on its own thread before it sleeps, and says for people what it is waiting for. It may be empty.
-  using OnWait = std::function<void(std::string_view what)>;
-  /// Acquires the exclusive lease of the job's name, with this wait and this stop token. It keeps the guard, and
-  /// returns BasicAcquireResult::error().
-  using Request = std::function<Error(Millis wait, const std::stop_token& stop)>;
-
-  /// Sends nothing. Throws std::invalid_argument as run_once() does.
-  OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
-  ~OnceRun();
-
-  /// Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
-  /// this took off `wait`.
-  [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
-  /// Waits for the lease for up to `wait`, by calling `request` once on this thread.
-  ///
-  /// Meanwhile another thread reads the record every few seconds, and stops the request's token if the record shows
-  /// that this caller has nothing left to run. So `request` must not use this object, not even result(). The token also
-  /// stops when the token of this call does.
-  ///
-  /// Throws std::logic_error before prepare(), and std::system_error if no thread can be started.
-  [[nodiscard]] bool acquire(Millis wait, const Request& request, const std::stop_token& = {});
-  /// Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
-  /// guard does not have the lease of `key`.
-  [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
-  // A temporary releases its lease before the work begins.
-  bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;
-  /// Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
-  /// not confirmed that. It does nothing before begin() and after finish().
-  bool cancel();
-  /// Records the result, where 0 means success. Call it before the release, or the next holder finds the run
-  /// interrupted. If the server is away, the request is repeated for up to 30 s, within the ttl. A stop ends these
-  /// retries, but the result is sent at least once. Throws std::logic_error unless begin() has returned true.
-  void finish(const Guard&, int exit_code, const std::stop_token& = {}, const OnWait& = {});
-  /// Ends a run that was told to stop. Whatever the work has returned, it may have left something undone, so the run
-  /// keeps no result and counts as interrupted. Sends nothing. Throws as finish() does.
-  void interrupt();
-
-  /// What is known so far. After begin(), OnceResult::last_run is this run.
-  const OnceResult& result() const noexcept;
-
- private:
-  struct State;
-  const std::unique_ptr<State> state_;
-};
 
 /// The job's latest run, if the server remembers one. Takes at most ClientOptions::call_timeout. Throws
 /// std::invalid_argument for a quorum.

@@ -18,34 +18,21 @@
 namespace redlease::inline v0 {
 
 class Observer;
+struct AsyncOptions;
 struct Endpoint;
+
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
+#define REDLEASE_UNSAFE_IN_CO_AWAIT                                                                              \
+  [[deprecated(                                                                                                  \
+      "inside co_await, this compiler destroys a temporary LeaseOptions twice. Keep it in a variable, or write " \
+      "only the braces: {.ttl = 5s}")]]
+#else
+#define REDLEASE_UNSAFE_IN_CO_AWAIT
+#endif
 
 namespace detail {
 
 inline constexpr std::size_t max_label_size = 256;
-
-// The type of LeaseOptions::wait: milliseconds that any duration converts to. It remembers whether it was set, since
-// run_as_leader has another default.
-struct WaitLimit : Millis {
-  constexpr WaitLimit() noexcept : Millis(0) {}
-  template <class Rep, class Period>
-  constexpr WaitLimit(std::chrono::duration<Rep, Period> limit) noexcept : Millis(clamped(limit)), is_set(true) {}
-
-  bool is_set{false};
-
- private:
-  template <class Duration>
-  static constexpr Millis clamped(Duration limit) noexcept {
-    constexpr double as_good_as_forever = 1e15;  // 30,000 years, and far from an overflow
-    const double millis = std::chrono::duration<double, std::milli>(limit).count();
-    if (millis >= as_good_as_forever) return Millis::max();
-    return millis > 0 ? std::chrono::ceil<Millis>(limit) : Millis(0);
-  }
-};
-
-// A compiler that refuses `.ttl = 30` prints the name of the member's type, so these names say what to write instead.
-using Millis_such_as_30s_or_500ms = Millis;
-using Duration_such_as_30s_or_500ms = WaitLimit;
 
 // The type of ClientOptions::observer, which takes one observer or a list in braces.
 struct ObserverList : std::vector<std::shared_ptr<Observer>> {
@@ -63,12 +50,19 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// Returns op_timeout, or its default. `on_disk`: see ClientOptions.
   Millis op_timeout_or_default(bool on_disk = false) const noexcept;
 
+  /// The same options for an asynchronous call: `const AsyncOptions async = options;`. Throws std::invalid_argument if
+  /// on_lost is set, since an asynchronous guard has only its stop_token().
+  operator AsyncOptions() const&;
+  /// The same for a temporary. g++ 11 and 12 get a warning here, since they would corrupt memory inside `co_await`.
+  REDLEASE_UNSAFE_IN_CO_AWAIT operator AsyncOptions() const&&;
+
   /// How long the server keeps the lease without a renewal; 10 ms to 24 h. For the holder it ends a little earlier
-  /// (ClientOptions::drift). Its type is Millis.
-  detail::Millis_such_as_30s_or_500ms ttl{30'000};
-  /// How long an acquire keeps trying: any std::chrono duration, or `forever`. Zero or less means one try. That is the
-  /// default, except for run_as_leader.
-  detail::Duration_such_as_30s_or_500ms wait{};
+  /// (ClientOptions::drift).
+  Millis ttl{30'000};
+  /// How long an acquire keeps trying, such as `5s`, `deadline - now` or `forever`. Zero or less means one try. That is
+  /// the default, except for run_as_leader. For no limit write `forever`, not the `max()` of a coarser duration, which
+  /// would overflow when it is converted.
+  std::chrono::nanoseconds wait{0};
   /// The limit of one call to the server, connecting included; 1 ms to ttl/3. By default ttl/3, at most 1 s, or 3 s
   /// with ClientOptions::on_disk.
   std::optional<Millis> op_timeout{};
@@ -96,6 +90,16 @@ struct REDLEASE_EXPORT LeaseOptions {
   /// min_hold, fence_floor, label, shares and run_once. A quorum runs its scripts all the same. It is unsafe on
   /// Kvrocks. See "Without a fence" in docs/limits.md.
   bool fenced{true};
+  /// Whether a guard's destructor waits for the server's reply to the release. With false, it only queues the release,
+  /// so that a guard around a request costs its caller one round trip instead of two.
+  ///
+  /// The release is still sent at once. A later acquire of the name by the same Client goes behind it, and the end of
+  /// the Client waits for it. What you give up is that the lease is free when the destructor returns: for a moment,
+  /// another Client or process may still find it busy. A process that ends at once without destroying its Client, as by
+  /// std::exit or exec, may even leave the lease until its ttl ends. Guard::release() always waits, so call it there.
+  ///
+  /// False is invalid for a Lease.
+  bool await_release{true};
   /// Shown to whoever inspects the key; up to 256 bytes.
   std::string label{};
   /// A guard calls this once when its lease is lost; see Guard for the rules. Exceptions are ignored. The guard keeps a
@@ -176,5 +180,7 @@ struct ClientOptions {
 
 /// The first thing wrong with the options, in words, or nothing. The text lives as long as the program.
 REDLEASE_EXPORT std::optional<std::string_view> validate(const ClientOptions&) noexcept;
+
+#undef REDLEASE_UNSAFE_IN_CO_AWAIT
 
 }  // namespace redlease::inline v0

@@ -49,19 +49,22 @@ class [[nodiscard]] REDLEASE_EXPORT SemaphoreGuard : public Guard {
   /// constructor of Guard.
   [[nodiscard]] SemaphoreGuard(const Client& client, const LeaseKey& key, SemaphoreOptions permits,
                                const LeaseOptions& options = {}, const std::stop_token& stop = {})
-      : Guard(client, semaphore(key, permits).view(), options, stop) {}
+      : Guard(client, detail::view_of(semaphore(key, permits)), options, stop) {}
   /// Tries once. If too few permits are free, nothing is thrown: owns() is false, and busy() says who holds them.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] SemaphoreGuard(const Client& client, const LeaseKey& key, SemaphoreOptions permits, Tag tag,
                                const LeaseOptions& options = {})
-      : Guard(client, semaphore(key, permits).view(), tag, options) {}
+      : Guard(client, detail::view_of(semaphore(key, permits)), tag, options) {}
 
   /// The slot, if this holder has exactly one permit. Throws LeaseLost if this guard never owned any.
-  std::optional<Slot> slot() const;
+  std::optional<Slot> slot() const&;
+  std::optional<Slot> slot() const&& = delete;  // a temporary releases its lease before the work begins
   /// Identifies this grant. To protect a resource, use the fence of slot(). Throws as slot() does.
-  SharedFence fencing_token() const { return SharedFence{fence_of(nullptr)}; }
+  SharedFence fencing_token() const& { return SharedFence{fence_of(nullptr)}; }
+  SharedFence fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 
-  // For BasicAcquireResult.
+ protected:
+  friend struct detail::Access;
   SemaphoreGuard(detail::OfKind, Guard&& guard) noexcept : Guard(std::move(guard)) {}
 };
 
@@ -77,17 +80,19 @@ class [[nodiscard]] SharedLeaseGuard : public Guard {
   /// Acquires the lease, and waits for up to LeaseOptions::wait or until `stop`. Throws as the constructor of Guard.
   [[nodiscard]] SharedLeaseGuard(const Client& client, const LeaseKey& key, const LeaseOptions& options = {},
                                  const std::stop_token& stop = {})
-      : Guard(client, shared_lease(key).view(), options, stop) {}
+      : Guard(client, detail::view_of(shared_lease(key)), options, stop) {}
   /// Tries once. If a writer holds or waits, nothing is thrown: owns() is false, and busy() says who holds the name.
   template <std::same_as<std::try_to_lock_t> Tag>
   [[nodiscard]] SharedLeaseGuard(const Client& client, const LeaseKey& key, Tag tag, const LeaseOptions& options = {})
-      : Guard(client, shared_lease(key).view(), tag, options) {}
+      : Guard(client, detail::view_of(shared_lease(key)), tag, options) {}
 
   /// A number that is higher than the fence of each earlier writer, and lower than that of each later one. Throws
   /// LeaseLost if this guard never owned a lease.
-  SharedFence fencing_token() const { return SharedFence{fence_of(nullptr)}; }
+  SharedFence fencing_token() const& { return SharedFence{fence_of(nullptr)}; }
+  SharedFence fencing_token() const&& = delete;  // a temporary releases its lease before the work begins
 
-  // For BasicAcquireResult.
+ protected:
+  friend struct detail::Access;
   SharedLeaseGuard(detail::OfKind, Guard&& guard) noexcept : Guard(std::move(guard)) {}
 };
 

@@ -1,6 +1,7 @@
 #pragma once
 #include <concepts>
 #include <cstddef>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -15,6 +16,8 @@ class LeaseGuard;
 class MultiLeaseGuard;
 
 namespace detail {
+
+struct Access;
 
 // A target without its type. It refers to the names, so that a call for one name allocates nothing for it.
 struct TargetView {
@@ -34,7 +37,7 @@ concept CanHold = std::same_as<Holder, Kind> || std::same_as<Holder, Guard> ||
 ///
 /// | target                           | is                        | and is held by a         |
 /// |----------------------------------|---------------------------|--------------------------|
-/// | `"invoices"`                     | an exclusive lease        | Lease or LeaseGuard      |
+/// | `"invoices"`                     | an exclusive lease        | LeaseGuard               |
 /// | `semaphore("gpu", {.limit = 4})` | permits of a semaphore    | SemaphoreGuard           |
 /// | `shared_lease("catalog")`        | a reader's lease          | SharedLeaseGuard         |
 /// | `multi_lease("a", "b")`          | several exclusive leases  | MultiLeaseGuard          |
@@ -55,13 +58,27 @@ class Target {
   const std::vector<LeaseKey>& keys() const noexcept { return keys_; }  ///< the names, sorted
   const Share& share() const noexcept { return share_; }                ///< how much of each name it asks for
 
-  // For the functions in the table, and for the calls that take their results.
-  Target(std::vector<LeaseKey> sorted_keys, Share share) noexcept : keys_(std::move(sorted_keys)), share_(share) {}
-  detail::TargetView view() const noexcept { return {keys_.data(), keys_.size(), share_}; }
-
  private:
+  friend struct detail::Access;
+  Target(std::vector<LeaseKey> sorted_keys, Share share) noexcept : keys_(std::move(sorted_keys)), share_(share) {}
+
   std::vector<LeaseKey> keys_;
   Share share_;
 };
+
+namespace detail {
+
+template <class Holder>
+TargetView view_of(const Target<Holder>& target) noexcept {
+  return {target.keys().data(), target.keys().size(), target.share()};
+}
+
+// What a call for a target of this kind returns: the holder that the call names, or else the guard of the kind.
+template <class Named, class Kind>
+using HolderFor = std::conditional_t<std::is_void_v<Named>, Kind, Named>;
+template <class Kind, class Named>
+concept CanBeHeldBy = CanHold<HolderFor<Named, Kind>, Kind>;
+
+}  // namespace detail
 
 }  // namespace redlease::inline v0

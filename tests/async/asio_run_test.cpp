@@ -54,7 +54,9 @@ TEST_F(AsioRun, HoldsDuringTheWorkAndReturnsItsValueAfterTheRelease) {
 
 TEST_F(AsioRun, WorkGetsItsKindOfGuardAndIsCancelledByTheLossOfAnyName) {
   spawn([&]() -> asio::awaitable<void> {
-    const auto first = co_await leases.async_acquire(semaphore(key + "1", {.limit = 2}), no_wait, asio::use_awaitable);
+    const auto first =
+        co_await leases.async_try_acquire(semaphore(key + "1", {.limit = 2}), no_wait, asio::use_awaitable);
+    EXPECT_TRUE(first);
     const auto slot_of = [](const Async<SemaphoreGuard>& permit) -> asio::awaitable<unsigned> {
       co_return permit.slot()->index;
     };

@@ -11,10 +11,10 @@ using AsioAcquire = AsioTest;
 TEST_F(AsioAcquire, TemporaryArgumentsAreSafe) {
   spawn([&]() -> asio::awaitable<void> {
     auto literal =
-        co_await leases.async_acquire("order:4200000000000000000000", {.ttl = 1h, .wait = 1h}, asio::use_awaitable);
+        co_await leases.async_try_acquire("order:4200000000000000000000", {.ttl = 1h, .wait = 1h}, asio::use_awaitable);
     EXPECT_EQ(literal.outcome(), AcquireOutcome::acquired);
-    auto computed =
-        co_await leases.async_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::use_awaitable);
+    auto computed = co_await leases.async_try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key},
+                                                      asio::use_awaitable);
     EXPECT_EQ(label(), "for " + key);
     std::optional<AsyncGuard> guard = std::move(computed).guard();
     co_await leases.async_release(std::move(*guard), asio::use_awaitable);
@@ -25,10 +25,10 @@ TEST_F(AsioAcquire, TemporaryArgumentsAreSafe) {
 
 TEST_F(AsioAcquire, LazyTokenCopiesItsArguments) {
 #ifdef REDLEASE_TEST_BOOST
-  auto lazy = leases.async_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::deferred);
+  auto lazy = leases.async_try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::deferred);
   std::move(lazy)(into(result));
 #else
-  auto lazy = leases.async_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::use_awaitable);
+  auto lazy = leases.async_try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, asio::use_awaitable);
   spawn([&]() -> asio::awaitable<void> { result = co_await std::move(lazy); });
 #endif
   run();
@@ -36,19 +36,19 @@ TEST_F(AsioAcquire, LazyTokenCopiesItsArguments) {
 }
 
 TEST_F(AsioAcquire, InvalidArgumentsThrowFromTheCall) {
-  EXPECT_THROW((void)leases.async_acquire(key, {.ttl = 0ms}, asio::use_awaitable), std::invalid_argument);
-  EXPECT_THROW(leases.async_acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
+  EXPECT_THROW((void)leases.async_try_acquire(key, {.ttl = 0ms}, asio::use_awaitable), std::invalid_argument);
+  EXPECT_THROW(leases.async_try_acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
   EXPECT_THROW(AsioClient(*client, asio::any_io_executor()), std::invalid_argument);
   EXPECT_EQ(io->run(), 0U);
 }
 
 TEST_F(AsioAcquire, FutureNeedsNoRunningContext) {
-  std::optional<AsyncGuard> guard = leases.async_acquire(key, no_wait, asio::use_future).get().guard();
+  std::optional<AsyncGuard> guard = leases.async_try_acquire(key, no_wait, asio::use_future).get().guard();
   EXPECT_EQ(leases.async_release(std::move(guard).value(), asio::use_future).get(), ReleaseOutcome::released);
 }
 
 TEST_F(AsioAcquire, DetachedResultIsReleased) {
-  leases.async_acquire(key, no_wait, asio::detached);
+  leases.async_try_acquire(key, no_wait, asio::detached);
   run();
   EXPECT_GT(info().fence, FencingToken{0});
   EXPECT_TRUE(becomes_free());
@@ -59,10 +59,11 @@ TEST_F(AsioAcquire, CountsAsWorkOnBothExecutorsAndCompletesOnTheHandlers) {
   asio::io_context second;
   const auto strand = asio::make_strand(second);
   int calls = 0;
-  leases.async_acquire(key, long_wait, asio::bind_executor(strand, [&, one = std::make_unique<int>(1)](AsyncResult) {
-                         EXPECT_TRUE(strand.running_in_this_thread());
-                         calls += *one;
-                       }));
+  leases.async_try_acquire(key, long_wait,
+                           asio::bind_executor(strand, [&, one = std::make_unique<int>(1)](AsyncResult) {
+                             EXPECT_TRUE(strand.running_in_this_thread());
+                             calls += *one;
+                           }));
   EXPECT_EQ(io->poll() + second.poll(), 0U);
   EXPECT_FALSE(io->stopped() || second.stopped());
   (void)holder.release();
@@ -73,7 +74,7 @@ TEST_F(AsioAcquire, CountsAsWorkOnBothExecutorsAndCompletesOnTheHandlers) {
 
 TEST_F(AsioAcquire, HandlerOnAnotherContextMayDestroyTheFirst) {
   asio::io_context second;
-  leases.async_acquire(key, no_wait, asio::bind_executor(second, [&](AsyncResult) { io.reset(); }));
+  leases.async_try_acquire(key, no_wait, asio::bind_executor(second, [&](AsyncResult) { io.reset(); }));
   second.run();
   EXPECT_FALSE(io);
 }
@@ -94,7 +95,7 @@ TEST_F(AsioAcquire, TerminalAndPartialCancellationLeaveTheQueue) {
   const LeaseGuard holder = occupy();
   for (const auto type : {asio::cancellation_type::terminal, asio::cancellation_type::partial}) {
     result.reset();
-    leases.async_acquire(key, long_wait, cancellable(into(result)));
+    leases.async_try_acquire(key, long_wait, cancellable(into(result)));
     ASSERT_TRUE(queue_becomes(1));
     signal.emit(type);
     run();
@@ -105,7 +106,7 @@ TEST_F(AsioAcquire, TerminalAndPartialCancellationLeaveTheQueue) {
 
 TEST_F(AsioAcquire, TotalAndLateCancellationDoNothing) {
   LeaseGuard holder = occupy();
-  leases.async_acquire(key, long_wait, cancellable(into(result)));
+  leases.async_try_acquire(key, long_wait, cancellable(into(result)));
   signal.emit(asio::cancellation_type::total);
   ASSERT_TRUE(queue_becomes(1));
   (void)holder.release();
@@ -117,9 +118,9 @@ TEST_F(AsioAcquire, TotalAndLateCancellationDoNothing) {
 TEST_F(AsioAcquire, AwaitableOperatorsCancelTheLoser) {
   using namespace asio::experimental::awaitable_operators;
   spawn([&]() -> asio::awaitable<void> {
-    const auto won = co_await (leases.async_acquire(key, long_wait, asio::use_awaitable) || sleep(1h));
+    const auto won = co_await (leases.async_try_acquire(key, long_wait, asio::use_awaitable) || sleep(1h));
     EXPECT_EQ(outcome_of(std::get<0>(won)), AcquireOutcome::acquired);
-    const auto lost = co_await (leases.async_acquire(key, long_wait, asio::use_awaitable) || sleep(20ms));
+    const auto lost = co_await (leases.async_try_acquire(key, long_wait, asio::use_awaitable) || sleep(20ms));
     EXPECT_EQ(lost.index(), 1U);
   });
   run();
@@ -130,7 +131,7 @@ TEST_F(AsioAcquire, DestroyedContextReleasesGrantsAndCancelsWaits) {
   const auto frames = std::make_shared<int>();
   for (int i = 0; i < 3; ++i) {
     spawn([&, frames]() -> asio::awaitable<void> {
-      const auto held = co_await leases.async_acquire(key, long_wait, asio::use_awaitable);
+      [[maybe_unused]] const auto held = co_await leases.async_try_acquire(key, long_wait, asio::use_awaitable);
       co_await sleep(1h);
     });
   }

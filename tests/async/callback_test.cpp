@@ -24,7 +24,7 @@ std::string matched(AsyncResult result) {
 
 TEST_F(AsyncCallback, MoveOnlyHandlerRunsOnceAndIsDestroyedOnTheLoop) {
   const auto calls = std::make_shared<int>(0);
-  leases->acquire(key, no_wait, [calls, one = std::make_unique<int>(1)](AsyncResult) { *calls += *one; });
+  leases->try_acquire(key, no_wait, [calls, one = std::make_unique<int>(1)](AsyncResult) { *calls += *one; });
   const auto completion = loop.take();
   EXPECT_EQ(*calls, 0);
   completion();
@@ -46,9 +46,9 @@ TEST_F(AsyncCallback, KnownOutcomesStayApart) {
 }
 
 TEST_F(AsyncCallback, InvalidArgumentsThrowBeforeAnythingStarts) {
-  EXPECT_THROW(leases->acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
-  EXPECT_THROW((void)leases->acquire(key, {.ttl = 0ms}), std::invalid_argument);
-  EXPECT_THROW(leases->acquire(key, {}, std::function<void(AsyncResult)>()), std::invalid_argument);
+  EXPECT_THROW(leases->try_acquire(key, {.ttl = 0ms}, into(result)), std::invalid_argument);
+  EXPECT_THROW((void)leases->try_acquire(key, {.ttl = 0ms}), std::invalid_argument);
+  EXPECT_THROW(leases->try_acquire(key, {}, std::function<void(AsyncResult)>()), std::invalid_argument);
   EXPECT_THROW(AsyncClient(*client, nullptr), std::invalid_argument);
   client.reset();
   EXPECT_FALSE(loop.has_work());
@@ -68,7 +68,7 @@ TEST_F(AsyncCallback, AcquireFollowsQueuedReleaseOnFreshServer) {
   std::optional<AsyncGuard> guard = hold(key, no_wait);
   server.pause();
   guard.reset();
-  leases->acquire(key, no_wait, into(result));
+  leases->try_acquire(key, no_wait, into(result));
   EXPECT_FALSE(loop.has_work(50ms));
   server.resume();
   EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::acquired);
@@ -83,10 +83,10 @@ TEST_F(AsyncCallback, NoCallWaitsForStoppedServer) {
   EXPECT_TRUE(dropped->held() && !dropped->stop_token().stop_requested());
   dropped.reset();
   leases->release(*std::move(released), into(outcome));
-  leases->acquire("third", long_wait, stop.get_token(), into(result));
+  leases->try_acquire("third", long_wait, stop.get_token(), into(result));
   EXPECT_FALSE(loop.has_work(50ms));
   stop.request_stop();
-  EXPECT_PRED1(is_cancellation, loop.await(result).error().code);
+  EXPECT_PRED1(is_cancellation, code_of(loop.await(result)));
   leases.reset();
   EXPECT_EQ(loop.await(outcome), ReleaseOutcome::unknown);
   server.resume();
@@ -100,7 +100,7 @@ TEST_F(AsyncOwnership, StopThatCrossesTheGrantIsUnknownAndWithdrawn) {
   caller.release(caller.hold(key, no_wait));
   proxy.withhold_replies();
   std::stop_source stop;
-  caller.leases->acquire(key, with_min_hold, stop.get_token(), into(result));
+  caller.leases->try_acquire(key, with_min_hold, stop.get_token(), into(result));
   EXPECT_TRUE(detail::eventually([&] { return info().held; }, 60s));
   stop.request_stop();
   EXPECT_EQ(matched(caller.loop.await(result)), "unknown");
@@ -110,7 +110,7 @@ TEST_F(AsyncOwnership, StopThatCrossesTheGrantIsUnknownAndWithdrawn) {
 
 TEST_F(AsyncOwnership, StopAfterTheDecisionDeliversTheGrant) {
   std::stop_source stop;
-  leases->acquire(key, no_wait, stop.get_token(), into(result));
+  leases->try_acquire(key, no_wait, stop.get_token(), into(result));
   const auto completion = loop.take();
   stop.request_stop();
   completion();
@@ -118,14 +118,14 @@ TEST_F(AsyncOwnership, StopAfterTheDecisionDeliversTheGrant) {
 }
 
 TEST_F(AsyncOwnership, HandlerThatThrowsReleases) {
-  leases->acquire(key, no_wait, [](const AsyncResult&) { throw std::range_error("handler"); });
+  leases->try_acquire(key, no_wait, [](const AsyncResult&) { throw std::range_error("handler"); });
   const auto completion = loop.take();
   EXPECT_THROW(completion(), std::range_error);
   EXPECT_TRUE(becomes_free());
 }
 
 TEST_F(AsyncOwnership, CompletionThatIsDestroyedReleases) {
-  leases->acquire(key, with_min_hold, into(result));
+  leases->try_acquire(key, with_min_hold, into(result));
   loop.take();
   EXPECT_TRUE(becomes_free());
 }
@@ -133,7 +133,7 @@ TEST_F(AsyncOwnership, CompletionThatIsDestroyedReleases) {
 TEST_F(AsyncOwnership, PostThatThrowsReleasesAndDestroysTheHandler) {
   auto closed = std::make_shared<AsyncClient>(*client, [](const auto&) { throw std::runtime_error("closed"); });
   const std::weak_ptr<AsyncClient> weak = closed;
-  closed->acquire(key, with_min_hold, [closed](AsyncResult) { ADD_FAILURE(); });
+  closed->try_acquire(key, with_min_hold, [closed](AsyncResult) { ADD_FAILURE(); });
   closed.reset();
   EXPECT_TRUE(detail::eventually([&] { return weak.expired(); }, 60s));
   EXPECT_TRUE(becomes_free());
@@ -141,7 +141,7 @@ TEST_F(AsyncOwnership, PostThatThrowsReleasesAndDestroysTheHandler) {
 
 TEST_F(AsyncOwnership, LastCopyOfAsyncClientCompletesItsWaitsAtOnce) {
   const LeaseGuard holder = occupy();
-  AsyncClient(*leases).acquire(key, long_wait, into(result));
+  AsyncClient(*leases).try_acquire(key, long_wait, into(result));
   ASSERT_TRUE(queue_becomes(1));
   leases.reset();
   ASSERT_TRUE(loop.has_work());
@@ -153,7 +153,7 @@ TEST_F(AsyncOwnership, LastCopyOfAsyncClientCompletesItsWaitsAtOnce) {
 
 TEST_F(AsyncOwnership, AsyncClientKeepsItsClientAlive) {
   LeaseGuard holder = occupy();
-  leases->acquire(key, long_wait, into(result));
+  leases->try_acquire(key, long_wait, into(result));
   ASSERT_TRUE(queue_becomes(1));
   client.reset();
   holder.release();
@@ -162,7 +162,7 @@ TEST_F(AsyncOwnership, AsyncClientKeepsItsClientAlive) {
 }
 
 TEST_F(AsyncOwnership, DestroyedClientRevokesUndeliveredGrant) {
-  leases->acquire(key, with_min_hold, into(result));
+  leases->try_acquire(key, with_min_hold, into(result));
   const auto completion = loop.take();
   leases.reset();
   client.reset();
@@ -188,7 +188,7 @@ TEST_F(AsyncOwnership, ObserverMayDestroyTheClient) {
   };
   const auto observer = std::make_shared<Destroyer>();
   observer->last_handle.emplace(Client(server.url(), {.observer = observer}), loop.post());
-  observer->last_handle->acquire(key, no_wait, into(result));
+  observer->last_handle->try_acquire(key, no_wait, into(result));
   const auto completion = loop.take();
   EXPECT_TRUE(becomes_free());
 }
@@ -197,7 +197,7 @@ TEST_F(AsyncOwnership, GrantThatExpiredOnItsWayIsUnavailable) {
   ManualClock clock;
   Client manual("memory:", {.clock = &clock});
   AsyncCaller caller(manual);
-  caller.leases->acquire(key, no_wait, into(result));
+  caller.leases->try_acquire(key, no_wait, into(result));
   const auto completion = caller.loop.take();
   clock.advance(2h);
   completion();

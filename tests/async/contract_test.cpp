@@ -7,6 +7,7 @@
 
 #include "async/fronts.hpp"
 #include "deployment/topology.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::testing_support {
 namespace {
@@ -54,9 +55,9 @@ TEST_P(Contract, DroppedGuardFreesTheKeyForTheNextAcquire) {
 
 TEST_P(Contract, FencesGrowAndExceedTheFloor) {
   const FencingToken floor{std::uint64_t{1} << 51};
-  const FencingToken first = hold({.ttl = 1h, .op_timeout = 60s, .fence_floor = floor}).fencing_token();
+  const FencingToken first = fencing_token_of(hold({.ttl = 1h, .op_timeout = 60s, .fence_floor = floor}));
   EXPECT_GT(first, floor);
-  EXPECT_GT(hold(long_wait).fencing_token(), first);
+  EXPECT_GT(fencing_token_of(hold(long_wait)), first);
 }
 
 TEST_P(Contract, MinHoldOutlastsTheRelease) {
@@ -78,7 +79,7 @@ TEST_P(Contract, ReleaseOfBrokenLeaseIsNotHeld) {
 
 TEST_P(Contract, WaitersAreServedInOrder) {
   LeaseGuard holder = occupy();
-  const auto wait = [this] { return hold(long_wait).fencing_token(); };
+  const auto wait = [this] { return fencing_token_of(hold(long_wait)); };
   auto first = std::async(std::launch::async, wait);
   EXPECT_TRUE(queued(1));
   auto second = std::async(std::launch::async, wait);

@@ -23,17 +23,17 @@ struct Coroutine {
 };
 
 struct AsyncCoroutine : AsyncTest {
-  Coroutine wait() { result = co_await leases->acquire(key, long_wait); }
+  Coroutine wait() { result = co_await leases->try_acquire(key, long_wait); }
 };
 
 TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
   std::optional<ReleaseOutcome> outcome;
   std::stop_source stop;
   const auto body = [&]() -> Coroutine {
-    auto literal = co_await leases->acquire("order:4200000000000000000000", {.ttl = 1h, .wait = 1h});
+    auto literal = co_await leases->try_acquire("order:4200000000000000000000", {.ttl = 1h, .wait = 1h});
     EXPECT_EQ(literal.outcome(), AcquireOutcome::acquired);
     auto computed =
-        co_await leases->acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, stop.get_token());
+        co_await leases->try_acquire(key + "", {.ttl = 1h, .wait = 1h, .label = "for " + key}, stop.get_token());
     EXPECT_EQ(label(), "for " + key);
     std::optional<AsyncGuard> guard = std::move(computed).guard();
     outcome = co_await leases->release(std::move(*guard));
@@ -46,11 +46,11 @@ TEST_F(AsyncCoroutine, TemporaryArgumentsAreSafe) {
 TEST_F(AsyncCoroutine, TemporaryTargetsAreSafe) {
   std::optional<ReleaseOutcome> outcome;
   const auto body = [&]() -> Coroutine {
-    auto permit = co_await leases->acquire(semaphore(key + "1", {.limit = 2}), {.ttl = 1h, .wait = 1h});
+    auto permit = co_await leases->try_acquire(semaphore(key + "1", {.limit = 2}), {.ttl = 1h, .wait = 1h});
     EXPECT_EQ(std::move(permit).guard().value().key().str(), key + "1");
-    auto reader = co_await leases->acquire(shared_lease(key + "2"), no_wait);
+    auto reader = co_await leases->try_acquire(shared_lease(key + "2"), no_wait);
     EXPECT_EQ(reader.outcome(), AcquireOutcome::acquired);
-    auto both = co_await leases->acquire(multi_lease(key + "", "order:4200000000000000000000"), no_wait);
+    auto both = co_await leases->try_acquire(multi_lease(key + "", "order:4200000000000000000000"), no_wait);
     outcome = co_await leases->release(std::move(both).guard().value());
   };
   const Coroutine coroutine = body();

@@ -66,7 +66,7 @@ struct AsyncCaller {
 
   AsyncResult acquire(const LeaseKey& key, const AsyncOptions& options, const std::stop_token& stop = {}) {
     std::optional<AsyncResult> result;
-    leases->acquire(key, options, stop, into(result));
+    leases->try_acquire(key, options, stop, into(result));
     return loop.await(result);
   }
   /// Throws as LeaseGuard's constructor does.

@@ -89,7 +89,7 @@ TEST_F(ClientHandle, LastGuardWaitsForItsOwnAndEarlierReleases) {
 
 TEST_F(ClientHandle, LastHandleThatACompletionDropsWaitsForTheRelease) {
   AsyncCaller caller{Client(proxy.url())};
-  caller.leases->acquire(key, no_wait, [&](AsyncResult result) {
+  caller.leases->try_acquire(key, no_wait, [&](AsyncResult result) {
     EXPECT_TRUE(result);
     slow_down();
     caller.leases.reset();

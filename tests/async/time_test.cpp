@@ -7,6 +7,7 @@
 
 #include "async/fronts.hpp"
 #include "sim/server/deployment.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::testing_support {
 namespace {
@@ -59,7 +60,7 @@ TEST_P(TimedContract, WaitEndsOnTimeAsBusy) {
 using AsyncTime = AsyncTest;
 
 TEST_F(AsyncTime, GrantIsRenewedOnItsWayToTheLoop) {
-  leases->acquire(key, {.ttl = 3s}, into(result));
+  leases->try_acquire(key, {.ttl = 3s}, into(result));
   std::this_thread::sleep_for(2900ms);
   const AsyncGuard guard = loop.await(result).guard().value();
   EXPECT_GT(guard.deadline(), deadline_in(1500ms));
@@ -68,10 +69,10 @@ TEST_F(AsyncTime, GrantIsRenewedOnItsWayToTheLoop) {
 }
 
 TEST_F(AsyncTime, GrantThatStoppedLoopDoesNotTakeIsReleasedAfterOneTtl) {
-  leases->acquire(key, {.ttl = 3s, .min_hold = 1h}, into(result));
+  leases->try_acquire(key, {.ttl = 3s, .min_hold = 1h}, into(result));
   std::this_thread::sleep_for(3100ms);
   EXPECT_FALSE(info().held);
-  EXPECT_EQ(loop.await(result).error().code, Errc::timed_out);
+  EXPECT_EQ(code_of(loop.await(result)), Errc::timed_out);
 }
 
 TEST_F(AsyncTime, StoppedServerDelaysNoCallAndLeavesNothing) {
@@ -79,7 +80,7 @@ TEST_F(AsyncTime, StoppedServerDelaysNoCallAndLeavesNothing) {
   server.pause();
   const Deadline begun = LeaseClock::now();
   guard.reset();
-  leases->acquire(key, {.ttl = 1h}, into(result));
+  leases->try_acquire(key, {.ttl = 1h}, into(result));
   EXPECT_LT(LeaseClock::now() - begun, 5ms);
   EXPECT_EQ(outcome_of(loop.await(result)), AcquireOutcome::unknown);
   EXPECT_LT(LeaseClock::now() - begun, 1100ms);
@@ -91,12 +92,12 @@ TEST_F(AsyncTime, StoppedServerDelaysNoCallAndLeavesNothing) {
 TEST_F(AsyncTime, WaitsThatAreStoppedTogetherAreCancelled) {
   const LeaseGuard holder = occupy();
   std::stop_source stop;
-  for (int i = 0; i < 100; ++i) leases->acquire(key, long_wait, stop.get_token(), into(result));
+  for (int i = 0; i < 100; ++i) leases->try_acquire(key, long_wait, stop.get_token(), into(result));
   std::this_thread::sleep_for(1s);
   ASSERT_EQ(info().waiters, 100U);
   const Deadline limit = deadline_in(50ms);
   stop.request_stop();
-  for (int i = 0; i < 100; ++i) EXPECT_EQ(loop.await(result).error().code, Errc::cancelled);
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(code_of(loop.await(result)), Errc::cancelled);
   EXPECT_LT(LeaseClock::now(), limit);
   EXPECT_EQ(info().waiters, 0U);
 }

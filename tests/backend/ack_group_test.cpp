@@ -46,7 +46,7 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
 // The release may still be on its way.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
   set_replies({granted, whole, closed, one});
-  EXPECT_EQ(error_of(acked.client().try_acquire("key", limited(10s, 60s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", limited(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
@@ -125,7 +125,7 @@ TEST_F(GroupCommit, MissingLeaseFailsNoOtherInItsGroup) {
 TEST_F(GroupCommit, CallerWithShortTimeoutReleasesDuringLongWait) {
   replica.pause();
   auto long_timeout = start_acquire("patient");
-  EXPECT_EQ(error_of(store.client().try_acquire("hasty", limited(3s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(store.client().try_acquire<Lease>("hasty", limited(3s))).code, Errc::too_few_acks);
   EXPECT_FALSE(truth.exists("hasty"));
   replica.resume();
   EXPECT_TRUE(std::holds_alternative<Granted>(long_timeout.get()));
@@ -151,7 +151,7 @@ TEST_F(GroupCommit, AckConnectionToWrongServerIsReplaced) {
   ASSERT_TRUE(store.ping(within(10s)).has_value());
   const RedisServer other;
   proxy.retarget(other.url());
-  EXPECT_EQ(error_of(store.client().try_acquire("first", limited(2s))).code, Errc::too_few_acks);
+  EXPECT_EQ(error_of(store.client().try_acquire<Lease>("first", limited(2s))).code, Errc::too_few_acks);
   proxy.retarget(primary.url());
   EXPECT_TRUE(std::holds_alternative<Granted>(start_acquire("second").get()));
 }

@@ -66,20 +66,21 @@ TEST_F(Acl, ExactlyTheDocumentedRulesAreEnoughAndTheAclLogStaysEmpty) {
   truth.command({"ACL", "LOG", "RESET"});
   Client user(as_limited, {.name = "", .key_prefix = "app:", .call_timeout = 10s});
   Lease lease = taken(user, key, limited(10s));
-  EXPECT_EQ(outcome_of(user.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(user.inspect(key).value().held);
   Lease adopted = user.adopt(key, lease.token(), limited(10s));
   EXPECT_EQ(adopted.renew(), RenewOutcome::renewed);
   adopted.abandon();
-  auto waiter = std::async(std::launch::async, [&] { return user.acquire(key, {.wait = 60s, .op_timeout = 10s}); });
+  auto waiter =
+      std::async(std::launch::async, [&] { return user.try_acquire<Lease>(key, {.wait = 60s, .op_timeout = 10s}); });
   EXPECT_TRUE(eventually([&] { return user.inspect(key).value().waiters == 1; }, 20s));
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
   EXPECT_FALSE(user.break_lease(key).value());
   EXPECT_EQ(taken(user, key, {.op_timeout = 10s, .fenced = false}).release(), ReleaseOutcome::released);
   const SemaphoreGuard permit{user, key, {.limit = 1}, limited(10s)};
-  EXPECT_EQ(outcome_of(user.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(user.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
   const RawReply log = truth.command({"ACL", "LOG"});
   EXPECT_TRUE(log.elements.empty()) << to_string(log);
 }
@@ -116,7 +117,8 @@ TEST_F(Acl, LeasesAndWaitsWorkWithoutQueueCommands) {
   Client user(as_limited, {.observer = observer, .call_timeout = 10s});
   for (int i = 0; i < 2; ++i) {
     Lease first = taken(user, key, limited(10s));
-    auto waiter = std::async(std::launch::async, [&] { return user.acquire(key, {.wait = 30s, .op_timeout = 10s}); });
+    auto waiter =
+        std::async(std::launch::async, [&] { return user.try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}); });
     EXPECT_TRUE(eventually([&] { return observer->times > 0; }, 20s));
     std::this_thread::sleep_for(100ms);
     EXPECT_EQ(user.inspect(key).value().waiters, 0U);
@@ -153,7 +155,7 @@ TEST_F(Acl, FencedSetAndPingNeedTheirOwnAclRules) {
 TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
   for (const std::string command : {"get", "set", "time"}) {
     make_user(all_but("+" + command));
-    const Error error = error_of(client.acquire(key, {.wait = forever, .op_timeout = 10s}));
+    const Error error = error_of(client.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     expect_denied(error, upper_case(command));
     EXPECT_TRUE(contains(error.detail, "+" + command)) << "the rule is not in: " << error.detail;
     EXPECT_TRUE(truth.keys("*" + key + "*").empty());
@@ -163,7 +165,7 @@ TEST_F(Acl, ACommandRefusedInsideAnAcquireIsNamedAndNothingIsGranted) {
 TEST_F(Acl, CommandRefusedInBusyAcquireIsNamed) {
   truth.command({"SET", key, "another", "PX", "60000"});
   make_user(all_but("+pttl"));
-  expect_denied(error_of(client.try_acquire(key, limited(10s))), "PTTL");
+  expect_denied(error_of(client.try_acquire<Lease>(key, limited(10s))), "PTTL");
   EXPECT_EQ(truth.get(key), "another");
 }
 
@@ -201,7 +203,7 @@ TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
   for (const std::string rule : {"+eval", "+evalsha"}) {
     truth.command({"SCRIPT", "FLUSH"});
     make_user(all_but(rule));
-    const Error error = error_of(client.acquire(key, {.wait = forever, .op_timeout = 10s}));
+    const Error error = error_of(client.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     expect_denied(error, "NOPERM");
     EXPECT_TRUE(contains(error.detail, rule)) << error.detail;
     EXPECT_FALSE(truth.exists(key));
@@ -210,7 +212,7 @@ TEST_F(Acl, UserWithoutEvalOrEvalshaIsDenied) {
 
 TEST_F(Acl, AKeyOutsideTheUsersPatternIsDenied) {
   make_user(documented, "~app:*");
-  expect_denied(error_of(client.try_acquire(key, limited(10s))), "NOPERM");
+  expect_denied(error_of(client.try_acquire<Lease>(key, limited(10s))), "NOPERM");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -218,7 +220,7 @@ TEST_F(Acl, AWrongPasswordAndAnUnknownUserAreDenied) {
   make_user(documented);
   for (const std::string& url : {url_as("limited", secret + "x"), url_as("nobody", secret), url_as("limited", "")}) {
     Client wrong(url, {.call_timeout = 10s});
-    expect_denied(error_of(wrong.acquire(key, {.wait = forever, .op_timeout = 10s})), "WRONGPASS");
+    expect_denied(error_of(wrong.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s})), "WRONGPASS");
     EXPECT_EQ(wrong.ping().error().code, Errc::denied);
     EXPECT_FALSE(contains(wrong.ping().error().detail, secret));
   }
@@ -228,7 +230,7 @@ TEST_F(Acl, MissingPasswordIsDenied) {
   RedisServer locked({"requirepass " + secret});
   const std::string port = std::to_string(locked.port());
   Client without(locked.url());
-  const Error error = error_of(without.acquire(key, {.wait = forever, .op_timeout = 10s}));
+  const Error error = error_of(without.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "NOAUTH")) << error.detail;
   EXPECT_TRUE(contains(error.detail, "password")) << error.detail;
@@ -245,7 +247,7 @@ TEST_F(Acl, MissingPasswordIsDenied) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   Client nowhere("redis://:" + secret + "@127.0.0.1:" + port + "/99");
-  const Error no_db = error_of(nowhere.acquire(key, {.wait = forever, .op_timeout = 10s}));
+  const Error no_db = error_of(nowhere.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(no_db.code, Errc::unsupported) << no_db.detail;
   expect_for_people(no_db, key, "127.0.0.1:" + port);
 }
@@ -270,7 +272,7 @@ TEST_F(Acl, ClientSendsNoRestrictedCommands) {
     lease.renew();
     (void)named.inspect(key);
     (void)named.ping();
-    busy_of(named.acquire(key, limited(10s)));
+    busy_of(named.try_acquire<Lease>(key, limited(10s)));
     lease.release();
     (void)named.break_lease(key);
   }

@@ -67,7 +67,7 @@ class CutConnection : public OverBothWays {
 
   // After a cut, with the server done: is what was told true, and will it stay true?
   void acquire_and_check(const Client& client, const std::string& of, const Cut& cut) {
-    AcquireResult result = client.try_acquire(of, options);
+    auto result = client.try_acquire<Lease>(of, options);
     ASSERT_TRUE(proxy.settled());
     const auto on_server = truth.get(of);
     const std::string where = describe(result) + text(cut);
@@ -102,7 +102,7 @@ class CutConnection : public OverBothWays {
     truth.exists(meta_of(of)) ? ++executed : ++not_executed;  // the fence outlasts the withdrawal
     // Sometimes the caller tries again, and a withdrawal must not end that lease.
     std::optional<Lease> next;
-    if (cut.bytes % 61 == 7) next = lease_of(client.acquire(of, {.ttl = 50s, .wait = 5s}));
+    if (cut.bytes % 61 == 7) next = lease_of(client.try_acquire<Lease>(of, {.ttl = 50s, .wait = 5s}));
     std::this_thread::sleep_for(not_after);
     EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn >= metrics->snapshot().unknown; }));
     EXPECT_EQ(truth.get(of).value_or(""), next ? next->token().str() : "") << text(cut);
@@ -129,10 +129,10 @@ class CutConnection : public OverBothWays {
 INSTANTIATE_TEST_SUITE_P(Over, CutConnection, both_ways, name_of);
 
 TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
-  lease_of(cut_off.try_acquire(name(), options)).release();  // the server knows the scripts now
+  lease_of(cut_off.try_acquire<Lease>(name(), options)).release();  // the server knows the scripts now
   const std::string measured = name();
   std::optional<Lease> lease;
-  const Size whole = measure([&] { lease = lease_of(cut_off.try_acquire(measured, options)); });
+  const Size whole = measure([&] { lease = lease_of(cut_off.try_acquire<Lease>(measured, options)); });
   lease.reset();
   ASSERT_GT(whole.up, 200U);
   for (const Cut& cut : cuts(whole)) {
@@ -148,11 +148,11 @@ TEST_P(CutConnection, CutAcquireOnOpenConnectionIsNeverMisreported) {
 }
 
 TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
-  lease_of(cut_off.try_acquire(name(), options)).release();
+  lease_of(cut_off.try_acquire<Lease>(name(), options)).release();
   const auto connected = proxy.connections();
   const std::string measured = name();
   Client first(proxy.url());
-  lease_of(first.try_acquire(measured, options)).abandon();
+  lease_of(first.try_acquire<Lease>(measured, options)).abandon();
   ASSERT_EQ(proxy.connections(), connected + 1);
   const auto whole = proxy.newest();
   for (const Cut& cut : cuts({whole.up, whole.down})) {
@@ -170,11 +170,11 @@ TEST_P(CutConnection, CutAcquireOnNewConnectionIsNeverMisreported) {
 }
 
 TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
-  lease_of(cut_off.try_acquire(name(), options)).release();
+  lease_of(cut_off.try_acquire<Lease>(name(), options)).release();
   truth.command({"SCRIPT", "FLUSH"});
   const std::string measured = name();
   std::optional<Lease> lease;
-  const Size whole = measure([&] { lease = lease_of(cut_off.try_acquire(measured, options)); });
+  const Size whole = measure([&] { lease = lease_of(cut_off.try_acquire<Lease>(measured, options)); });
   lease.reset();
   ASSERT_GT(whole.up, 1'500U) << "the text was not sent";
   for (const Cut& cut : cuts(whole, 23)) {
@@ -190,12 +190,12 @@ TEST_P(CutConnection, CutAcquireWithScriptTextIsNeverMisreported) {
 
 TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
   truth.command({"SET", key, "another", "PX", "600000"});
-  lease_of(cut_off.try_acquire(name(), options)).release();
-  const Size whole = measure([&] { busy_of(cut_off.try_acquire(key, options)); });
+  lease_of(cut_off.try_acquire<Lease>(name(), options)).release();
+  const Size whole = measure([&] { busy_of(cut_off.try_acquire<Lease>(key, options)); });
   for (const Cut& cut : cuts(whole)) {
     warm_up();
     cut_newest_at(cut);
-    const AcquireResult result = cut_off.try_acquire(key, options);
+    const auto result = cut_off.try_acquire<Lease>(key, options);
     ++seen[static_cast<std::size_t>(result.outcome())];
     ASSERT_TRUE(proxy.settled());
     ASSERT_EQ(truth.get(key), "another") << text(cut);
@@ -206,7 +206,7 @@ TEST_P(CutConnection, AHeldKeyIsBusyOrUnknownAndItsHolderIsLeftAlone) {
 }
 
 TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
-  Lease lease = lease_of(cut_off.try_acquire(key, options));
+  Lease lease = lease_of(cut_off.try_acquire<Lease>(key, options));
   ASSERT_EQ(lease.renew(), RenewOutcome::renewed);
   const Size whole = measure([&] { lease.renew(); });
   std::array<int, 4> outcomes{};
@@ -245,17 +245,17 @@ TEST_P(CutConnection, CutRenewalIsNeverMisreported) {
 
 TEST_P(CutConnection, CutReleaseIsNeverMisreported) {
   std::string of = name();
-  Lease lease = lease_of(cut_off.try_acquire(of, options));
+  Lease lease = lease_of(cut_off.try_acquire<Lease>(of, options));
   lease.release();
   of = name();
-  lease = lease_of(cut_off.try_acquire(of, options));
+  lease = lease_of(cut_off.try_acquire<Lease>(of, options));
   const Size whole = measure([&] { lease.release(); });
   std::array<int, 4> outcomes{};
   for (const bool comes_back : {true, false}) {
     for (const Cut& cut : cuts(whole)) {
       warm_up();
       of = name();
-      lease = lease_of(cut_off.try_acquire(of, options));
+      lease = lease_of(cut_off.try_acquire<Lease>(of, options));
       if (!comes_back) proxy.refuse();
       cut_newest_at(cut);
       std::this_thread::sleep_for(2ms);  // as above

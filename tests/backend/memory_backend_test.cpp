@@ -184,14 +184,14 @@ TEST(NamedMemoryBackend, InAForkedChildOneNameIsStillOneStore) {
 TEST(NamedMemoryBackend, ClientsOfOneNameShareOneClock) {
   ManualClock clock;
   const Client one("memory:timed", {.clock = &clock}), other("memory:timed", {.clock = &clock});
-  const auto lease = one.try_acquire("k", {.ttl = 1h});
+  const auto lease = one.try_acquire<Lease>("k", {.ttl = 1h});
   clock.advance(59min);
   EXPECT_TRUE(lease->held());
   EXPECT_EQ(other.inspect("k").value().remaining, 1min);
-  EXPECT_EQ(outcome_of(other.try_acquire("k")), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(other.try_acquire<Lease>("k")), AcquireOutcome::busy);
   clock.advance(1min);
   EXPECT_FALSE(lease->held());
-  EXPECT_EQ(outcome_of(other.try_acquire("k")), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(other.try_acquire<Lease>("k")), AcquireOutcome::acquired);
 }
 
 TEST(NamedMemoryBackend, AnotherClockIsRefusedWhileTheNameIsInUse) {

@@ -40,7 +40,7 @@ TEST_F(MemoryWait, FiftyWaitersAreServedInArrivalOrder) {
   std::vector<std::jthread> crew;
   for (std::size_t i = 0; i < 50; ++i) {
     crew.emplace_back([&, i] {
-      const Lease mine = lease_of(client.acquire(key, long_wait()));
+      const Lease mine = lease_of(client.try_acquire<Lease>(key, long_wait()));
       served.push_back(i);
       fences.push_back(*mine.fencing_token());
     });
@@ -59,7 +59,7 @@ TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
     Lease lease = taken(client, key, long_wait());
     Deadline got{};
     std::jthread waiter([&] {
-      const Lease next = lease_of(client.acquire(key, long_wait()));
+      const Lease next = lease_of(client.try_acquire<Lease>(key, long_wait()));
       got = LeaseClock::now();
     });
     EXPECT_TRUE(wait_for_waiters(1));
@@ -73,7 +73,7 @@ TEST_F(MemoryWait, ReleaseOrBreakNotifiesWaiterImmediately) {
 TEST_F(MemoryWait, WaiterDetectsExpiryPromptly) {
   const Deadline end = LeaseClock::now() + 200ms;
   taken(client, key, {.ttl = 200ms}).abandon();
-  const Lease lease = lease_of(client.acquire(key, long_wait()));
+  const Lease lease = lease_of(client.try_acquire<Lease>(key, long_wait()));
   EXPECT_GE(LeaseClock::now(), end);
   EXPECT_LE(LeaseClock::now() - end, 50ms);
 }
@@ -85,7 +85,7 @@ TEST_F(MemoryWait, EachWaiterIsGrantedWithOwnOptions) {
     LeaseOptions options = long_wait(forever, 20min);
     options.fence_floor = FencingToken{floor};
     options.label = "nightly";
-    const Lease next = lease_of(client.acquire(key, options));
+    const Lease next = lease_of(client.try_acquire<Lease>(key, options));
     EXPECT_EQ(fence_of(next), floor + 1);
     EXPECT_GT(next.remaining(), 15min);
     EXPECT_GT(info().remaining, 19min);
@@ -103,7 +103,7 @@ TEST_F(MemoryWait, ClientsOfOneNameShareTheQueue) {
   std::vector<std::jthread> crew;
   for (int i = 0; i < 6; ++i) {
     crew.emplace_back([&, i] {
-      const Lease mine = lease_of((i % 2 == 0 ? one : other).acquire(key, long_wait()));
+      const Lease mine = lease_of((i % 2 == 0 ? one : other).try_acquire<Lease>(key, long_wait()));
       served.push_back(i);
     });
     ASSERT_TRUE(eventually([&] { return one.inspect(key).value().waiters == static_cast<std::size_t>(i) + 1; }));
@@ -128,7 +128,7 @@ TEST_F(ManualClockMemoryWait, WaiterAcquiresWhenManualClockExpiresLease) {
   taken(client, key, {.ttl = 1h}).abandon();
   std::atomic<bool> got{false};
   std::jthread waiter([&] {
-    const Lease lease = lease_of(client.acquire(key, {.ttl = 10min, .wait = 2h}));
+    const Lease lease = lease_of(client.try_acquire<Lease>(key, {.ttl = 10min, .wait = 2h}));
     EXPECT_EQ(lease.deadline(), clock.now() + 10min - 6s - 2ms);
     got = true;
   });
@@ -148,7 +148,7 @@ TEST_F(ManualClockMemoryWait, NotifiedGrantCountsFromNoLaterThanGrantTime) {
     Lease lease = taken(client, key, {.ttl = 10min});
     Deadline deadline{};
     std::jthread waiter([&] {
-      const Lease next = lease_of(client.acquire(key, {.ttl = 1min, .wait = 2h}));
+      const Lease next = lease_of(client.try_acquire<Lease>(key, {.ttl = 1min, .wait = 2h}));
       deadline = next.deadline();
       EXPECT_TRUE(next.held());
     });
@@ -164,7 +164,7 @@ TEST_F(ManualClockMemoryWait, NotifiedGrantCountsFromNoLaterThanGrantTime) {
 
 TEST_F(ManualClockMemoryWait, WaitTimesOutByManualClock) {
   const Lease lease = taken(client, key, {.ttl = 24h});
-  std::jthread waiter([&] { busy_of(client.acquire(key, {.ttl = 10min, .wait = 1h})); });
+  std::jthread waiter([&] { busy_of(client.try_acquire<Lease>(key, {.ttl = 10min, .wait = 1h})); });
   ASSERT_TRUE(eventually([&] { return waiters() == 1; }));
   clock.advance(1h);
   waiter.join();
@@ -178,7 +178,8 @@ TEST_F(MemoryWait, StopOrTimeoutRacingWithGrantLosesNothing) {
     // Every other one ends by its deadline, whose last request is sent 20 ms before it.
     const bool by_stop = i % 2 == 0;
     std::jthread waiter([&](const std::stop_token& stop) {
-      const AcquireOutcome outcome = outcome_of(client.acquire(key, long_wait(by_stop ? forever : 22ms), stop));
+      const AcquireOutcome outcome =
+          outcome_of(client.try_acquire<Lease>(key, long_wait(by_stop ? forever : 22ms), stop));
       EXPECT_NE(outcome, AcquireOutcome::unknown);
       acquired.at(by_stop) += outcome == AcquireOutcome::acquired;
     });
@@ -202,7 +203,7 @@ TEST_F(MemoryWait, ThousandWaitersLeavingAtOnceLeaveNoState) {
   std::vector<std::jthread> crew;
   for (int i = 0; i < 1'000; ++i) {
     crew.emplace_back([&] {
-      const AcquireResult result = client.acquire(key, long_wait(), source.get_token());
+      const auto result = client.try_acquire<Lease>(key, long_wait(), source.get_token());
       acquired += result.outcome() == AcquireOutcome::acquired;
       unknown += result.outcome() == AcquireOutcome::unknown;
     });
@@ -235,9 +236,10 @@ TEST_F(MemoryWait, TwoHundredContendersExcludeEachOther) {
             source.request_stop();
           });
         }
-        AcquireResult result =
-            kind == 0 ? client.try_acquire(key, long_wait())
-                      : client.acquire(key, long_wait(kind == 1 ? Millis(random() % 60) : forever), source.get_token());
+        BasicAcquireResult<Lease> result =
+            kind == 0 ? client.try_acquire<Lease>(key, long_wait(0ms))
+                      : client.try_acquire<Lease>(key, long_wait(kind == 1 ? Millis(random() % 60) : forever),
+                                                  source.get_token());
         EXPECT_NE(result.outcome(), AcquireOutcome::unknown);
         EXPECT_TRUE(kind != 3 || result.outcome() == AcquireOutcome::acquired);
         const auto lease = std::move(result).lease();

@@ -119,7 +119,7 @@ class InDoubtAcquireRules : public ScriptedStore {
   // On the proxy's second connection.
   void try_without_reply() {
     EXPECT_TRUE(reachable(client));
-    unknown_of(client.try_acquire("key", limited(300ms)));
+    unknown_of(client.try_acquire<Lease>("key", limited(300ms)));
   }
 
   Doubt doubt;

@@ -70,8 +70,9 @@ TEST_F(SharedConnection, ResendAfterNoscriptNeverLandsBehindItsWithdrawal) {
   truth.command({"SCRIPT", "FLUSH"});
   proxy.withhold_replies();
   std::stop_source stop;  // after a timeout the server would refuse a resend anyway
-  auto stopped =
-      start([&] { return client.acquire("stopped", {.ttl = 100s, .wait = 30s, .op_timeout = 30s}, stop.get_token()); });
+  auto stopped = start([&] {
+    return client.try_acquire<Lease>("stopped", {.ttl = 100s, .wait = 30s, .op_timeout = 30s}, stop.get_token());
+  });
   auto results = start_acquires();
   start([&] {
     stop.request_stop();

@@ -52,8 +52,8 @@ TEST_P(ClientConnections, AStopEndsTheWaitForAConnection) {
     source.request_stop();
   });
   const Stopwatch watch;
-  const AcquireResult result =
-      shared.acquire(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
+  const auto result =
+      shared.try_acquire<Lease>(key, {.ttl = 30s, .wait = forever, .op_timeout = 900ms}, source.get_token());
   EXPECT_LE(watch.elapsed_ms(), 60ms) << "it waited for its op_timeout";
   EXPECT_EQ(error_of(result).code, Errc::cancelled) << describe(result);
 }
@@ -67,7 +67,7 @@ TEST_P(ClientConnections, ClosedConnectionsAreReplacedBeforeWriting) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   std::this_thread::sleep_for(1s);
   close_idle();
-  EXPECT_EQ(outcome_of(client.try_acquire(key + "2")), AcquireOutcome::acquired) << "an acquire is never resent";
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key + "2")), AcquireOutcome::acquired) << "an acquire is never resent";
 }
 
 TEST_P(ClientConnections, ConnectionsCloseWithClient) {
@@ -86,7 +86,7 @@ TEST_P(ClientConnections, ConnectionsWithPendingRepliesAreBoundedAndExpire) {
     ASSERT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
     const std::string of = key + std::to_string(i);
-    unknown_of(doubtful.try_acquire(of, limited(300ms)));
+    unknown_of(doubtful.try_acquire<Lease>(of, limited(300ms)));
     EXPECT_TRUE(eventually([&] { return !truth.exists(of); })) << "withdrawn behind it";
   }
   EXPECT_EQ(proxy.connections(), bound + 1);
@@ -114,9 +114,9 @@ TEST_P(ClientConnections, DeadIdleConnectionsCostOneCallTogether) {
     if (by_ping) {
       EXPECT_FALSE(moved.ping().has_value());
     } else {
-      EXPECT_EQ(outcome_of(moved.try_acquire(key, limited(500ms))), AcquireOutcome::unknown);
+      EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, limited(500ms))), AcquireOutcome::unknown);
     }
-    EXPECT_EQ(outcome_of(moved.try_acquire(key, limited(10s, 60s))), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(moved.try_acquire<Lease>(key, limited(10s, 60s))), AcquireOutcome::acquired);
   }
 }
 

@@ -29,7 +29,7 @@ class Proxy : public ::testing::Test {
 
 TEST_F(Proxy, OptionalCommandsAreSkippedIfProxyClosesOnThem) {
   Client client(proxy.url());
-  Lease lease = lease_of(client.try_acquire(key, limited(10s)));
+  Lease lease = lease_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   EXPECT_TRUE(client.inspect(key).value().held);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << lease.last_error().detail;
@@ -38,13 +38,13 @@ TEST_F(Proxy, OptionalCommandsAreSkippedIfProxyClosesOnThem) {
 
 TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
   Client client(proxy.url());
-  lease_of(client.try_acquire(key, limited(10s))).release();
+  lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
   const std::size_t learning = proxy.connections();
   EXPECT_LE(learning, 3U);
   for (std::size_t later = 1; later <= 3; ++later) {
     proxy.cut_all();
     std::this_thread::sleep_for(10ms);  // a connection that has just replied is not checked
-    lease_of(client.try_acquire(key, limited(10s))).release();
+    lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
     EXPECT_EQ(proxy.connections(), learning + later);
   }
 }
@@ -53,7 +53,7 @@ TEST_F(Proxy, ProxyIsDetectedOnceForAllConnections) {
 TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   Monitor monitor(server.url());
   Client client(proxy.url());
-  lease_of(client.try_acquire(key, limited(10s))).release();
+  lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
   int acquires = 0;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 14) continue;
@@ -76,7 +76,7 @@ TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
   std::vector<std::future<ReleaseOutcome>> waiters;
   for (int i = 0; i < 3; ++i) {
     waiters.push_back(std::async(std::launch::async, [&] {
-      Lease lease = lease_of(client.acquire(key, {.ttl = 9s, .wait = 60s}));
+      Lease lease = lease_of(client.try_acquire<Lease>(key, {.ttl = 9s, .wait = 60s}));
       return lease.release();
     }));
   }
@@ -90,7 +90,7 @@ TEST_F(Proxy, WaitersBehindProxyPollAndObserverIsNotified) {
 
 TEST_F(Proxy, ProxyClosingOnSelectFailsFastNamingCommand) {
   Client client(proxy.url() + "/1");
-  const Error error = error_of(client.acquire(key, {.wait = 20s}));
+  const Error error = error_of(client.try_acquire<Lease>(key, {.wait = 20s}));
   EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
   EXPECT_TRUE(contains(error.detail, "SELECT")) << error.detail;
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
@@ -99,7 +99,7 @@ TEST_F(Proxy, ProxyClosingOnSelectFailsFastNamingCommand) {
 TEST_F(Proxy, ProxyClosingOnUsernameFailsFastNamingCommand) {
   proxy.on_new({.cut_at = {"AUTH"}});
   Client client("redis://someone:" + secret + "@127.0.0.1:" + std::to_string(proxy.port()));
-  const Error error = error_of(client.acquire(key, {.wait = 20s}));
+  const Error error = error_of(client.try_acquire<Lease>(key, {.wait = 20s}));
   EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
   EXPECT_TRUE(contains(error.detail, "AUTH")) << error.detail;
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(proxy.port()));
@@ -111,7 +111,7 @@ TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
     const std::string name = "met-" + std::to_string(answered);
     proxy.on_next({.down = {.cut_after = answered}});
     Client client(proxy.url(), {.name = name});
-    lease_of(client.try_acquire(key, limited(10s))).release();
+    lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
     EXPECT_TRUE(has_connection_named(name));
   }
 }
@@ -119,7 +119,7 @@ TEST_F(Proxy, SingleCloseIsNotMistakenForProxy) {
 TEST_F(Proxy, AlwaysClosingServerIsUnavailableNotAProxy) {
   proxy.on_new({.down = {.cut_after = 0}});
   Client client(proxy.url(), {.name = "met-later"});
-  EXPECT_EQ(error_of(client.try_acquire(key, limited(10s))).code, Errc::connection_closed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>(key, limited(10s))).code, Errc::connection_closed);
   EXPECT_LE(proxy.connections(), 2U);
   proxy.on_new({});
   ASSERT_TRUE(reachable(client));
@@ -144,7 +144,7 @@ TEST_F(Proxy, FullServerIsReportedWithoutClientName) {
   const ScriptedServer full(
       [](const ScriptedServer::Command&) { return "-ERR max number of clients reached\r\n" + std::string(hang_up); });
   Client client(full.url(), {.name = ""});
-  const Error error = error_of(client.try_acquire(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
 }

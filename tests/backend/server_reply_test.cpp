@@ -48,7 +48,7 @@ INSTANTIATE_TEST_SUITE_P(ByFirstWord, ServerReply,
 TEST_P(ServerReply, ErrorReplyProvesNonExecutionAndIsClassifiedByPrefix) {
   const ScriptedServer server(answering("-" + std::string(GetParam().reply) + "\r\n"));
   Client client(server.url());
-  const Error error = error_of(client.try_acquire("some-key", limited(5s)));
+  const Error error = error_of(client.try_acquire<Lease>("some-key", limited(5s)));
   EXPECT_EQ(error.code, GetParam().code) << error.detail;
   EXPECT_TRUE(contains(error.detail, GetParam().reply)) << error.detail;
   expect_for_people(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
@@ -69,9 +69,9 @@ TEST_P(ServerReply, WaitRetriesOnlyTransientErrors) {
   });
   Client client(server.url());
   if (GetParam().code == Errc::not_ready) {
-    lease_of(client.acquire("some-key", {.wait = 30s})).abandon();
+    lease_of(client.try_acquire<Lease>("some-key", {.wait = 30s})).abandon();
   } else {
-    EXPECT_EQ(error_of(client.acquire("some-key", {.wait = forever})).code, GetParam().code);
+    EXPECT_EQ(error_of(client.try_acquire<Lease>("some-key", {.wait = forever})).code, GetParam().code);
   }
 }
 
@@ -84,7 +84,7 @@ TEST(ServerReplies, AnyNoscriptErrorResendsScriptText) {
       return "+OK\r\n";
     });
     Client client(server.url());
-    Lease lease = lease_of(client.try_acquire("some-key", limited(5s)));
+    Lease lease = lease_of(client.try_acquire<Lease>("some-key", limited(5s)));
     EXPECT_EQ(lease.fencing_token(), FencingToken{123});
     lease.abandon();
   }
@@ -93,7 +93,7 @@ TEST(ServerReplies, AnyNoscriptErrorResendsScriptText) {
 TEST(ServerReplies, MovedPointsToTheSchemeForClusters) {
   const ScriptedServer server(answering("-MOVED 1 127.0.0.1:1\r\n"));
   Client client(server.url());
-  EXPECT_TRUE(contains(error_of(client.try_acquire("k")).detail, "redis+cluster://"));
+  EXPECT_TRUE(contains(error_of(client.try_acquire<Lease>("k")).detail, "redis+cluster://"));
 }
 
 TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
@@ -103,7 +103,7 @@ TEST(ServerReplies, ARefusalOfSetnameIsNotFatal) {
     return granted_reply;
   });
   Client client(server.url());
-  lease_of(client.try_acquire("some-key", limited(5s))).abandon();
+  lease_of(client.try_acquire<Lease>("some-key", limited(5s))).abandon();
 }
 
 TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
@@ -129,7 +129,7 @@ TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
   for (const std::string& reply : nonsense) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
-    const AcquireResult result = client.try_acquire("some-key", limited(1s));
+    const auto result = client.try_acquire<Lease>("some-key", limited(1s));
     EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << reply << describe(result);
   }
 }
@@ -144,7 +144,7 @@ TEST(ServerReplies, RenewAndReleaseRejectMalformedReplies) {
       return ++scripts == 1 ? granted_reply : reply;
     });
     Client client(server.url());
-    Lease lease = lease_of(client.try_acquire("some-key", limited(1s)));
+    Lease lease = lease_of(client.try_acquire<Lease>("some-key", limited(1s)));
     EXPECT_EQ(lease.renew(), RenewOutcome::unknown) << reply;
     EXPECT_TRUE(lease.held()) << reply;
     EXPECT_EQ(lease.release(), ReleaseOutcome::unknown) << reply;
@@ -159,7 +159,7 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
     const Stopwatch watch;
-    const Error error = unknown_of(client.try_acquire("some-key", limited(5s)));
+    const Error error = unknown_of(client.try_acquire<Lease>("some-key", limited(5s)));
     EXPECT_LE(watch.elapsed_ms(), 10ms) << "it was waited for: " << reply;
     expect_for_people(error, "some-key", "127.0.0.1:" + std::to_string(server.port()));
   }
@@ -168,7 +168,7 @@ TEST(ServerReplies, GarbageClosesTheConnectionAndIsNeverASuccess) {
 TEST(ServerReplies, NonRedisServerIsReported) {
   const ScriptedServer server([](const Command&) { return "HTTP/1.1 400 Bad Request\r\n\r\n"; });
   Client client(server.url());
-  const Error error = error_of(client.try_acquire("some-key", limited(5s)));
+  const Error error = error_of(client.try_acquire<Lease>("some-key", limited(5s)));
   EXPECT_EQ(error.code, Errc::bad_reply);
   EXPECT_TRUE(contains(error.detail, "Is it a Redis or Valkey server?")) << error.detail;
 }
@@ -177,7 +177,7 @@ TEST(ServerReplies, ASyntaxErrorIsNotRetriedAsContention) {
   // Runs scripts, but not ours: in doubt each time, and a wait ends with the doubt.
   const ScriptedServer server(answering("-ERR syntax error\r\n"));
   Client client(server.url());
-  const Error error = unknown_of(client.try_acquire("some-key", limited(5s)));
+  const Error error = unknown_of(client.try_acquire<Lease>("some-key", limited(5s)));
   EXPECT_TRUE(contains(error.detail, "ERR syntax error")) << error.detail;
 }
 

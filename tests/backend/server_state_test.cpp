@@ -19,7 +19,7 @@ class ServerState : public ::testing::Test {
   const std::string url{server.url()};
   Client client{url};
 
-  void expect_not_ready(const AcquireResult& result, const std::string& word) {
+  void expect_not_ready(const BasicAcquireResult<Lease>& result, const std::string& word) {
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
     EXPECT_TRUE(contains(error.detail, word)) << error.detail;
@@ -30,7 +30,7 @@ class ServerState : public ::testing::Test {
 TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
   Lease lease = taken(client, key + "held", limited(10s));
   truth.config_set("maxmemory", "1");
-  const AcquireResult refused = client.try_acquire(key, limited(10s));
+  const auto refused = client.try_acquire<Lease>(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
   truth.config_set("maxmemory", "0");
@@ -38,14 +38,14 @@ TEST_F(ServerState, WithoutMemoryNothingIsGrantedButRenewalAndReleaseWork) {
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(renewed, RenewOutcome::renewed);
   EXPECT_EQ(released, ReleaseOutcome::released);
-  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, AReplicaIsNotReadyAndNothingIsWritten) {
   Lease lease = taken(client, key + "held", limited(10s));
   truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
   truth.command({"REPLICAOF", "127.0.0.1", "1"});
-  const AcquireResult refused = client.try_acquire(key, limited(10s));
+  const auto refused = client.try_acquire<Lease>(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const ReleaseOutcome released = lease.release();
   const Error error = lease.last_error();
@@ -63,7 +63,7 @@ TEST_F(ServerState, TooFewReplicasIsNotReadyAndReleaseIsRetried) {
   Lease lease = taken(client, key + "held", limited(10s));
   truth.command({"PEXPIRE", key + "held", "20000"});  // so that a renewal must write
   truth.config_set("min-replicas-to-write", "1");
-  const AcquireResult refused = client.try_acquire(key, limited(10s));
+  const auto refused = client.try_acquire<Lease>(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   const bool still_held = lease.held();
   Lease given = std::move(lease);
@@ -93,7 +93,7 @@ TEST_F(ServerState, AFailedSaveIsNotReadyAndNoReleaseIsSilent) {
   std::filesystem::create_directories(saving.dir() + "/taken.rdb/x");
   raw.command({"BGSAVE"});
   ASSERT_TRUE(eventually([&] { return raw.info("rdb_last_bgsave_status") == "err"; })) << saving.log();
-  const Error error = error_of(of_saving.try_acquire(key + "free", limited(10s)));
+  const Error error = error_of(of_saving.try_acquire<Lease>(key + "free", limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready);
   EXPECT_TRUE(contains(error.detail, "MISCONF")) << error.detail;
   EXPECT_FALSE(raw.exists(key + "free"));
@@ -109,9 +109,9 @@ TEST_F(ServerState, ABusyServerIsNotReadyAndServesAgainAfterwards) {
   RawClient looper(server.url());
   looper.send({"EVAL", "while true do end", "0"});
   ASSERT_TRUE(eventually([&] { return truth.command({"PING"}).text.starts_with("BUSY"); }));
-  const AcquireResult refused = client.try_acquire(key, limited(10s));
+  const auto refused = client.try_acquire<Lease>(key, limited(10s));
   Client fresh(url);
-  const AcquireResult refused_at_once = fresh.try_acquire(key, limited(10s));
+  const auto refused_at_once = fresh.try_acquire<Lease>(key, limited(10s));
   const RenewOutcome renewed = lease.renew();
   truth.command({"SCRIPT", "KILL"});
   EXPECT_EQ(looper.receive().kind, RawReply::Kind::error);
@@ -132,7 +132,7 @@ TEST(LoadingServer, LoadingServerIsNotReady) {
   RedisServer slow({"key-load-delay 50000", "loading-process-events-interval-bytes 1024", "rdbcompression no"});
   RawClient(slow.url()).command({"EVAL", "for i = 1, 1000 do redis.call('SET', i, string.rep('x', 2048)) end", "0"});
   slow.restart_with_data(RedisServer::Await::answer);
-  const Error error = error_of(Client(slow.url()).try_acquire("job", limited(10s)));
+  const Error error = error_of(Client(slow.url()).try_acquire<Lease>("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "LOADING")) << error.detail;
 }
@@ -142,31 +142,31 @@ TEST_F(ServerState, TooManyClientsIsTemporarilyUnavailable) {
   ASSERT_EQ(one.command({"PING"}).text, "PONG");
   truth.config_set("maxclients", truth.info("connected_clients"));
   Client refused(url);
-  const AcquireResult result = refused.try_acquire(key, limited(10s));
+  const auto result = refused.try_acquire<Lease>(key, limited(10s));
   truth.config_set("maxclients", "10000");
   const Error error = error_of(result);
   EXPECT_TRUE(contains(error.detail, "max number of clients")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
-  EXPECT_EQ(outcome_of(refused.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(refused.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_F(ServerState, WrongClusterNodeIsUnsupportedAndSuggestsClusterUrl) {
   RedisServer node({"cluster-enabled yes"});
   RawClient raw(node.url());
   Client of_node(node.url());
-  const Error down = error_of(of_node.try_acquire(key, limited(10s)));
+  const Error down = error_of(of_node.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(down.code, Errc::not_ready) << down.detail;
   EXPECT_TRUE(contains(down.detail, "CLUSTERDOWN")) << down.detail;
   // All slots are its own: then it serves.
   std::vector<std::string> add{"CLUSTER", "ADDSLOTS"};
   for (int slot = 0; slot < 16'384; ++slot) add.push_back(std::to_string(slot));
   raw.command(add);
-  const AcquireResult result = of_node.acquire(key, {.wait = 20s, .op_timeout = 10s});
+  const auto result = of_node.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 10s});
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   for (const std::string name : {"{a}b", "a{b}{c}", "x"}) {
     EXPECT_EQ(taken(of_node, name, limited(10s)).release(), ReleaseOutcome::released) << name;
   }
-  const Error crossed = error_of(of_node.acquire("a}b{c", {.wait = forever, .op_timeout = 10s}));
+  const Error crossed = error_of(of_node.try_acquire<Lease>("a}b{c", {.wait = forever, .op_timeout = 10s}));
   EXPECT_EQ(crossed.code, Errc::unsupported) << crossed.detail;
 }
 
@@ -184,7 +184,7 @@ TEST_F(ServerState, ServerWithoutEvalIsUnsupportedAndExecutesNothing) {
     RedisServer lame({"rename-command " + renamed + " \"\""});
     RawClient raw(lame.url());
     Client of_lame(lame.url());
-    AcquireResult result = of_lame.acquire(key, {.wait = forever, .op_timeout = 10s});
+    auto result = of_lame.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s});
     const Error error = error_of(result);
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, renamed)) << error.detail;
@@ -204,7 +204,7 @@ TEST_F(ServerState, RenamedCommandIsUnsupportedNotDenied) {
     RawClient raw(lame.url());
     if (busy) raw.command({"SET", key, "another", "PX", "60000"});
     Client of_lame(lame.url());
-    const Error error = error_of(of_lame.acquire(key, {.wait = forever, .op_timeout = 10s}));
+    const Error error = error_of(of_lame.try_acquire<Lease>(key, {.wait = forever, .op_timeout = 10s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, command)) << error.detail;
     EXPECT_TRUE(contains(error.detail, "renamed or disabled")) << error.detail;
@@ -217,7 +217,8 @@ TEST_F(ServerState, WaitersPollWithoutQueueCommands) {
   RedisServer lame({"rename-command ZADD xx-zadd"});
   Client of_lame(lame.url());
   Lease first = taken(of_lame, key, limited(10s));
-  auto waiter = std::async(std::launch::async, [&] { return of_lame.acquire(key, {.wait = 30s, .op_timeout = 10s}); });
+  auto waiter =
+      std::async(std::launch::async, [&] { return of_lame.try_acquire<Lease>(key, {.wait = 30s, .op_timeout = 10s}); });
   std::this_thread::sleep_for(100ms);
   EXPECT_EQ(first.release(), ReleaseOutcome::released);
   EXPECT_EQ(lease_of(waiter.get()).release(), ReleaseOutcome::released);
@@ -231,8 +232,8 @@ TEST(ServerByHostname, ClientLeavesServerDemotedToReplica) {
   LeaseGuard guard(client, "kept", {.ttl = 3s});
   Lease lease = taken(client, "job", {.ttl = 20s});
   replace_primary(former, next, "job", [&] { name.retarget(next.url()); });
-  (void)client.try_acquire("another");  // the first who asks learns of it
-  EXPECT_EQ(outcome_of(client.try_acquire("another")), AcquireOutcome::acquired);
+  (void)client.try_acquire<Lease>("another");  // the first who asks learns of it
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("another")), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held());
@@ -255,9 +256,9 @@ TEST(ServerRestart, WaitReportsLoadingOrOutlastsIt) {
   server.restart_with_data(RedisServer::Await::answer);
   Client client(server.url());
   const Stopwatch watch;
-  EXPECT_TRUE(contains(error_of(client.acquire("job", {.wait = 300ms})).detail, "LOADING"));
+  EXPECT_TRUE(contains(error_of(client.try_acquire<Lease>("job", {.wait = 300ms})).detail, "LOADING"));
   EXPECT_LE(watch.elapsed_ms(), 300ms);
-  EXPECT_EQ(outcome_of(client.acquire("job", {.wait = 2s})), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.wait = 2s})), AcquireOutcome::acquired);
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ const LeaseOptions lasting{.ttl = Millis(600'000), .op_timeout = Millis(20'000)}
 const LeaseKey key(std::string(LeaseKey::max_size, 'k'));
 
 void expect_none(Client& client, const std::string& when, const LeaseOptions& options = lasting) {
-  auto lease = client.try_acquire(key, options).lease();
+  auto lease = client.try_acquire<Lease>(key, options).lease();
   ASSERT_TRUE(lease) << when;
   for (int i = 0; i < 3; ++i) {
     RenewOutcome renewed{};
@@ -60,7 +60,7 @@ void expect_none(Client& client, const std::string& when, const LeaseOptions& op
 
 // The first cycle loads the scripts and fills the pool of coroutine frames.
 void warm_up(Client& client, const LeaseOptions& options = lasting) {
-  auto lease = client.try_acquire("first", options).lease();
+  auto lease = client.try_acquire<Lease>("first", options).lease();
   ASSERT_TRUE(lease);
   ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
   ASSERT_EQ(lease->release(), ReleaseOutcome::released);
@@ -71,7 +71,7 @@ void expect_none_ever(const std::string& url, const ClientOptions& options = {})
   warm_up(client);
   expect_none(client, "in the second cycle");
   for (int i = 0; i < 1'000; ++i) {
-    auto lease = client.try_acquire(key, lasting).lease();
+    auto lease = client.try_acquire<Lease>(key, lasting).lease();
     ASSERT_TRUE(lease);
   }
   expect_none(client, "after a thousand cycles");

@@ -131,7 +131,7 @@ TEST_F(LostLease, LeaseLostDuringSuspendIsNeverReportedHeldAgain) {
     pause_for(Millis(450 + 52 * round));
     ASSERT_EQ(::kill(holder.pid(0), SIGSTOP), 0);
     Client client(server.unix_url());
-    const Lease next = lease_of(client.acquire(mine, {.ttl = 30s, .wait = 10s}));
+    const Lease next = lease_of(client.try_acquire<Lease>(mine, {.ttl = 30s, .wait = 10s}));
     page.counter(taken_by_another) = 1;
     pause_for(50ms);
     ASSERT_EQ(::kill(holder.pid(0), SIGCONT), 0);

@@ -66,7 +66,7 @@ TEST_F(CustomClockLeases, LeasesAreLostIfClockJumps) {
   EXPECT_TRUE(eventually([&] { return lost_signal.times == 1 && stop.stopped(); }));
   EXPECT_EQ(lost_signal.cause, LossCause::deadline);
   EXPECT_EQ(events->renewals, 0) << "renewed behind its deadline";
-  EXPECT_EQ(outcome_of(client.try_acquire("lease")), AcquireOutcome::acquired) << "the next";
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("lease")), AcquireOutcome::acquired) << "the next";
 }
 
 }  // namespace

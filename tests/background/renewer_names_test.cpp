@@ -47,11 +47,11 @@ TEST_F(DnsOutage, LongDnsOutageLosesLeaseOnTimeAndClientRecovers) {
   EXPECT_EQ(guard.loss(), LossCause::deadline);
 
   const Stopwatch watch;
-  expect_for_people(error_of(client.try_acquire("another", limited(100ms))), "another", "leases.test");
+  expect_for_people(error_of(client.try_acquire<Lease>("another", limited(100ms))), "another", "leases.test");
   EXPECT_LE(watch.elapsed_ms(), 100ms);
 
   record = healthy;
-  EXPECT_TRUE(eventually([&] { return outcome_of(client.try_acquire("another")) == AcquireOutcome::acquired; }));
+  EXPECT_TRUE(eventually([&] { return outcome_of(client.try_acquire<Lease>("another")) == AcquireOutcome::acquired; }));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; })) << "the lost lease was never released";
 }
 

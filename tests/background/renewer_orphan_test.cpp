@@ -92,7 +92,7 @@ TEST_F(OrphanedLease, OrphanIsDroppedAfterTtlIfServerStaysDown) {
   Client client(proxy.url(), {.observer = events});
   ASSERT_TRUE(reachable(client));
   proxy.withhold_replies();
-  (void)unknown_of(client.try_acquire(key, limited(100ms, 500ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key, limited(100ms, 500ms)));
   proxy.refuse();
   proxy.cut_all();
   EXPECT_TRUE(eventually([&] { return events->given_up == 1; }));

@@ -48,7 +48,7 @@ TEST_F(ReleasedLease, InFlightRenewalNeitherDelaysNorUndoesRelease) {
     pause_for(100ms);
     EXPECT_FALSE(truth.exists(key)) << "the renewal has undone it";
     EXPECT_EQ(loss.times, 0);
-    EXPECT_FALSE(stop.stopped());
+    EXPECT_TRUE(stop.stopped()) << "a release stops the token, but is no loss";
     EXPECT_EQ(guard.loss(), std::nullopt);
     EXPECT_EQ(events->losses, 0);
     EXPECT_EQ(events->renewals, renewals + 1);

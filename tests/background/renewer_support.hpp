@@ -114,7 +114,7 @@ class Contender {
  public:
   Contender(const std::string& url, const std::string& key, Millis ttl = Millis(30'000))
       : client_(url), thread_([this, key, ttl] {
-          auto result = client_.acquire(key, {.ttl = ttl, .wait = Millis(30'000)}, stop_.get_token());
+          auto result = client_.try_acquire<Lease>(key, {.ttl = ttl, .wait = Millis(30'000)}, stop_.get_token());
           const Deadline now = LeaseClock::now();
           lease_ = std::move(result).lease();
           if (lease_) at_ = now;

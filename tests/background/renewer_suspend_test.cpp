@@ -60,7 +60,7 @@ TEST_F(HostSuspend, SuspendCountsTowardsWaitTimeout) {
   Client client(server.url());
   std::atomic<bool> over{false};
   std::jthread waiter([&] {
-    const AcquireResult result = client.acquire(key, {.ttl = 30s, .wait = 60s});
+    const auto result = client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 60s});
     EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
     over = true;
   });

@@ -41,7 +41,7 @@ TEST_F(Acks, TooFewAcksReleaseLeaseInTime) {
   Client client = client_with(2);  // there is one
   (void)client.ping();
   const Stopwatch watch;
-  const Error error = error_of(client.try_acquire(key, limited(2s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(2s)));
   EXPECT_LE(watch.elapsed_ms(), 2s);
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   expect_for_people(error, key, server.socket_path());
@@ -59,7 +59,7 @@ TEST_F(Acks, AckCountsForNoOtherRequest) {
   for (int i = 0; i < 8; ++i) {
     threads.emplace_back([&, name = fresh_key()] {
       for (int j = 0; j < 3; ++j) {
-        const AcquireResult result = client.try_acquire(name, limited(500ms));
+        const auto result = client.try_acquire<Lease>(name, limited(500ms));
         EXPECT_NE(result.outcome(), AcquireOutcome::acquired);
         refused += result.unavailable() != nullptr && result.unavailable()->error.code == Errc::too_few_acks;
       }
@@ -92,7 +92,7 @@ TEST_F(Acks, WaitersLeaseIsReplicated) {
       pause_for(50ms);
       (void)first.release();
     });
-    Lease second = lease_of(client.acquire(key, {.ttl = 20s, .wait = 10s}));
+    Lease second = lease_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 10s}));
     EXPECT_EQ(at_replica.get(key), second.token().str());
     later.join();
     (void)second.release();
@@ -103,8 +103,8 @@ TEST_F(Acks, WaitersLeaseIsReplicated) {
 TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
   Client client = client_with(1);
   std::optional<Stopped> hung(std::in_place, replica);
-  std::optional<AcquireResult> result;
-  std::jthread waiter([&] { result = client.acquire(key, {.ttl = 20s, .wait = 20s, .op_timeout = 100ms}); });
+  std::optional<BasicAcquireResult<Lease>> result;
+  std::jthread waiter([&] { result = client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 20s, .op_timeout = 100ms}); });
   ASSERT_TRUE(eventually([&] { return truth.exists(key); }));
   const std::string token = truth.get(key).value_or("");
   for (int i = 0; i < 100; ++i) {
@@ -120,7 +120,7 @@ TEST_F(Acks, WaiterKeepsLeaseUntilReplicaAcknowledges) {
 
 TEST_F(Acks, WaitEndingWithTooFewAcksReleasesLease) {
   Client client = client_with(2);  // there is one
-  const Error error = error_of(client.acquire(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}));
+  const Error error = error_of(client.try_acquire<Lease>(key, {.ttl = 20s, .wait = 2s, .op_timeout = 500ms}));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_FALSE(truth.exists(key));
 }
@@ -157,7 +157,7 @@ TEST_F(Acks, WithoutItsReplicaAGuardIsLostAtItsDeadlineAndNoSooner) {
 TEST_F(Acks, ARefusedWaitIsAClearErrorAtOnce) {
   truth.command({"ACL", "SETUSER", "default", "-wait"});
   Client client = client_with(1);
-  const Error error = error_of(client.try_acquire(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(error.code, Errc::denied) << error.detail;
   EXPECT_TRUE(contains(error.detail, "WAIT")) << error.detail;
   EXPECT_FALSE(truth.exists(key));
@@ -170,12 +170,12 @@ TEST_F(Acks, AcksCountWhenAllSentinelsAreDown) {
   Lease lease = taken(client, key, limited(10s));
   sentinel.kill();
   truth.command({"CLIENT", "KILL", "TYPE", "normal"});
-  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
   const Lease next = taken(client, fresh_key());
   EXPECT_TRUE(replica_has(next.key().str()));
   const Stopped hung(replica);
-  EXPECT_NE(outcome_of(client.try_acquire(fresh_key(), limited(500ms))), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>(fresh_key(), limited(500ms))), AcquireOutcome::acquired);
 }
 
 // Servers before Redis 7.2 cannot tell what is on disk. Then nothing is granted.
@@ -183,7 +183,7 @@ class AcksOnDisk : public ::testing::Test {
  protected:
   bool server_supports_it() { return truth.command({"WAITAOF", "0", "0", "1"}).kind == RawReply::Kind::array; }
   void expect_refused(const std::string& part) {
-    const Error error = error_of(client.try_acquire(key, limited(10s)));
+    const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     EXPECT_TRUE(contains(error.detail, part)) << error.detail;
     EXPECT_TRUE(contains(error.detail, "ClientOptions::on_disk")) << error.detail;
@@ -209,7 +209,7 @@ TEST_F(AcksOnDisk, ALeaseCountsOnceItIsOnDisk) {
   EXPECT_EQ(lease.last_error().code, Errc::too_few_acks) << lease.last_error().detail;
   EXPECT_EQ(lease.deadline(), deadline);
   const std::string other = fresh_key();
-  const Error error = error_of(client.try_acquire(other, limited(2s)));
+  const Error error = error_of(client.try_acquire<Lease>(other, limited(2s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_TRUE(contains(error.detail, "to disk in time")) << error.detail;
   EXPECT_FALSE(truth.exists(other));
@@ -255,12 +255,12 @@ TEST_F(AcksOnDisk, ReplicasMustAlsoHaveLeaseOnDisk) {
   RawClient at_replica(replica.unix_url());
   ASSERT_TRUE(eventually([&] { return at_replica.info("master_link_status") == "up"; }, 20s));
   Client both(server.unix_url(), {.acks = 1, .on_disk = true});
-  const Error error = error_of(both.try_acquire(key, limited(3s)));
+  const Error error = error_of(both.try_acquire<Lease>(key, limited(3s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   EXPECT_TRUE(contains(error.detail, "0 of the 1 replicas")) << error.detail;
   at_replica.config_set("appendonly", "yes");
-  EXPECT_TRUE(
-      eventually([&] { return outcome_of(both.try_acquire(key, limited(5s))) == AcquireOutcome::acquired; }, 30s));
+  EXPECT_TRUE(eventually(
+      [&] { return outcome_of(both.try_acquire<Lease>(key, limited(5s))) == AcquireOutcome::acquired; }, 30s));
 }
 
 TEST(ClientWithAcks, AcksAreRejectedForStoresWithoutReplicas) {

@@ -59,9 +59,9 @@ class OutOfMemoryCalls : public OnItsOwnServer {
 
 TEST_F(OutOfMemoryCalls, BadAllocLeavesClientUnchanged) {
   if (sanitized) GTEST_SKIP() << "the sanitizers do not support threads in a forked child";
-  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire(name, lasting); });
+  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire<Lease>(name, lasting); });
   expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, name, lasting); });
-  expect_nothing_kept([&](const Client& client) { (void)client.acquire(multi_lease(name, "z"), lasting); });
+  expect_nothing_kept([&](const Client& client) { (void)client.try_acquire(multi_lease(name, "z"), lasting); });
   expect_nothing_kept([&](const Client& client) { (void)LeaseGuard(client, acquire(client, name), lasting); });
 }
 

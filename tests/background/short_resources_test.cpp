@@ -53,7 +53,8 @@ TEST_F(ResourceExhaustion, WaitersAreServedIfNoThreadCanBeStarted) {
   for (std::jthread& waiter : waiters) {
     waiter = std::jthread([&] {
       start.wait();
-      for (int i = 0; i < 20; ++i) EXPECT_EQ(outcome_of(client.acquire(key, options)), AcquireOutcome::acquired);
+      for (int i = 0; i < 20; ++i)
+        EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, options)), AcquireOutcome::acquired);
     });
   }
   const NoThreads no_threads;

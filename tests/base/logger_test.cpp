@@ -130,7 +130,7 @@ TEST_F(LoggerTest, EmptySinkIsRefused) { EXPECT_THROW(Logger{nullptr}, std::inva
 TEST_F(LoggerTest, ThrowingSinkDisturbsNeitherTheCallNorOtherObservers) {
   const auto throwing = std::make_shared<Logger>([](Level, std::string_view) { throw 1; });
   const Client client("memory:", {.observer = {throwing, make_logger()}});
-  auto lease = client.try_acquire("job");
+  auto lease = client.try_acquire<Lease>("job");
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
   EXPECT_EQ(first_words(), (Lines{"acquired", "released"}));
 }
@@ -138,8 +138,8 @@ TEST_F(LoggerTest, ThrowingSinkDisturbsNeitherTheCallNorOtherObservers) {
 TEST_F(LoggerTest, ClientLogsFenceHolderAndLabel) {
   ManualClock clock;
   const Client client("memory:log", {.key_prefix = "app:", .observer = make_logger(), .clock = &clock});
-  auto lease = client.try_acquire("job", {.label = "first run"});
-  (void)client.try_acquire("job", {.label = "second run"});
+  auto lease = client.try_acquire<Lease>("job", {.label = "first run"});
+  (void)client.try_acquire<Lease>("job", {.label = "second run"});
   const std::string fence = " fence=" + std::to_string(to_integer(lease->fencing_token().value()));
   const std::string who = " holder=" + client.inspect("job").value().holders.at(0).holder + R"( label="first run")";
   clock.advance(2s);
@@ -151,7 +151,7 @@ TEST_F(LoggerTest, ClientLogsFenceHolderAndLabel) {
 
 TEST_F(LoggerTest, NoLineHasThePassword) {
   const Client client("unix://app:hunter2@/nonexistent/socket", {.observer = make_logger()});
-  (void)client.try_acquire("job");
+  (void)client.try_acquire<Lease>("job");
   EXPECT_EQ(first_words(), (Lines{"connect_failed", "unavailable"}));
   for (const std::string& line : lines) EXPECT_EQ(line.find("hunter2"), line.npos) << line;
 }
@@ -162,16 +162,16 @@ TEST_F(SeveralObservers, EachGetsEveryEventInTheOrderOfTheList) {
   const auto metrics = std::make_shared<Metrics>();
   const Client client("memory:",
                       {.observer = {make_logger(Level::info, "1:"), metrics, make_logger(Level::info, "2:")}});
-  (void)client.try_acquire("job");
+  (void)client.try_acquire<Lease>("job");
   EXPECT_EQ(first_words(), (Lines{"1:acquired", "2:acquired", "1:released", "2:released"}));
   EXPECT_EQ(metrics->snapshot().released, 1U);
 }
 
 TEST_F(SeveralObservers, NullOnesAreLeftOut) {
   const std::shared_ptr<Metrics> none;
-  (void)Client("memory:", {.observer = none}).try_acquire("job");
-  (void)Client("memory:", {.observer = {nullptr, none}}).try_acquire("job");
-  (void)Client("memory:", {.observer = {none, make_logger(), nullptr}}).try_acquire("job");
+  (void)Client("memory:", {.observer = none}).try_acquire<Lease>("job");
+  (void)Client("memory:", {.observer = {nullptr, none}}).try_acquire<Lease>("job");
+  (void)Client("memory:", {.observer = {none, make_logger(), nullptr}}).try_acquire<Lease>("job");
   EXPECT_EQ(first_words(), (Lines{"acquired", "released"}));
 }
 

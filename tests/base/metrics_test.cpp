@@ -35,10 +35,10 @@ TEST_F(MetricsEndToEnd, MemoryBackendMetricsAreExactToTheNanosecond) {
   ManualClock clock;
   Client client("memory:", {.drift = 0, .observer = metrics, .clock = &clock});
   std::vector<Lease> five;
-  for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire(name)));
+  for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire<Lease>(name)));
   EXPECT_EQ(metrics->snapshot().held, 5U);
-  busy_of(client.try_acquire("a"));
-  busy_of(client.acquire("a"));  // tries once
+  busy_of(client.try_acquire<Lease>("a"));
+  busy_of(client.try_acquire<Lease>("a"));  // tries once
   for (int i = 0; i < 3; ++i) {
     clock.advance(2s);
     EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
@@ -83,8 +83,8 @@ TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   RawClient truth(server.url());
   Client client(proxy.url(), {.observer = metrics});
   std::vector<Lease> five;
-  for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire(name, lasting)));
-  for (int i = 0; i < 2; ++i) busy_of(client.try_acquire("a", lasting));
+  for (const char* name : {"a", "b", "c", "d", "e"}) five.push_back(lease_of(client.try_acquire<Lease>(name, lasting)));
+  for (int i = 0; i < 2; ++i) busy_of(client.try_acquire<Lease>("a", lasting));
   for (int i = 0; i < 3; ++i) EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
   truth.del("b");
   EXPECT_EQ(five[1].renew(), RenewOutcome::lost);
@@ -100,10 +100,10 @@ TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
   EXPECT_EQ(metrics->snapshot().connected, 1U);
 
   proxy.withhold_replies();
-  unknown_of(client.try_acquire("f", limited(200ms)));
+  unknown_of(client.try_acquire<Lease>("f", limited(200ms)));
   proxy.refuse();
   proxy.cut_all();
-  error_of(client.try_acquire("g", lasting));
+  error_of(client.try_acquire<Lease>("g", lasting));
   EXPECT_NE(five[4].renew(), RenewOutcome::renewed);
   EXPECT_NE(five[4].release(), ReleaseOutcome::released);
 
@@ -130,9 +130,9 @@ TEST_F(MetricsEndToEnd, MetricsMatchOperationsOnAServer) {
 
 TEST_F(MetricsEndToEnd, WaitIsCountedUntilItIsStopped) {
   Client client("memory:", {.observer = metrics});
-  const Lease holder = lease_of(client.try_acquire("a"));
+  const Lease holder = lease_of(client.try_acquire<Lease>("a"));
   std::jthread waiter([&](const std::stop_token& stop) {
-    EXPECT_EQ(error_of(client.acquire("a", {.wait = forever}, stop)).code, Errc::cancelled);
+    EXPECT_EQ(error_of(client.try_acquire<Lease>("a", {.wait = forever}, stop)).code, Errc::cancelled);
   });
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().waiting == 1 && metrics->snapshot().busy >= 1; }));
   std::this_thread::sleep_for(20ms);
@@ -148,17 +148,17 @@ TEST_F(MetricsEndToEnd, WaitIsCountedUntilItIsStopped) {
 
 TEST_F(MetricsEndToEnd, WaitNeverStartsWithInvalidOptions) {
   Client client("memory:", {.observer = metrics});
-  EXPECT_THROW((void)client.acquire("a", {.ttl = 0ms, .wait = 1s}), std::invalid_argument);
+  EXPECT_THROW((void)client.try_acquire<Lease>("a", {.ttl = 0ms, .wait = 1s}), std::invalid_argument);
   EXPECT_EQ(metrics->snapshot().waiting, 0U);
   EXPECT_EQ(metrics->snapshot().wait_time.count, 0U);
 }
 
 TEST_F(MetricsEndToEnd, AForkedChildStartsFromZero) {
   Client client("memory:", {.observer = metrics});
-  const Lease parents = lease_of(client.try_acquire("a"));
+  const Lease parents = lease_of(client.try_acquire<Lease>("a"));
   const auto statuses = run_children(1, [&](int) {
     if (metrics->snapshot().held != 0) throw std::runtime_error("the child holds its parent's lease");
-    const Lease own = lease_of(client.try_acquire("a"));
+    const Lease own = lease_of(client.try_acquire<Lease>("a"));
     if (metrics->snapshot().held != 1) throw std::runtime_error("the child does not hold its own lease");
   });
   EXPECT_EQ(statuses, std::vector<int>{0});

@@ -4,6 +4,8 @@
 
 #include <limits>
 
+#include "redlease/detail/lease/core.hpp"
+
 namespace redlease {
 namespace {
 
@@ -33,13 +35,12 @@ TEST(LeaseOptions, TtlIs10MsTo24Hours) {
 
 Millis wait_of(const LeaseOptions& options) {
   EXPECT_EQ(validate(options), sound);
-  return options.wait;
+  return detail::wait_limit(options);
 }
 
-TEST(LeaseOptions, WaitTakesAnyDurationAndRoundsUp) {
+TEST(LeaseOptions, WaitIsRoundedUpToMilliseconds) {
   EXPECT_EQ(wait_of({}), 0ms);
   EXPECT_EQ(wait_of({.wait = 2min}), 120'000ms);
-  EXPECT_EQ(wait_of({.wait = 1.5s}), 1'500ms);
   EXPECT_EQ(wait_of({.wait = 1ns}), 1ms) << "it would be no wait";
   EXPECT_EQ(wait_of({.wait = 1'001us}), 2ms);
   EXPECT_EQ(wait_of({.wait = std::chrono::duration<unsigned>(5'000'000)}), 5'000'000s);
@@ -47,24 +48,13 @@ TEST(LeaseOptions, WaitTakesAnyDurationAndRoundsUp) {
 
 TEST(LeaseOptions, NegativeWaitIsOneTry) {
   EXPECT_EQ(wait_of({.wait = -1ns}), 0ms);
-  EXPECT_EQ(wait_of({.wait = Millis::min()}), 0ms);
-  EXPECT_EQ(wait_of({.wait = std::chrono::hours::min()}), 0ms);
-  EXPECT_EQ(wait_of({.wait = std::chrono::duration<double>(std::numeric_limits<double>::quiet_NaN())}), 0ms);
+  EXPECT_EQ(wait_of({.wait = std::chrono::nanoseconds::min()}), 0ms);
 }
 
 TEST(LeaseOptions, HugeWaitIsForeverAndDoesNotOverflow) {
   EXPECT_EQ(wait_of({.wait = forever}), forever);
-  EXPECT_EQ(wait_of({.wait = std::chrono::hours::max()}), forever);
-  EXPECT_EQ(wait_of({.wait = std::chrono::duration<double>(std::numeric_limits<double>::infinity())}), forever);
-  EXPECT_GT(wait_of({.wait = std::chrono::nanoseconds::max()}), std::chrono::years(290));
-}
-
-// run_as_leader has another default, so a wait of zero must differ from none.
-TEST(LeaseOptions, WaitRemembersThatItWasSet) {
-  LeaseOptions options;
-  EXPECT_FALSE(LeaseOptions{.wait = options.wait}.wait.is_set);
-  options.wait = 0s;
-  EXPECT_TRUE(LeaseOptions{.wait = options.wait}.wait.is_set);
+  EXPECT_EQ(wait_of({.wait = std::chrono::nanoseconds::max()}), forever);
+  EXPECT_GT(forever, std::chrono::years(290));
 }
 
 TEST(LeaseOptions, OpTimeoutIsAtMostAThirdOfTheTtl) {

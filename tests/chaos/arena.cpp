@@ -64,6 +64,22 @@ class AsyncHolding : public AsyncGuard {
   std::optional<LossCause> loss_;
 };
 
+// A guard with await_release = false, whose release() is its destructor. The outcome is therefore not known.
+class QueuedHolding : public LeaseGuard {
+ public:
+  using LeaseGuard::LeaseGuard;
+
+  ReleaseOutcome release() {
+    loss_ = LeaseGuard::loss();
+    const LeaseGuard ending(static_cast<LeaseGuard&&>(*this));
+    return ReleaseOutcome::unknown;
+  }
+  std::optional<LossCause> loss() const { return loss_; }  // after release()
+
+ private:
+  std::optional<LossCause> loss_;
+};
+
 class Player {
  public:
   Player(Process& process, Arena& arena, int id, unsigned seed)
@@ -108,7 +124,7 @@ class Player {
     const std::string key = config_.key + "-" + std::to_string(dice_.one_of(100'000));
     const LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     journal_.ask(key);
-    auto result = timed("try_acquire", config_.op_timeout, [&] { return client_.try_acquire(key, options); });
+    auto result = timed("try_acquire", config_.op_timeout, [&] { return client_.try_acquire<Lease>(key, options); });
     const bool unclear = result.outcome() == AcquireOutcome::unknown;
     if (auto lease = std::move(result).lease()) {
       journal_.note(Journal::granted, lease->deadline(), key, fence_of(*lease));
@@ -125,8 +141,8 @@ class Player {
     if (role_ != Role::tries) options.wait = dice_.up_to(3 * config_.ttl);
     const std::int64_t known = arena_[Arena::highest_fence];
     journal_.ask(config_.key);
-    const Millis limit = std::max<Millis>(config_.op_timeout, options.wait);
-    timed("acquire", limit, [&] { return client_.acquire(config_.key, options); })
+    const Millis limit = std::max(config_.op_timeout, std::chrono::ceil<Millis>(options.wait));
+    timed("acquire", limit, [&] { return client_.try_acquire<Lease>(config_.key, options); })
         .match([&](Lease lease) { hold(std::move(lease), known); }, [&](const Busy&) { refused(Board::busy); },
                [&](const Unknown&) { unknown(); }, [&](const Unavailable& why) { unavailable(why); });
   }
@@ -139,13 +155,13 @@ class Player {
     std::optional<AsyncResult> result;
     std::stop_source stop;
     journal_.ask(config_.key);
-    caller.leases->acquire(config_.key, options, stop.get_token(), testing_support::into(result));
+    caller.leases->try_acquire(config_.key, options, stop.get_token(), testing_support::into(result));
     if (dice_.one_in(4)) {
       caller.loop.has_work(dice_.up_to(Millis(30)));
       if (dice_.one_in(2)) return journal_.note(Journal::unclear);  // the loop ends, perhaps with a grant in it
       stop.request_stop();
     }
-    timed("asynchronous acquire", std::max<Millis>(config_.op_timeout, options.wait),
+    timed("asynchronous acquire", std::max(config_.op_timeout, std::chrono::ceil<Millis>(options.wait)),
           [&] { return caller.loop.await(result); })
         .match(
             [&](AsyncGuard guard) {
@@ -221,8 +237,14 @@ class Player {
     } else {
       const Deadline deadline = lease.deadline();
       try {
-        LeaseGuard guard(client_, std::move(lease), {.ttl = config_.ttl, .op_timeout = config_.op_timeout});
-        stay(guard, mine);
+        if (dice_.one_in(2)) {
+          LeaseGuard guard(client_, std::move(lease));
+          stay(guard, mine);
+        } else {
+          QueuedHolding guard(client_, std::move(lease),
+                              {.ttl = config_.ttl, .op_timeout = config_.op_timeout, .await_release = false});
+          stay(guard, mine);
+        }
       } catch (const LeaseLost&) {  // this process was stopped between the grant and the guard
         if (LeaseClock::now() < deadline) throw;
         journal_.note(Journal::lost, deadline);

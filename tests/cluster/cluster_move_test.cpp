@@ -43,7 +43,7 @@ TEST_F(ClusterSlotMigration, LeaseMigratesWithItsSlot) {
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
     EXPECT_LE(watch.elapsed(), 300ms);
     EXPECT_TRUE(renewed_again(guard));
-    EXPECT_EQ(busy_of(client.try_acquire(key)).holder, client.inspect(key).value().holders.at(0).holder);
+    EXPECT_EQ(busy_of(client.try_acquire<Lease>(key)).holder, client.inspect(key).value().holders.at(0).holder);
   }
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
@@ -116,14 +116,14 @@ TEST_F(ClusterSlotMigration, LeaseIsHeldAndReleasedDuringSlotMigration) {
   cluster.finish_migration();
   EXPECT_TRUE(renewed_again(guard));
   EXPECT_EQ(guard.release(), ReleaseOutcome::released);
-  EXPECT_EQ(outcome_of(client.try_acquire(names[1])), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(names[1])), AcquireOutcome::acquired);
 }
 
 TEST_F(ClusterSlotMigration, AcquireWaitsForSlotMigration) {
   cluster.begin_migration(key, 2);
   const Stopwatch watch;
   sim::after(200ms, [&] { cluster.finish_migration(); });
-  const AcquireResult result = client.try_acquire(key, limited(5s));
+  const auto result = client.try_acquire<Lease>(key, limited(5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_GE(watch.elapsed(), 150ms);
 }
@@ -133,7 +133,7 @@ TEST_F(ClusterSlotMigration, StuckMigrationErrorNamesTheSlot) {
   cluster.begin_migration(key, 2);
   for (const std::string& name : {key, "{" + key + "}:free"}) {
     const Stopwatch watch;
-    const Error error = error_of(client.try_acquire(name, limited(1s)));
+    const Error error = error_of(client.try_acquire<Lease>(name, limited(1s)));
     EXPECT_LE(watch.elapsed(), 1'050ms);
     EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
     expect_for_people(error, name, cluster.primary().address());
@@ -141,7 +141,7 @@ TEST_F(ClusterSlotMigration, StuckMigrationErrorNamesTheSlot) {
   }
   RawClient node("redis://" + cluster.primary().address());
   const auto before = std::stol(node.info("total_commands_processed"));
-  (void)client.try_acquire(key, limited(1s));
+  (void)client.try_acquire<Lease>(key, limited(1s));
   EXPECT_LE(std::stol(node.info("total_commands_processed")) - before, 60) << "it asks without a pause";
 }
 
@@ -154,7 +154,7 @@ TEST_F(ClusterSlotMigration, WaitersThatHaveFollowedTheSlotKeepTheirOrder) {
   std::atomic<bool> in_order{true};
   for (int i = 0; i < 4; ++i) {
     waiters.emplace_back([&, i] {
-      auto mine = client.acquire(key, {.ttl = 6s, .wait = 40s}).lease();
+      auto mine = client.try_acquire<Lease>(key, {.ttl = 6s, .wait = 40s}).lease();
       if (turns.fetch_add(1) != i) in_order = false;
       if (mine) (void)mine->release();
     });
@@ -180,7 +180,7 @@ TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
   for (int i = 0; i < 3; ++i) {
     waiters.emplace_back([&] {
       Client own(cluster.url());
-      auto mine = own.acquire(key, {.ttl = 6s, .wait = 40s}).lease();
+      auto mine = own.try_acquire<Lease>(key, {.ttl = 6s, .wait = 40s}).lease();
       if (mine && mine->release() == ReleaseOutcome::released) ++turns;
     });
   }
@@ -195,7 +195,8 @@ TEST_F(ClusterSlotMigration, ReleaseDuringMigrationStrandsNoWaiter) {
 
 TEST_F(ClusterSlotMigration, AWaiterThatGivesUpLeavesNothing) {
   Lease lease = taken(client, key, {.ttl = 60s});
-  std::jthread waiter([&] { EXPECT_EQ(outcome_of(client.acquire(key, {.wait = 2s})), AcquireOutcome::busy); });
+  std::jthread waiter(
+      [&] { EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, {.wait = 2s})), AcquireOutcome::busy); });
   EXPECT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   move_slot(1);
   waiter.join();
@@ -215,14 +216,14 @@ TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
   cluster.primary().host().resume();
   ASSERT_TRUE(eventually([&] { return stands(key); }));
   move_slot(1);
-  EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
   EXPECT_EQ(store.withdraw(request, doubt, within(2s)).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(stands(key));
 }
 
 TEST_F(ClusterSlotMigration, NamesWithTwoSlotsAreRefused) {
   for (const std::string name : {"a{b", "{}job"}) {
-    const Error error = error_of(client.acquire(name, {.wait = 5s}));
+    const Error error = error_of(client.try_acquire<Lease>(name, {.wait = 5s}));
     EXPECT_EQ(error.code, Errc::unsupported) << error.detail;
     expect_for_people(error, name, "slots");
   }
@@ -234,10 +235,10 @@ TEST_F(ClusterSlotMigration, SeedsThatAreDownDelayNobody) {
   const std::string up = cluster.primary(1).address();
   Client one("redis+cluster://" + down + "," + up);
   const Stopwatch watch;
-  EXPECT_EQ(outcome_of(one.try_acquire(key)), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(one.try_acquire<Lease>(key)), AcquireOutcome::acquired);
   EXPECT_LE(watch.elapsed(), 500ms);
   Client none("redis+cluster://" + down);
-  const Error error = error_of(none.try_acquire(key));
+  const Error error = error_of(none.try_acquire<Lease>(key));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
   expect_for_people(error, key, down);
 }
@@ -252,7 +253,7 @@ TEST_F(ClusterSlotMigration, SlotMapIsRefreshedIfNodeNameStopsResolving) {
            "\r\n:" + std::to_string(cluster.primary().port()) + "\r\n";
   });
   Client one("redis+cluster://127.0.0.1:" + std::to_string(seed.port()));
-  const AcquireResult result = one.try_acquire(key, limited(5s));
+  const auto result = one.try_acquire<Lease>(key, limited(5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_GE(asked, 2);
 }
@@ -262,7 +263,7 @@ TEST_F(ClusterSlotMigration, WaitContinuesIfOneSeedMayRecover) {
   const ClosedPort closed;
   const std::string down = "127.0.0.1:" + std::to_string(closed.port());
   Client both("redis+cluster://127.0.0.1:" + std::to_string(alone.port()) + "," + down);
-  const Error error = error_of(both.try_acquire(key));
+  const Error error = error_of(both.try_acquire<Lease>(key));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
   EXPECT_NE(error.detail.find("CLUSTER SLOTS"), std::string::npos) << error.detail;
 }

@@ -42,8 +42,9 @@ TEST_F(ClusterNodes, HandOverStaysInItsShardAndFollowsItsSlot) {
   };
   const std::string before = broadcasts();
   const Client client(cluster.url());
-  Lease holder = *client.try_acquire(key, limited(10s));
-  auto waiter = std::async(std::launch::async, [&] { return client.acquire(key, {.wait = 1min, .op_timeout = 10s}); });
+  Lease holder = client.acquire<Lease>(key, limited(10s));
+  auto waiter =
+      std::async(std::launch::async, [&] { return client.try_acquire<Lease>(key, {.wait = 1min, .op_timeout = 10s}); });
   EXPECT_TRUE(eventually([&] { return shard_channels(first).elements.size() == 1; }, 20s));
   cluster.move(key, 1);
   EXPECT_TRUE(eventually([&] { return shard_channels(second).elements.size() == 1; }, 20s));
@@ -130,8 +131,8 @@ TEST_F(ClusterNodes, ASeedThatHasLeftTheClusterDelaysNobody) {
   const RedisServer left({"cluster-enabled yes"});
   const std::string seed = "redis+cluster://127.0.0.1:" + std::to_string(left.port());
   Client one(seed + ",127.0.0.1:" + std::to_string(cluster.node(1).port()));
-  EXPECT_EQ(outcome_of(one.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
-  const Error error = error_of(Client(seed).try_acquire(key, limited(3s)));
+  EXPECT_EQ(outcome_of(one.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
+  const Error error = error_of(Client(seed).try_acquire<Lease>(key, limited(3s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "knows no node that has slots")) << error.detail;
 }

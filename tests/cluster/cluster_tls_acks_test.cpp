@@ -47,8 +47,9 @@ TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
     EXPECT_EQ(taken(client, cluster.key_at(i), limited(10s)).release(), ReleaseOutcome::released);
   LeaseGuard guard(client, key, limited(3s, 9s));
   std::atomic<bool> had_turn{false};
-  std::jthread waiter(
-      [&] { had_turn = outcome_of(client.acquire(key, {.ttl = 15s, .wait = 60s})) == AcquireOutcome::acquired; });
+  std::jthread waiter([&] {
+    had_turn = outcome_of(client.try_acquire<Lease>(key, {.ttl = 15s, .wait = 60s})) == AcquireOutcome::acquired;
+  });
   ASSERT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   cluster.move(key, 1);
   const Deadline deadline = guard.deadline();
@@ -61,7 +62,7 @@ TEST_F(ClusterOverTls, LeasesAreWaitedForAndFollowTheirSlots) {
 
 TEST_F(ClusterOverTls, ANodeThatIsNotTrustedGetsNothing) {
   Client client(cluster.url());
-  EXPECT_EQ(error_of(client.try_acquire(key, {.op_timeout = 8s})).code, Errc::tls_failed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>(key, {.op_timeout = 8s})).code, Errc::tls_failed);
 }
 
 TEST_F(ClusterOverTls, WithAcksTheReplicaOfTheSlotHasTheLease) {
@@ -74,7 +75,7 @@ TEST_F(ClusterOverTls, WithAcksTheReplicaOfTheSlotHasTheLease) {
   }
   const Lease elsewhere = taken(client, cluster.key_at(1), limited(10s));
   const Stopped hung(cluster.node(3));
-  const Error error = error_of(client.try_acquire(key, limited(4s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(4s)));
   EXPECT_EQ(error.code, Errc::too_few_acks) << error.detail;
   expect_for_people(error, key, "127.0.0.1:" + std::to_string(cluster.port(0)));
   EXPECT_FALSE(RawClient(cluster.node(0).unix_url()).exists(key));
@@ -87,7 +88,7 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
   Lease lease = taken(client, key, limited(10s, 60s));
   for (const std::size_t to : {1U, 0U}) {
     cluster.move(key, to);
-    EXPECT_EQ(outcome_of(other.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(other.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     EXPECT_TRUE(replica_has(lease, to));
   }
@@ -95,8 +96,8 @@ TEST_F(ClusterOverTls, WithAcksALeaseGoesWithItsSlot) {
 
 TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   Client client(cluster.url(), trusting(1));
-  ASSERT_TRUE(
-      eventually([&] { return outcome_of(client.try_acquire(key, limited(4s))) == AcquireOutcome::acquired; }, 20s))
+  ASSERT_TRUE(eventually(
+      [&] { return outcome_of(client.try_acquire<Lease>(key, limited(4s))) == AcquireOutcome::acquired; }, 20s))
       << "the replica does not come back";
   LeaseGuard guard(client, key, limited(10s, 60s));
   Lease lease = taken(client, "{" + key + "}:other", limited(10s, 60s));
@@ -104,8 +105,8 @@ TEST_F(ClusterOverTls, WithAcksAFailoverForgetsNoLease) {
   cluster.node(0).kill();
   ASSERT_TRUE(eventually([&] { return cluster.owner(key, 1) == 3; }, 30s));
   Client without(cluster.url(), trusting());
-  EXPECT_EQ(outcome_of(without.try_acquire(key, limited(10s))), AcquireOutcome::busy);
-  EXPECT_EQ(outcome_of(without.try_acquire(lease.key(), limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(without.try_acquire<Lease>(lease.key(), limited(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(guard.held());
 }
 

@@ -36,7 +36,7 @@ void expect_no_scripts(const RedisServer& server) {
 }
 
 void expect_busy(Client& client, const std::string& key) {
-  const AcquireResult result = client.try_acquire(key, long_timeout);
+  const auto result = client.try_acquire<Lease>(key, long_timeout);
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
 }
 
@@ -85,7 +85,7 @@ TEST(ClusterAddress, RedirectionToAnotherServerIsNotFollowed) {
     reuse_address(cluster.proxy(1), *stranger);
     EXPECT_NE(lease.renew(), RenewOutcome::renewed);  // ASK
     cluster.end_move(key, 1);
-    EXPECT_NE(outcome_of(rival.try_acquire(key, limited(500ms))), AcquireOutcome::acquired);  // MOVED
+    EXPECT_NE(outcome_of(rival.try_acquire<Lease>(key, limited(500ms))), AcquireOutcome::acquired);  // MOVED
     expect_no_scripts(*stranger);
     reuse_address(cluster.proxy(1), cluster.node(1));
     EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::renewed; }, 20s));
@@ -105,11 +105,11 @@ TEST(ClusterAddress, MostSeedsDecideWhichClusterIsMeant) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 
   cluster.node(0).kill();
-  EXPECT_NE(outcome_of(client.try_acquire("job", limited(1s))), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>("job", limited(1s))), AcquireOutcome::acquired);
   expect_no_scripts(other.node(0));
 
   reuse_address(second, other.node(0));  // as if the cluster had been rebuilt
-  EXPECT_EQ(outcome_of(client.try_acquire("job", long_timeout)), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", long_timeout)), AcquireOutcome::acquired);
 }
 
 TEST(ClusterAddress, FragmentedSlotMapIsRead) {
@@ -117,7 +117,7 @@ TEST(ClusterAddress, FragmentedSlotMapIsRead) {
   std::vector<std::string> gaps{"CLUSTER", "DELSLOTS"};
   for (int slot = 0; slot < 4'000; slot += 2) gaps.push_back(std::to_string(slot));
   ASSERT_EQ(RawClient(cluster.node(0).unix_url()).command(gaps).text, "OK");
-  const AcquireResult result = Client(cluster.url()).try_acquire("foo", long_timeout);  // in slot 12182
+  const auto result = Client(cluster.url()).try_acquire<Lease>("foo", long_timeout);  // in slot 12182
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
@@ -133,11 +133,11 @@ TEST(ClusterAddress, PrimaryWithoutAddressCostsOnlyItsOwnSlots) {
     ASSERT_TRUE(eventually([&] { return contains(node.command({"CLUSTER", "NODES"}).text, "noaddr"); }, 30s));
   }
   Client client(cluster.url());
-  const AcquireResult result = client.try_acquire(kept, long_timeout);
+  const auto result = client.try_acquire<Lease>(kept, long_timeout);
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   Error error;
   const auto names_the_setting = [&] {
-    error = error_of(client.try_acquire(lost, limited(300ms)));
+    error = error_of(client.try_acquire<Lease>(lost, limited(300ms)));
     return contains(error.detail, "cluster-config-file");
   };
   EXPECT_TRUE(eventually(names_the_setting)) << error.detail;

@@ -18,13 +18,13 @@ using testing_support::outcome_of;
 
 constexpr Millis login_timeout{30'000};
 
-AcquireResult try_once(Client& client, const std::string& key = "job") {
-  return client.try_acquire(key, {.ttl = Millis(60'000), .op_timeout = Millis(20'000)});
+BasicAcquireResult<Lease> try_once(Client& client, const std::string& key = "job") {
+  return client.try_acquire<Lease>(key, {.ttl = Millis(60'000), .op_timeout = Millis(20'000)});
 }
 bool works(Client& client, const std::string& key = "job") {
   return outcome_of(try_once(client, key)) == AcquireOutcome::acquired;
 }
-std::error_code code_of(const AcquireResult& result) {
+std::error_code code_of(const BasicAcquireResult<Lease>& result) {
   return result.unavailable() != nullptr ? result.unavailable()->error.code : std::error_code();
 }
 
@@ -77,7 +77,7 @@ TEST_F(Provider, FailingOrSlowProviderIsRateLimited) {
 TEST_F(Provider, RefusalEndsAWaitOnlyIfNoLoginHasEverWorked) {
   Client client(server_.url(), secrets_.options());
   secrets_->version = 1;
-  EXPECT_EQ(code_of(client.acquire("job", {.wait = forever})), Errc::denied);
+  EXPECT_EQ(code_of(client.try_acquire<Lease>("job", {.wait = forever})), Errc::denied);
   rotate(server_, 1);
   EXPECT_TRUE(works(client));
   rotate(server_, 2);
@@ -106,7 +106,7 @@ TEST_F(Provider, HungProviderDelaysNoRenewalLossSignalOrDestructor) {
 TEST_F(Provider, LateResultServesTheNextAttempt) {
   Client client(server_.url(), secrets_.options());
   secrets_->hangs = true;
-  EXPECT_EQ(code_of(client.try_acquire("job", {.op_timeout = Millis(100)})), Errc::timed_out);
+  EXPECT_EQ(code_of(client.try_acquire<Lease>("job", {.op_timeout = Millis(100)})), Errc::timed_out);
   secrets_->hangs = false;
   EXPECT_TRUE(works(client));
   EXPECT_EQ(secrets_->calls, 1);
@@ -116,7 +116,7 @@ TEST_F(Provider, ForkedChildDoesNotWaitForTheParentsCall) {
   if (sanitized) GTEST_SKIP() << "sanitizers do not support new threads after a fork with threads";
   Client client(server_.url(), secrets_.options());
   secrets_->hangs = true;
-  EXPECT_EQ(code_of(client.try_acquire("job")), Errc::timed_out);
+  EXPECT_EQ(code_of(client.try_acquire<Lease>("job")), Errc::timed_out);
   const auto child = [&](int) {
     secrets_->hangs = false;
     if (!works(client)) throw std::runtime_error("the child could not log in");
@@ -178,7 +178,7 @@ TEST(SentinelLogin, ProviderIsAskedForSentinelsIfTheUrlHasOnlyTheirUser) {
   };
   Client client(fmt::format("redis+sentinel://app@127.0.0.1:{}/main?sentinel_user=app", sentinel.port()),
                 {.credentials = provider});
-  EXPECT_EQ(outcome_of(client.acquire("job", {.wait = Millis(30'000)})), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", {.wait = Millis(30'000)})), AcquireOutcome::acquired);
 }
 
 }  // namespace redlease::login_tests::provider

@@ -43,7 +43,7 @@ TEST_P(Failover, GracefulFailoverIsFollowedImmediatelyAndKeepsLease) {
     if (GetParam() == sim::Topology::cluster) servers.inform(former);  // sentinels take ten seconds for that
     expect_service_within(300ms);
     EXPECT_TRUE(renewed_again(guard));
-    EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
     EXPECT_TRUE(eventually([&] { return client.inspect(key).has_value() && former.redis().connections() == 0; }));
     servers.inform(former);
     std::this_thread::sleep_for(1s);
@@ -67,7 +67,8 @@ TEST_P(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
   sim::after(2s, [&] { promote_replica(servers); });
   if (GetParam() == sim::Topology::sentinel) {  // they announce it, so a pending request need not time out
     const Stopwatch watch;
-    EXPECT_EQ(outcome_of(client.acquire("other", {.wait = 20s, .op_timeout = 10s})), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>("other", {.wait = 20s, .op_timeout = 10s})),
+              AcquireOutcome::acquired);
     EXPECT_LE(watch.elapsed_ms(), 3s);
   }
   std::this_thread::sleep_for(2s);
@@ -80,7 +81,7 @@ TEST_P(Failover, HungPrimaryIsAbandonedAndNeverUsedAgain) {
 TEST_P(Failover, WaiterIsServedAtNewPrimary) {
   Client other(servers.url());
   const auto wait = [&] {
-    EXPECT_EQ(outcome_of(other.acquire(key, {.ttl = 6s, .wait = 40s})), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(other.try_acquire<Lease>(key, {.ttl = 6s, .wait = 40s})), AcquireOutcome::acquired);
   };
   std::vector<std::jthread> waiters(3);
   for (std::jthread& waiter : waiters) waiter = std::jthread(wait);
@@ -112,7 +113,7 @@ TEST(ClusterFailover, HungOrDeadNodeDelaysNoCallOrRenewalAtOtherNodes) {
   cluster.primary(1).host().pause();
   sim::after(6s, [&] { cluster.primary(1).kill(); });
   std::vector<std::jthread> callers(1'000);
-  const auto call = [&, key = cluster.key_at(1)] { (void)client.try_acquire(key, limited(5s)); };
+  const auto call = [&, key = cluster.key_at(1)] { (void)client.try_acquire<Lease>(key, limited(5s)); };
   for (std::jthread& caller : callers) caller = std::jthread(call);
   for (; hung.held(); std::this_thread::sleep_for(50ms)) EXPECT_TRUE(cluster.grants(client, 100ms));
   EXPECT_TRUE(healthy.held());

@@ -160,7 +160,7 @@ TEST(SingleServerFenceRetention, RetentionAlsoLimitsTheQueue) {
   RawClient raw(server.unix_url());
   const Lease lease = taken(client, "order", long_timeout);
   const std::jthread waiter(
-      [&](std::stop_token stop) { (void)client.acquire("order", {.ttl = 6s, .wait = 1min}, stop); });
+      [&](std::stop_token stop) { (void)client.try_acquire<Lease>("order", {.ttl = 6s, .wait = 1min}, stop); });
   ASSERT_TRUE(eventually([&] { return raw.exists("order:{order}lease:seen"); }, 20s));
   EXPECT_LE(Millis(raw.pttl("order:{order}lease:seen")), 1min);
   EXPECT_LE(Millis(raw.pttl(queue_of("order"))), 1min);

@@ -34,7 +34,8 @@ TEST(HandOver, WaitersSubscribeAgainAtTheFirstReplyAfterAnOutage) {
   std::vector<std::jthread> waiters;
   LeaseGuard holder(client, "job", {.ttl = 5min});
   for (int i = 0; i < 30; ++i) {
-    waiters.emplace_back([&] { EXPECT_EQ(outcome_of(client.acquire("job", waiting)), AcquireOutcome::acquired); });
+    waiters.emplace_back(
+        [&] { EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", waiting)), AcquireOutcome::acquired); });
   }
   ASSERT_TRUE(await_waiters(client, 30));
   server.shut_down();

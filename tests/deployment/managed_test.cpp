@@ -101,7 +101,7 @@ TEST_F(ManagedServer, LeasesNeedNeitherConfigNorWaitNorInfo) {
 TEST_F(ManagedServer, AcksWithoutWaitAreRefusedAndLeaveNoLease) {
   const RedisServer server(Lines{"rename-command WAIT \"\""});
   const Client client(server.url(), {.acks = 1});
-  const AcquireResult result = client.acquire("job", patient);
+  const auto result = client.try_acquire<Lease>("job", patient);
   ASSERT_EQ(result.outcome(), AcquireOutcome::unavailable);
   EXPECT_EQ(result.error().code, Errc::unsupported) << result.error().detail;
   EXPECT_FALSE(RawClient(server.url()).exists("job"));
@@ -110,11 +110,11 @@ TEST_F(ManagedServer, AcksWithoutWaitAreRefusedAndLeaveNoLease) {
 TEST_F(ManagedServer, WaiterGetsItsTurnIfPublishIsRefused) {
   const RedisServer server(Lines{"rename-command PUBLISH \"\""});
   const Client client(server.url());
-  AcquireResult holder = client.acquire("job", patient);
-  auto waiter = std::async(std::launch::async, [&] { return client.acquire("job", patient); });
+  auto holder = client.try_acquire<Lease>("job", patient);
+  auto waiter = std::async(std::launch::async, [&] { return client.try_acquire<Lease>("job", patient); });
   ASSERT_TRUE(eventually([&] { return client.inspect("job").value().waiters == 1; }, 20s));
   EXPECT_EQ(holder->release(), ReleaseOutcome::released);
-  const AcquireResult next = waiter.get();
+  const BasicAcquireResult<Lease> next = waiter.get();
   ASSERT_EQ(next.outcome(), AcquireOutcome::acquired);
   EXPECT_GT(next->fencing_token(), holder->fencing_token());
 }

@@ -46,7 +46,7 @@ std::vector<std::jthread> start_threads(std::size_t count, const std::function<v
   return threads;
 }
 
-void expect_grant_and_release(AcquireResult result) {
+void expect_grant_and_release(BasicAcquireResult<Lease> result) {
   if (result.outcome() != AcquireOutcome::acquired) FAIL() << failure_of(std::move(result));
   EXPECT_EQ(std::move(result).lease()->release(), ReleaseOutcome::released);
 }
@@ -100,7 +100,7 @@ class Multiplexing : public TopologyTest {
   // Runs `abandon_call` while the servers are paused, between other callers' requests.
   void expect_no_harm_from(const std::function<void()>& abandon_call) {
     constexpr std::size_t callers = 8;
-    const auto cycle = [&](std::size_t i) { expect_grant_and_release(client_.try_acquire(job(i), long_lease)); };
+    const auto cycle = [&](std::size_t i) { expect_grant_and_release(client_.try_acquire<Lease>(job(i), long_lease)); };
     for (std::size_t i = 0; i < 2 * callers; ++i) cycle(i);
     const auto before = connections(servers_, " cmd=eval");
     ASSERT_FALSE(before.empty());
@@ -124,7 +124,7 @@ TEST_P(Multiplexing, ThousandCallersShareFourConnectionsAndThreeThreads) {
   std::atomic<std::size_t> cycles{0};
   const auto callers = start_threads(many_threads, [&](std::size_t i) {
     started.wait(false);
-    for (; !done; ++cycles) expect_grant_and_release(client_.try_acquire(job(i), long_lease));
+    for (; !done; ++cycles) expect_grant_and_release(client_.try_acquire<Lease>(job(i), long_lease));
   });
   EXPECT_TRUE(await_renewal(guard));
   started = true;
@@ -140,13 +140,14 @@ TEST_P(Multiplexing, ThousandWaitersShareFourConnectionsAndThreeThreads) {
   {  // It ends here, so that its connections and threads are not counted.
     Client holder(url_, {.quarantine = 0ms});
     for (std::size_t i = 0; i < names; ++i) {
-      Lease lease = holder.acquire(job(i), long_lease).lease().value();
+      Lease lease = holder.try_acquire<Lease>(job(i), long_lease).lease().value();
       tokens.push_back(lease.token());
       lease.abandon();
     }
   }
-  const auto waiters = start_threads(
-      many_threads, [&](std::size_t i) { expect_grant_and_release(client_.acquire(job(i % names), long_lease)); });
+  const auto waiters = start_threads(many_threads, [&](std::size_t i) {
+    expect_grant_and_release(client_.try_acquire<Lease>(job(i % names), long_lease));
+  });
   EXPECT_TRUE(await_subscription());
   const LeaseGuard guard(client_, "guarded", renewed_lease);
   EXPECT_TRUE(await_renewal(guard));
@@ -161,7 +162,7 @@ TEST_P(Multiplexing, ThousandWaitersShareFourConnectionsAndThreeThreads) {
 TEST_P(Multiplexing, TimeoutOfOneCallerHarmsNoOther) {
   expect_no_harm_from([&] {
     for (int i = 0; i < 10; ++i) {
-      EXPECT_NE(outcome_of(client_.try_acquire(fresh_key(), {.op_timeout = 1ms})), AcquireOutcome::acquired);
+      EXPECT_NE(outcome_of(client_.try_acquire<Lease>(fresh_key(), {.op_timeout = 1ms})), AcquireOutcome::acquired);
     }
   });
 }
@@ -169,7 +170,7 @@ TEST_P(Multiplexing, TimeoutOfOneCallerHarmsNoOther) {
 TEST_P(Multiplexing, StopOfOneCallerHarmsNoOther) {
   expect_no_harm_from([&] {
     const std::jthread stopped([&](const std::stop_token& stop) {
-      EXPECT_NE(outcome_of(client_.acquire("stopped", long_lease, stop)), AcquireOutcome::acquired);
+      EXPECT_NE(outcome_of(client_.try_acquire<Lease>("stopped", long_lease, stop)), AcquireOutcome::acquired);
     });
     std::this_thread::sleep_for(20ms);
   });
@@ -180,12 +181,12 @@ TEST_P(Multiplexing, AllWaitersOfSeveralClientsAreServed) {
   constexpr std::size_t count = sanitized ? 100 : 200;
   std::deque<Client> clients;
   for (int i = 0; i < 4; ++i) clients.emplace_back(url_, ClientOptions{.quarantine = 0ms});
-  auto first = client_.acquire("contended", long_lease).lease();
+  auto first = client_.try_acquire<Lease>("contended", long_lease).lease();
   std::atomic<std::size_t> grants{0};
   std::vector<int> turns(count);
   auto waiters = start_threads(count, [&](std::size_t i) {
     for (;; ++turns[i]) {
-      AcquireResult result = clients[i % clients.size()].acquire("contended", long_lease);
+      auto result = clients[i % clients.size()].try_acquire<Lease>("contended", long_lease);
       ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << failure_of(std::move(result));
       if (++grants > 4 * count) return;
       std::this_thread::sleep_for(2ms);
@@ -201,7 +202,7 @@ INSTANTIATE_TEST_SUITE_P(Topology, Multiplexing, all_topologies(), [](const auto
 TEST(SharedConnection, SurvivesAValueThatIsTooLargeForTheServer) {
   RedisServer server({"client-query-buffer-limit 1mb"});
   Client client(server.url(), {.call_timeout = timeout});
-  expect_grant_and_release(client.try_acquire("job", long_lease));
+  expect_grant_and_release(client.try_acquire<Lease>("job", {.ttl = 10min, .op_timeout = 1min}));
   const auto before = connections({&server});
   EXPECT_FALSE(fenced_set(client, "report", std::string(4'000'000, '.'), FencingToken{1}).has_value());
   EXPECT_EQ(connections({&server}), before);

@@ -24,7 +24,7 @@ class Arrivals {
     const Deadline begun = LeaseClock::now();
     for (long started = 0; LeaseClock::now() < begun + time; sleep_for(5ms)) {
       for (; started < (LeaseClock::now() - begun) * per_second / 1s; ++started) {
-        leases_.acquire("{b}" + fresh_key(), options, [this](const AsyncResult& result) {
+        leases_.try_acquire("{b}" + fresh_key(), options, [this](const AsyncResult& result) {
           ++outcomes[result.outcome()];
           if (result.outcome() == AcquireOutcome::unavailable) last_refusal = result.error();
         });
@@ -164,7 +164,7 @@ class DistantServers : public ::testing::TestWithParam<sim::Topology> {
   // Starts all tries at once, and keeps their leases until the last has ended.
   Burst try_at_once(std::size_t count, const AsyncOptions& options = {}) {
     std::vector<std::optional<AsyncResult>> pending(count);
-    for (auto& each : pending) caller.leases->acquire("{b}" + fresh_key(), options, into(each));
+    for (auto& each : pending) caller.leases->try_acquire("{b}" + fresh_key(), options, into(each));
     std::vector<AsyncResult> results;
     for (auto& each : pending) results.push_back(caller.loop.await(each));
     Burst burst;
@@ -278,7 +278,7 @@ TEST(OverloadedWaiters, QueuedWaitersAskNoSoonerAfterATimeout) {
   std::vector<std::jthread> waiters;
   for (int i = 0; i < 20; ++i) {
     waiters.emplace_back([&](const std::stop_token& stop) {
-      (void)client.acquire("job", {.ttl = 30s, .wait = forever, .op_timeout = 100ms}, stop);
+      (void)client.try_acquire<Lease>("job", {.ttl = 30s, .wait = forever, .op_timeout = 100ms}, stop);
     });
   }
   sleep_for(1s);

@@ -11,6 +11,7 @@
 #include "../quorum/quorum_calls.hpp"
 #include "redlease/lease_guard.hpp"
 #include "redlease/testing/fault_proxy.hpp"
+#include "support/outcome.hpp"
 #include "support/sanitized.hpp"
 #include "support/wall_clock.hpp"
 
@@ -26,7 +27,7 @@ void send_to_all(QuorumServers& servers, const std::vector<std::string>& command
 }
 
 FencingToken next_fence(Client& client, const std::string& key = "job") {
-  return client.try_acquire(key, long_timeout).lease().value().fencing_token().value();
+  return testing_support::fencing_token_of(client.acquire<Lease>(key, long_timeout)).value();
 }
 
 QuorumServers servers_with_own_clocks() {
@@ -64,7 +65,7 @@ TEST(QuorumRestart, LoadingServerIsJudgedAfterItHasLoaded) {
   servers[0].restart_with_data(RedisServer::Await::answer);
   if (RawClient(servers[0].unix_url()).info("loading") != "1") GTEST_SKIP() << "the server has loaded already";
   Client client(servers.url());
-  EXPECT_EQ(failure_of(client.acquire("job", {.wait = 30s, .op_timeout = 3s})), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", {.wait = 30s, .op_timeout = 3s})), "");
 }
 
 TEST(QuorumRelease, ReleaseReachesEveryServerAfterIdleDisconnects) {
@@ -72,7 +73,7 @@ TEST(QuorumRelease, ReleaseReachesEveryServerAfterIdleDisconnects) {
   FaultProxy farther(servers[2].url());
   farther.on_new({.down = {.delay = 15ms}});
   Client client(quorum_of({servers[0].url(), servers[1].url(), farther.url()}), without_quarantine());
-  Lease lease = client.try_acquire("job", long_timeout).lease().value();
+  Lease lease = client.try_acquire<Lease>("job", long_timeout).lease().value();
   const auto held_by = [&](std::size_t count) {
     return eventually([&] { return servers.holding("job", lease.token().str()) == count; }, 500ms);
   };
@@ -96,7 +97,8 @@ class QuorumRepair : public ::testing::Test {
 TEST_F(QuorumRepair, BareMajorityIsRepairedLongBeforeTheFirstRenewalIsDue) {
   // A rival has the last server, with a higher fence, and is slow to withdraw.
   Client rival(servers[2].unix_url());
-  Lease minority = rival.try_acquire("job", {.ttl = 60s, .fence_floor = FencingToken{3ULL << 50}}).lease().value();
+  Lease minority =
+      rival.try_acquire<Lease>("job", {.ttl = 60s, .fence_floor = FencingToken{3ULL << 50}}).lease().value();
   LeaseGuard guard(client, "job", {.ttl = 10min, .wait = 10s});
   std::this_thread::sleep_for(100ms);
   EXPECT_EQ(minority.release(), ReleaseOutcome::released);
@@ -120,7 +122,7 @@ TEST_F(QuorumRepair, GuardWithMinHoldSurvivesRollingRestart) {
 }
 
 TEST_F(QuorumRepair, RunningMinHoldSurvivesRollingRestartAndLateRenewal) {
-  Lease lease = client.try_acquire("job", {.ttl = 20s, .op_timeout = 5s, .min_hold = 10min}).lease().value();
+  Lease lease = client.try_acquire<Lease>("job", {.ttl = 20s, .op_timeout = 5s, .min_hold = 10min}).lease().value();
   const auto renewed_at_all = [&] {
     return lease.renew() == RenewOutcome::renewed && servers.holding("job", lease.token().str()) == servers.size();
   };
@@ -134,7 +136,7 @@ TEST_F(QuorumRepair, RunningMinHoldSurvivesRollingRestartAndLateRenewal) {
   EXPECT_EQ(other.adopt("job", lease.token(), {.op_timeout = 10s, .min_hold = 10min}).release(),
             ReleaseOutcome::released);
   EXPECT_TRUE(eventually([&] { return lease.renew() == RenewOutcome::lost; }));
-  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "busy");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_timeout)), "busy");
 }
 
 TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
@@ -146,8 +148,8 @@ TEST(QuorumTimeout, ConnectingMayTakeAsLongAsOpTimeout) {
     links.back().delay(300ms);  // connecting takes two round trips
   }
   Client client(quorum_of(urls), without_quarantine());
-  EXPECT_NE(failure_of(client.try_acquire("job", {.op_timeout = 20ms})), "") << "its attempts to connect go on";
-  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "");
+  EXPECT_NE(failure_of(client.try_acquire<Lease>("job", {.op_timeout = 20ms})), "") << "its attempts to connect go on";
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_timeout)), "");
 }
 
 TEST(QuorumDescriptors, DescriptorExhaustionIsTransientError) {
@@ -159,10 +161,10 @@ TEST(QuorumDescriptors, DescriptorExhaustionIsTransientError) {
   const rlimit none{0, usual.rlim_max};
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
   std::string failure;
-  EXPECT_NO_THROW(failure = failure_of(client.try_acquire("job")));
+  EXPECT_NO_THROW(failure = failure_of(client.try_acquire<Lease>("job")));
   ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &usual), 0);
   EXPECT_TRUE(failure.starts_with("unavailable") && mentions(failure, "open files")) << failure;
-  EXPECT_EQ(failure_of(client.try_acquire("job", long_timeout)), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", long_timeout)), "");
 }
 
 }  // namespace

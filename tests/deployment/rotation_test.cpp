@@ -47,7 +47,7 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
   std::deque<std::jthread> waiters;
   for (int i = 0; i < 100; ++i) {
     waiters.emplace_back([&, i](const std::stop_token& stop) {
-      const auto result = client.acquire(fmt::format("job:{}", i), options, stop);
+      const auto result = client.try_acquire<Lease>(fmt::format("job:{}", i), options, stop);
       EXPECT_EQ(result.outcome(), AcquireOutcome::acquired)
           << (result.unavailable() != nullptr ? result.unavailable()->error.detail : "");
       ++finished;
@@ -73,7 +73,7 @@ TEST_P(Rotation, ThousandGuardsAndHundredWaitersSurviveTenRotations) {
 
 TEST_P(Rotation, ErrorsNameTheProviderAndNeverThePassword) {
   const auto expect_error = [&](const std::string& text) {
-    const Error error = error_of(Client(url_, secrets_.options()).try_acquire("job"));
+    const Error error = error_of(Client(url_, secrets_.options()).try_acquire<Lease>("job"));
     EXPECT_TRUE(contains(error.detail, text) && !contains(error.detail, "s3cret")) << error.detail;
   };
   secrets_->version = 7;
@@ -94,7 +94,8 @@ TEST_P(Rotation, NoConnectionOutlivesItsCredentials) {
   const LeaseGuard guard(client, "guarded", {.ttl = 9s});
   Lease held = taken(other, "contended", {.ttl = 1min});
   const std::jthread waiter([&] {
-    EXPECT_EQ(outcome_of(client.acquire("contended", {.ttl = 10min, .wait = 1min})), AcquireOutcome::acquired);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>("contended", {.ttl = 10min, .wait = 1min})),
+              AcquireOutcome::acquired);
   });
   std::this_thread::sleep_for(1s);
   EXPECT_PRED2(contains, connections_of("expiring"), "sub=1");

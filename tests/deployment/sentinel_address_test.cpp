@@ -148,7 +148,7 @@ TEST_F(SentinelPrimaryAddress, AddressReusedAfterMissedFailoverGrantsNothing) {
   server.restart();
   Client rival(sentinel_url(informed.port()));
   const Lease lease = taken(rival, "job");
-  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(10s))), AcquireOutcome::busy);
   EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());
 }
 
@@ -159,7 +159,7 @@ TEST_F(SentinelPrimaryAddress, WithoutSentinelsOnlyTheKnownServerIsUsed) {
   EXPECT_TRUE(acquires_at(client, server));
   server.restart();
   EXPECT_TRUE(eventually([&] {
-    const AcquireResult result = client.try_acquire("job", limited(300ms));
+    const auto result = client.try_acquire<Lease>("job", limited(300ms));
     return result.unavailable() != nullptr && contains(error_of(result).detail, "have not confirmed");
   }));
   EXPECT_TRUE(RawClient(server.unix_url()).keys().empty());

@@ -23,7 +23,7 @@ std::vector<std::jthread> start_waiters(Client& client, int count, std::atomic<i
   std::vector<std::jthread> waiters;
   for (int i = 0; i < count; ++i) {
     waiters.emplace_back([&, key = fresh_key()](const std::stop_token& stop) {
-      const AcquireResult result = client.acquire(key, {.wait = forever}, stop);
+      const auto result = client.try_acquire<Lease>(key, {.wait = forever}, stop);
       if (result.outcome() == AcquireOutcome::acquired) ++served;
     });
   }
@@ -104,7 +104,7 @@ TEST(Reconnect, ConnectionThatIsAcceptedAndCutCountsAsAnAttempt) {
   FaultProxy proxy(server.url());
   proxy.on_new({.cut_at = {"EVALSHA", "EVAL"}});
   Client client(proxy.url());
-  for (const Deadline end = deadline_in(3s); LeaseClock::now() < end;) (void)client.try_acquire(fresh_key());
+  for (const Deadline end = deadline_in(3s); LeaseClock::now() < end;) (void)client.try_acquire<Lease>(fresh_key());
   EXPECT_LE(proxy.connections(), 15U);
 }
 
@@ -135,7 +135,8 @@ class SlowLink : public ::testing::Test {
 
 TEST_F(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
   for (Millis stop_at = 1'300ms; stop_at <= 2'200ms; stop_at += 50ms) {
-    std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
+    std::jthread waiter(
+        [&](const std::stop_token& stop) { (void)client.try_acquire<Lease>("job", {.wait = 2s}, stop); });
     sleep_for(stop_at);
     const Stopwatch watch;
     waiter = {};
@@ -145,7 +146,7 @@ TEST_F(SlowLink, StopEndsAWaiterThatIsLeavingItsQueue) {
 
 // The last request, which would leave the queue, is refused. A withdrawal takes the last round trip of the wait.
 TEST_F(SlowLink, StopEndsAWaiterThatIsWithdrawing) {
-  std::jthread waiter([&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 2s}, stop); });
+  std::jthread waiter([&](const std::stop_token& stop) { (void)client.try_acquire<Lease>("job", {.wait = 2s}, stop); });
   sleep_for(1s);
   servers.primary().redis().command({"CONFIG", "SET", "min-replicas-to-write", "1"});
   sleep_for(850ms);
@@ -180,7 +181,7 @@ TEST_F(Balancer, GuardFindsTheNewPrimary) {
 TEST_F(Balancer, CallsFindTheNewPrimary) {
   ASSERT_TRUE(reachable(client));
   fail_over("job");
-  const AcquireResult result = client.acquire("job", {.wait = 3s});
+  const auto result = client.try_acquire<Lease>("job", {.wait = 3s});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired);
 }
 
@@ -191,7 +192,7 @@ TEST(SilentSubscriber, IsReplacedOnceAWaiterFindsItsGrantByAsking) {
   std::atomic<int> turns{0};
   const auto take_turns = [&](const std::stop_token& stop, Client* client) {
     while (!stop.stop_requested()) {
-      const auto lease = client->acquire("job", {.ttl = 6s, .wait = forever}, stop).lease();
+      [[maybe_unused]] const auto lease = client->try_acquire<Lease>("job", {.ttl = 6s, .wait = forever}, stop).lease();
       sleep_for(10ms);
       ++turns;
     }
@@ -213,7 +214,7 @@ TEST(SilentSubscriber, IsReplacedForTheOtherWaitersToo) {
   LeaseGuard first(near, "first"), second(near, "second");
   std::atomic<int> turns{0};
   const auto wait_for = [&](const std::stop_token& stop, const char* name) {
-    if (const auto lease = far.acquire(name, {.ttl = 6s, .wait = forever}, stop)) ++turns;
+    if (const auto lease = far.try_acquire<Lease>(name, {.ttl = 6s, .wait = forever}, stop); lease) ++turns;
   };
   const std::jthread one(wait_for, "first"), other(wait_for, "second");
   sleep_for(1s);
@@ -235,13 +236,13 @@ TEST(SurplusReply, NeverGrantsALeaseThatAnotherHolds) {
     FaultProxy proxy(server.url());
     proxy.delay(5ms);
     Client client(proxy.url());
-    lease_of(client.try_acquire("free")).release();
+    lease_of(client.try_acquire<Lease>("free")).release();
     // It arrives while the first request is on its way.
     for (const auto& socket : sim::connections(sim::Host::current())) {
       if (socket->peer_address().ends_with(fmt::format(":{}", server.port()))) socket->peer()->send(surplus);
     }
     {
-      const AcquireResult first = client.try_acquire("free"), second = client.try_acquire("taken");
+      const auto first = client.try_acquire<Lease>("free"), second = client.try_acquire<Lease>("taken");
       EXPECT_EQ(first.outcome(), AcquireOutcome::unknown) << surplus;
       EXPECT_NE(second.outcome(), AcquireOutcome::acquired) << surplus;
     }
@@ -256,7 +257,7 @@ TEST(SlotMigration, WaitingWriterKeepsItsPosition) {
   const std::string key = cluster.key_at(0);
   const SharedLeaseGuard reader(client, key);
   const std::jthread writer(
-      [&](const std::stop_token& stop) { (void)client.acquire(key, {.ttl = 6s, .wait = forever}, stop); });
+      [&](const std::stop_token& stop) { (void)client.try_acquire<Lease>(key, {.ttl = 6s, .wait = forever}, stop); });
   sleep_for(2'500ms);
   cluster.begin_migration(key, 1);
   sleep_for(1'100ms);  // a heartbeat

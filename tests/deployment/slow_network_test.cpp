@@ -34,8 +34,9 @@ TEST(SlowNetwork, SharedSubscriptionGetsTheOpTimeout) {
   Client client(network.url());
   const Lease lease = taken(client, "job");
   network.on_new({.down = {.delay = 1'200ms}});
-  const std::jthread waiter(
-      [&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = 60s, .op_timeout = 10s}, stop); });
+  const std::jthread waiter([&](const std::stop_token& stop) {
+    (void)client.try_acquire<Lease>("job", {.wait = 60s, .op_timeout = 10s}, stop);
+  });
   RawClient raw(server.unix_url());
   EXPECT_TRUE(eventually([&] { return !raw.command({"PUBSUB", "CHANNELS"}).elements.empty(); }, 30s));
 }

@@ -56,9 +56,9 @@ TEST(ThreadNames, BusyClientHasAtMostFiveKindsOfThread) {
   const LeaseGuard renewed(client, "renewed", {.ttl = 3s, .wait = 1min});
   const LeaseGuard expiring(client, "expiring",
                             {.wait = 1min, .max_hold = 1s, .on_lost = [&](LossCause) { lost = true; }});
-  caller.leases->acquire("renewed", {.wait = 1h}, [](AsyncResult) {});
+  caller.leases->try_acquire("renewed", {.wait = 1h}, [](AsyncResult) {});
   const auto keep_busy = [&] {
-    const AsyncResult result = caller.acquire(OwnerToken::generate().str(), {.wait = 1min});
+    [[maybe_unused]] const AsyncResult result = caller.acquire(OwnerToken::generate().str(), {.wait = 1min});
     add_thread_names(names);
     return lost && metrics->snapshot().renewed > 0;
   };

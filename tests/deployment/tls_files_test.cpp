@@ -192,7 +192,7 @@ TEST_F(TlsFiles, LeaderStaysACandidateWhileRotatedFilesAreRefused) {
   ASSERT_TRUE(reconnects());
   present(unknown);
   disconnect_clients(server);
-  const Error error = error_of(client.try_acquire("job", limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "rotation")) << error.detail;
 
@@ -210,7 +210,7 @@ TEST_F(TlsFiles, RefusalOfUnchangedFilesIsFinal) {
   ASSERT_TRUE(reconnects());
   RawClient(server.unix_url()).command({"CONFIG", "SET", "tls-ca-cert-file", unknown.cert_file});
   disconnect_clients(server);
-  EXPECT_EQ(error_of(client.acquire("job", {.wait = 30s, .op_timeout = 10s})).code, Errc::tls_failed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>("job", {.wait = 30s, .op_timeout = 10s})).code, Errc::tls_failed);
 }
 
 TEST_F(TlsFiles, SlowFirstLoadDoesNotCountAgainstTheTimeout) {
@@ -251,7 +251,7 @@ TEST(TlsAtAQuorum, MissingFileEndsAWait) {
   const std::array<TlsRedisServer, 3> servers;
   Client client("quorum:" + servers[0].url() + "," + servers[1].url() + "," + servers[2].url(),
                 {.quarantine = 0ms, .tls = {.ca_file = "/no/such/file"}});
-  EXPECT_EQ(error_of(client.acquire("job", {.wait = forever})).code, Errc::tls_failed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>("job", {.wait = forever})).code, Errc::tls_failed);
   EXPECT_THROW(run_as_leader(client, "job", {}, {}, [](const LeaseGuard&) {}), AcquireError);
 }
 

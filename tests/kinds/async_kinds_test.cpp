@@ -19,7 +19,7 @@ struct AsyncKinds : EachStore {
   template <class Kind>
   BasicAcquireResult<Async<Kind>> acquire(const Target<Kind>& target, const AsyncOptions& options = {}) {
     std::optional<BasicAcquireResult<Async<Kind>>> result;
-    leases.acquire(target, options, into(result));
+    leases.try_acquire(target, options, into(result));
     return loop.await(result);
   }
 
@@ -31,11 +31,13 @@ INSTANTIATE_TEST_SUITE_P(, AsyncKinds, stores_with_queue, store_name);
 TEST_P(AsyncKinds, DroppedPermitIsFreeForTheNextAcquire) {
   const auto gpu = semaphore("gpu", {.limit = 2});
   auto first = acquire(gpu).guard(), second = acquire(gpu).guard();
+  ASSERT_TRUE(first);
   const auto busy = acquire(gpu);
   EXPECT_EQ(busy.error().code, Errc::busy);
   EXPECT_EQ(busy.busy()->shares, 2U);
   second.reset();
-  EXPECT_EQ(acquire(gpu).guard().value().slot()->index, 1U);
+  second = acquire(gpu).guard();
+  EXPECT_EQ(second.value().slot()->index, 1U);
   EXPECT_THROW((void)acquire(semaphore("gpu", {})), std::invalid_argument);
 }
 
@@ -66,17 +68,17 @@ TEST_P(AsyncKinds, NamesThatTheProgramNeverGetsAreFreedDespiteMinHold) {
   std::optional<BasicAcquireResult<Async<MultiLeaseGuard>>> result;
   for (const bool starts_again : {false, true}) {
     std::stop_source stop;
-    leases.acquire(multi_lease("a", "b", "c"), options, stop.get_token(), into(result));
+    leases.try_acquire(multi_lease("a", "b", "c"), options, stop.get_token(), into(result));
     sleep_for(1s);
     const FencingToken first_fence = info("a").fence;
     if (starts_again) break_lease("b");
     sleep_for(5s);
     EXPECT_EQ(info("a").fence > first_fence, starts_again);
     stop.request_stop();
-    EXPECT_EQ(loop.await(result).error().code, Errc::cancelled);
+    EXPECT_EQ(testing_support::code_of(loop.await(result)), Errc::cancelled);
     EXPECT_FALSE(info("a").held || info("b").held);
   }
-  leases.acquire(multi_lease("a", "b"), options, into(result));
+  leases.try_acquire(multi_lease("a", "b"), options, into(result));
   loop.take();
   EXPECT_FALSE(info("a").held || info("b").held);
 }

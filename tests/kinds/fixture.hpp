@@ -13,6 +13,7 @@
 
 #include "redlease/redlease.hpp"
 #include "sim/server/deployment.hpp"
+#include "support/outcome.hpp"
 
 namespace redlease::kinds_test {
 

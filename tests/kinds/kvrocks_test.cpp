@@ -12,7 +12,7 @@ struct KvrocksErrors : OneServer {
 
 TEST_F(KvrocksErrors, NameWithSharesIsBusyAndCanBeInspected) {
   SemaphoreGuard permit{client, "gpu", {.limit = 2}};
-  const AcquireResult exclusive = other.try_acquire("gpu");
+  const auto exclusive = other.try_acquire<Lease>("gpu");
   EXPECT_EQ(exclusive.outcome(), AcquireOutcome::busy) << exclusive.error().detail;
   EXPECT_EQ(info("gpu").holders.size(), 1U);
   EXPECT_EQ(permit.release(), ReleaseOutcome::released) << permit.last_error().detail;
@@ -21,7 +21,7 @@ TEST_F(KvrocksErrors, NameWithSharesIsBusyAndCanBeInspected) {
 TEST_F(KvrocksErrors, HashOfAnApplicationIsNoLease) {
   redis.command({"HSET", "user:1", "name", "x"});
   for (const bool fenced : {true, false}) {
-    const AcquireResult result = client.try_acquire("user:1", {.fenced = fenced});
+    const auto result = client.try_acquire<Lease>("user:1", {.fenced = fenced});
     EXPECT_EQ(result.error().code, Errc::not_a_lease) << result.error().detail;
   }
 }

@@ -42,13 +42,14 @@ static_assert(kind_needs_a_name<LeaseGuard>);
 static_assert(kind_needs_a_name<SemaphoreGuard>);
 static_assert(kind_needs_a_name<SharedLeaseGuard>);
 static_assert(kind_needs_a_name<MultiLeaseGuard>);
-static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> && result_needs_a_name<AcquireResult>);
+static_assert(HasHeld<const Lease&> && !HasHeld<Lease> && !HasBool<Lease> &&
+              result_needs_a_name<BasicAcquireResult<Lease>>);
 
 // NOLINTBEGIN(bugprone-use-after-move): what a holder says after a move is the point
 void expect_no_lease(Guard& guard) {
   EXPECT_FALSE(guard || guard.owns() || guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
-  EXPECT_FALSE(guard.stop_token().stop_possible());
+  EXPECT_TRUE(guard.stop_token().stop_requested());
   EXPECT_EQ(guard.deadline(), Deadline::min());
   EXPECT_EQ(guard.loss(), std::nullopt);
   EXPECT_EQ(guard.token().str(), "");
@@ -113,7 +114,7 @@ TEST_F(WithoutALease, MovedFromGuardIsEmpty) {
 }
 
 TEST_F(WithoutALease, MovedFromLeaseIsEmpty) {
-  Lease lease = *client.try_acquire("job");
+  Lease lease = client.acquire<Lease>("job");
   const Lease taken = std::move(lease);
   EXPECT_FALSE(lease.held() || lease.loss() || lease.fencing_token());
   EXPECT_EQ(lease.key().str() + lease.token().str(), "");
@@ -129,7 +130,7 @@ TEST_F(WithoutALease, MovedFromLeaseIsEmpty) {
 
 TEST_F(WithoutALease, ResultThrowsItsErrorInsteadOfGivingAHolder) {
   const LeaseGuard holder{other, "job"};
-  auto result = client.try_acquire<LeaseGuard>("job");
+  auto result = client.try_acquire("job");
   EXPECT_FALSE(result);
   EXPECT_EQ(thrown_by([&] { (void)result->held(); }).outcome(), AcquireOutcome::busy);
   EXPECT_EQ(thrown_by([&] { (void)*result; }).what(), result.error().detail);

@@ -65,12 +65,13 @@ TEST_P(SeveralNames, StartingAgainKeepsTheDeadlineAndTheStop) {
   const LeaseGuard holder{other, "b"};
   const LeaseOptions options{.ttl = 3s, .wait = 10s, .renew = false};
   const auto begin = sim::now();
-  EXPECT_EQ(client.acquire(multi_lease("a", "b"), options).error().code, Errc::busy);
+  EXPECT_EQ(testing_support::code_of(client.try_acquire(multi_lease("a", "b"), options)), Errc::busy);
   EXPECT_EQ(std::chrono::round<std::chrono::seconds>(sim::now() - begin), 10s);
 
   std::stop_source stop;
   auto waiter = start([&] {
-    EXPECT_EQ(client.acquire(multi_lease("a", "b"), options, stop.get_token()).error().code, Errc::cancelled);
+    EXPECT_EQ(testing_support::code_of(client.try_acquire(multi_lease("a", "b"), options, stop.get_token())),
+              Errc::cancelled);
   });
   sleep_for(5s);
   stop.request_stop();
@@ -139,7 +140,7 @@ TEST(SeveralNamesFaults, LossAtTheEndOfTheWaitBlamesNoStop) {
   Store store("server");
   const LeaseGuard holder{store.other, "b"};
   auto waiter = Store::start([&] {
-    const auto result = store.client.acquire(multi_lease("a", "b"), {.ttl = 3s, .wait = 3'500ms});
+    const auto result = store.client.try_acquire(multi_lease("a", "b"), {.ttl = 3s, .wait = 3'500ms});
     EXPECT_EQ(result.outcome(), AcquireOutcome::unknown);
     EXPECT_PRED_FORMAT2(::testing::IsSubstring, "lost before all names were acquired", result.error().detail);
   });
@@ -179,7 +180,7 @@ TEST(SeveralNamesFaults, OneTimeoutCoversTheTriesOfAllNames) {
   };
   const Client client("memory:", {.observer = std::make_shared<SlowGrants>()});
   const auto begin = sim::now();
-  EXPECT_EQ(client.acquire(multi_lease(many_names(20)), {}).error().code, Errc::timed_out);
+  EXPECT_EQ(testing_support::code_of(client.try_acquire(multi_lease(many_names(20)), {})), Errc::timed_out);
   EXPECT_LT(sim::now() - begin, 2s);
   EXPECT_FALSE(client.inspect("0").value().held);
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "kinds/fixture.hpp"
+#include "redlease/detail/lease/once_run.hpp"
 
 namespace redlease::kinds_test {
 namespace {
@@ -76,7 +77,7 @@ TEST_P(Jobs, WaiterKeepsItsPlaceInTheQueue) {
 
 TEST_P(Jobs, WaiterLearnsTheResultWithoutGettingTheLease) {
   const LeaseGuard winner(other, "job");
-  OnceRun run(other, "job", today, {});
+  detail::OnceRun run(other, "job", today, {});
   ASSERT_TRUE(run.begin(winner));
   auto waiter =
       start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed).outcome, succeeded_earlier); });
@@ -164,7 +165,7 @@ TEST_P(Jobs, RunLearnsThePreviousSuccessAndIsCounted) {
 
 TEST_P(Jobs, StopDoesNotKeepTheResultFromBeingSent) {
   const LeaseGuard guard(client, "job");
-  OnceRun run(client, "job", today, {});
+  detail::OnceRun run(client, "job", today, {});
   ASSERT_TRUE(run.begin(guard));
   std::stop_source shutdown;
   shutdown.request_stop();
@@ -202,7 +203,7 @@ TEST_F(JobFaults, WaiterSeesAStartThatCameAfterItsFirstRead) {
   const LeaseGuard winner(other, "job");
   auto waiter =
       start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed).outcome, interrupted_earlier); });
-  OnceRun run(other, "job", today, {});
+  detail::OnceRun run(other, "job", today, {});
   EXPECT_TRUE(run.begin(winner));
   sleep_for(2s);
   servers.primary().restart(sim::Node::Data::lost);
@@ -211,13 +212,13 @@ TEST_F(JobFaults, WaiterSeesAStartThatCameAfterItsFirstRead) {
 
 TEST_F(JobFaults, WaiterSeesAStartAfterALongWaitBehindAnEarlierPeriod) {
   LeaseGuard winner(other, "job");
-  OnceRun earlier(other, "job", today, {});
+  detail::OnceRun earlier(other, "job", today, {});
   ASSERT_TRUE(earlier.begin(winner));
   auto waiter =
       start([&] { EXPECT_EQ(run_once(client, "job", tomorrow, {.wait = 1h}, succeed).outcome, interrupted_earlier); });
   sleep_for(20min);
   earlier.finish(winner, 0);
-  OnceRun run(other, "job", tomorrow, {});
+  detail::OnceRun run(other, "job", tomorrow, {});
   EXPECT_TRUE(run.begin(winner));
   sleep_for(5s);
   servers.primary().restart(sim::Node::Data::lost);
@@ -233,7 +234,7 @@ TEST_F(JobFaults, WaitersAtAFullServerLearnOfTheSuccess) {
   };
   LeaseGuard winner(other, "job");
   const auto queued = wait_for_result(1h);
-  OnceRun run(other, "job", today, {});
+  detail::OnceRun run(other, "job", today, {});
   ASSERT_TRUE(run.begin(winner));
   servers.primary().redis().command({"CONFIG", "SET", "maxmemory", "1"});
   const auto never_queued = wait_for_result(1h);
@@ -246,7 +247,7 @@ TEST_F(JobFaults, WaitersAtAFullServerLearnOfTheSuccess) {
 
 TEST_F(JobFaults, StartThatWasTakenBackIsNoLossOfData) {
   LeaseGuard guard(other, "job");
-  OnceRun run(other, "job", today, {});
+  detail::OnceRun run(other, "job", today, {});
   ASSERT_TRUE(run.begin(guard));
   auto waiter = start([&] { EXPECT_EQ(run_once(client, "job", today, {.wait = 1h}, succeed).outcome, succeeded); });
   EXPECT_TRUE(run.cancel());
@@ -275,7 +276,7 @@ TEST_F(JobFaults, StepsSayWhatTheyWaitFor) {
     sleep_for(2s);
     servers.primary().restart(sim::Node::Data::kept);
   });
-  OnceRun run(client, "job", options, {});
+  detail::OnceRun run(client, "job", options, {});
   Millis wait = 10s;
   ASSERT_TRUE(run.prepare(wait, {}, on_wait));
   EXPECT_TRUE(said.starts_with("the server: ")) << said;

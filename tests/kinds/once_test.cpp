@@ -11,6 +11,7 @@
 
 #include "lease/promise_support.hpp"
 #include "redlease/detail/lease/once_rules.hpp"
+#include "redlease/detail/lease/once_run.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "redlease/testing/redis_server.hpp"
@@ -78,11 +79,11 @@ TEST_F(OnceRules, EarlyCallerSleepsAndRunsTheComingPeriod) {
 
 TEST_F(OnceRules, WaiterKeepsItsPeriodAndDoesNotOutliveTheRecord) {
   const OnceOptions hourly{.period = 1h, .retention = 2h};
-  OnceRun waiter(client, "job", hourly, patient);
+  detail::OnceRun waiter(client, "job", hourly, patient);
   Millis wait{0};
   ASSERT_TRUE(waiter.prepare(wait, {}));
   EXPECT_EQ(call(client, hourly).outcome, succeeded);
-  for (int i = 0; i < 2'000; ++i) (void)client.try_acquire(std::to_string(i));  // unused names are swept
+  for (int i = 0; i < 2'000; ++i) (void)client.try_acquire<Lease>(std::to_string(i));  // unused names are swept
   for (const OnceOutcome outcome : {succeeded_earlier, superseded}) {
     clock.advance(1h);
     const LeaseGuard guard(client, "job", patient);
@@ -137,9 +138,9 @@ TEST_F(OnceRules, UnsoundCallsAreRefused) {
 }
 
 TEST_F(OnceRules, StepsThatAreMisusedRecordNothing) {
-  EXPECT_THROW(OnceRun(client, "job", {}, patient), std::invalid_argument);
-  EXPECT_THROW(OnceRun(client, "job", today, {.min_hold = 1s}), std::invalid_argument);
-  OnceRun run(client, "job", today, patient);
+  EXPECT_THROW(detail::OnceRun(client, "job", {}, patient), std::invalid_argument);
+  EXPECT_THROW(detail::OnceRun(client, "job", today, {.min_hold = 1s}), std::invalid_argument);
+  detail::OnceRun run(client, "job", today, patient);
   const auto expect_refused = [&](const Guard& wrong) { EXPECT_THROW((void)run.begin(wrong), std::invalid_argument); };
   expect_refused(LeaseGuard(client, "another job"));
   expect_refused(SharedLeaseGuard(client, "job"));
@@ -204,7 +205,7 @@ TEST_P(OnceInStore, ExceptionIsAFailureUntilReset) {
 TEST_P(OnceInStore, StaleHolderNeitherStartsNorOverwritesALaterRun) {
   const auto work = [&](const LeaseGuard& guard, const RunRecord&) {
     EXPECT_TRUE(client.break_lease("job").value());
-    EXPECT_FALSE(OnceRun(client, "job", {.period_id = "2028"}, patient).begin(guard));
+    EXPECT_FALSE(detail::OnceRun(client, "job", {.period_id = "2028"}, patient).begin(guard));
     EXPECT_EQ(call(client).outcome, interrupted_earlier);
     EXPECT_EQ(call(client, {.period_id = today.period_id, .attempts = 2, .retry_delay = 0ms}, 7).outcome, failed);
     return 0;
@@ -255,7 +256,7 @@ TEST_F(OnceAtServer, StartCountsOnlyOnceReplicasHaveIt) {
   Client with_acks(server.url(), {.acks = 1});
   {
     const LeaseGuard guard(client, "job", patient);
-    OnceRun unconfirmed(with_acks, "job", today, {});
+    detail::OnceRun unconfirmed(with_acks, "job", today, {});
     EXPECT_FALSE(unconfirmed.begin(guard));
     EXPECT_EQ(unconfirmed.result().outcome, unknown);
   }

@@ -41,7 +41,7 @@ TEST_P(SlowObserver, AllAsynchronousGuardsAreHeldAfterItBlockedOnTheFirstGrant) 
   testing_support::AsyncCaller caller(Client(url, {.quarantine = 0ms, .observer = log}));
   std::vector<std::optional<AsyncResult>> pending(10);
   for (std::size_t i = 0; i < pending.size(); ++i)
-    caller.leases->acquire(fmt::format("order:{}", i), {.ttl = 1s}, {}, testing_support::into(pending[i]));
+    caller.leases->try_acquire(fmt::format("order:{}", i), {.ttl = 1s}, {}, testing_support::into(pending[i]));
   for (std::optional<AsyncResult>& each : pending) {
     const AsyncResult result = caller.loop.await(each);
     ASSERT_TRUE(result) << result.error().detail;
@@ -72,7 +72,7 @@ TEST_F(SlowObserverAtOneServer, LossWhileItBlocksIsReportedAfterTheGrant) {
 }
 
 TEST_F(SlowObserverAtOneServer, AdoptedLeaseThatExpiredMeanwhileGivesNoGuard) {
-  Lease giver = *other.try_acquire("report");
+  Lease giver = other.acquire<Lease>("report");
   giver.abandon();
   const Client observed{url, {.observer = std::make_shared<BlocksOnce>(Event::Kind::renewed)}};
   EXPECT_THROW((void)LeaseGuard(observed, observed.adopt("report", giver.token()), {.ttl = 1s}), LeaseLost);

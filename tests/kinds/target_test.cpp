@@ -17,7 +17,7 @@ struct Targets : OneServer {
   template <class Kind>
   BasicAcquireResult<Async<Kind>> acquire_async(const Target<Kind>& target, const AsyncOptions& options = {}) {
     std::optional<BasicAcquireResult<Async<Kind>>> result;
-    caller.leases->acquire(target, options, testing_support::into(result));
+    caller.leases->try_acquire(target, options, testing_support::into(result));
     return caller.loop.await(result);
   }
 
@@ -36,7 +36,7 @@ struct Targets : OneServer {
       prepare();
       expect(outcome, client.try_acquire(target));
       prepare();
-      expect(outcome, client.acquire(target, {.wait = 100ms}));
+      expect(outcome, client.try_acquire(target, {.wait = 100ms}));
       prepare();
       expect(outcome, acquire_async(target, {.wait = 100ms}));
     };
@@ -80,7 +80,7 @@ TEST_F(Targets, EachKindIsUnknownWithoutAnExceptionAndIsWithdrawn) {
 
 TEST_F(Targets, WorkTakesABlockingOrAnAsynchronousLeaseGuard) {
   FencingToken first{};
-  if (const auto blocking = client.try_acquire<LeaseGuard>("job")) first = fence_under(*blocking);
+  if (const auto blocking = client.try_acquire("job")) first = fence_under(*blocking);
   EXPECT_EQ(first, info("job").fence);
   const AsyncResult async = caller.acquire("job", {});
   EXPECT_GT(fence_under(*async), first);
@@ -88,8 +88,8 @@ TEST_F(Targets, WorkTakesABlockingOrAnAsynchronousLeaseGuard) {
 
 TEST_F(Targets, LeaseOfASemaphoreIsRenewedOnlyOnRequest) {
   const Target<Lease> gpu = semaphore("gpu", {.limit = 2});
-  Lease renewed = *client.try_acquire(gpu, {.ttl = 3s}), expired = *client.acquire(gpu, {.ttl = 3s});
-  const AcquireResult third = client.try_acquire(gpu);
+  Lease renewed = client.acquire<Lease>(gpu, {.ttl = 3s}), expired = client.acquire<Lease>(gpu, {.ttl = 3s});
+  const auto third = client.try_acquire<Lease>(gpu);
   ASSERT_NE(third.busy(), nullptr);
   EXPECT_EQ(third.busy()->shares, 2U);
   sleep_for(2s);

@@ -36,9 +36,9 @@ TEST_P(Unfenced, FencedAndUnfencedCallersExcludeEachOtherAndHandOver) {
       history += fenced ? "]" : ")";
     });
   };
-  Lease first = *client.try_acquire("cache", {.fenced = false});
+  Lease first = client.acquire<Lease>("cache", {.fenced = false});
   EXPECT_FALSE(first.fencing_token());
-  const AcquireResult refused = other.try_acquire("cache", {.fenced = false});
+  const auto refused = other.try_acquire<Lease>("cache", {.fenced = false});
   ASSERT_NE(refused.busy(), nullptr);
   EXPECT_GT(refused.busy()->remaining, 20s);
   const auto second = take_turn(true), third = take_turn(false), fourth = take_turn(true);
@@ -49,7 +49,7 @@ TEST_P(Unfenced, FencedAndUnfencedCallersExcludeEachOtherAndHandOver) {
 }
 
 TEST_P(Unfenced, LeaseCanBeAdopted) {
-  Lease giver = *client.try_acquire("cache", {.fenced = false});
+  Lease giver = client.acquire<Lease>("cache", {.fenced = false});
   giver.abandon();
   Lease taker = other.adopt("cache", giver.token(), {.fenced = false});
   EXPECT_EQ(taker.renew(), RenewOutcome::renewed);
@@ -85,7 +85,7 @@ TEST_F(UnfencedRequests, FreeLeaseIsTakenBySetAndLeavesNothing) {
 TEST_F(UnfencedRequests, AsynchronousCallSendsTheSame) {
   testing_support::AsyncCaller caller(client);
   std::optional<AsyncResult> pending;
-  caller.leases->acquire("cache", {.fenced = false}, {}, testing_support::into(pending));
+  caller.leases->try_acquire("cache", {.fenced = false}, {}, testing_support::into(pending));
   const AsyncResult result = caller.loop.await(pending);
   ASSERT_TRUE(result);
   EXPECT_EQ(commands.back(), "GETRANGE cache 0 49");
@@ -94,7 +94,7 @@ TEST_F(UnfencedRequests, AsynchronousCallSendsTheSame) {
 
 TEST_F(UnfencedRequests, WaiterDoesNotPollBehindSuchAHolder) {
   const LeaseGuard guard{client, "cache", {.fenced = false}};
-  const auto waiter = start([&] { (void)other.acquire("cache", {.wait = 4s}); });
+  const auto waiter = start([&] { (void)other.try_acquire<Lease>("cache", {.wait = 4s}); });
   commands.clear();
   sleep_for(3s);
   EXPECT_TRUE(commands.empty()) << commands.size();
@@ -103,7 +103,7 @@ TEST_F(UnfencedRequests, WaiterDoesNotPollBehindSuchAHolder) {
 TEST_F(UnfencedRequests, LostReplyIsUnknownAndWithdrawn) {
   ASSERT_TRUE(client.ping().has_value());
   sim::block(servers.primary().host(), sim::Host::current());
-  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  const auto result = client.try_acquire<Lease>("cache", {.fenced = false});
   EXPECT_EQ(result.outcome(), AcquireOutcome::unknown);
   sim::unblock(servers.primary().host(), sim::Host::current());
   sleep_for(5s);
@@ -127,8 +127,8 @@ TEST_F(UnfencedRequests, LargeValueAtTheKeyDoesNotDisturbOtherCalls) {
   servers.primary().redis().command({"SET", "document", std::string(2'000'000, 'x')});
   testing_support::AsyncCaller caller(client);
   std::optional<AsyncResult> of_document, of_cache;
-  caller.leases->acquire("document", {.fenced = false}, {}, testing_support::into(of_document));
-  caller.leases->acquire("cache", {}, {}, testing_support::into(of_cache));
+  caller.leases->try_acquire("document", {.fenced = false}, {}, testing_support::into(of_document));
+  caller.leases->try_acquire("cache", {}, {}, testing_support::into(of_cache));
   const AsyncResult document = caller.loop.await(of_document), cache = caller.loop.await(of_cache);
   EXPECT_EQ(document.outcome(), AcquireOutcome::busy) << document.error().detail;
   EXPECT_EQ(cache.outcome(), AcquireOutcome::acquired) << cache.error().detail;
@@ -137,7 +137,7 @@ TEST_F(UnfencedRequests, LargeValueAtTheKeyDoesNotDisturbOtherCalls) {
 
 TEST_F(UnfencedRequests, LeaseThatCannotBeReadBackIsWithdrawn) {
   servers.primary().redis().command({"ACL", "SETUSER", "default", "-get", "-getrange"});
-  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  const auto result = client.try_acquire<Lease>("cache", {.fenced = false});
   EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << result.error().detail;
   servers.primary().redis().command({"ACL", "SETUSER", "default", "+get"});
   sleep_for(5s);
@@ -149,13 +149,13 @@ TEST_F(UnfencedRequests, WhatNeedsTheFenceIsRefusedBeforeAnythingIsSent) {
   for (const LeaseOptions& options :
        {LeaseOptions{.min_hold = 1s, .fenced = false}, LeaseOptions{.fence_floor = FencingToken{7}, .fenced = false},
         LeaseOptions{.fenced = false, .label = "x"}})
-    EXPECT_TRUE(says(refused([&] { (void)client.try_acquire("cache", options); }), "fenced = false"));
+    EXPECT_TRUE(says(refused([&] { (void)client.try_acquire<Lease>("cache", options); }), "fenced = false"));
   const LeaseOptions plain{.fenced = false};
   const auto work = [](const LeaseGuard&, const RunRecord&) { return 0; };
   EXPECT_TRUE(says(refused([&] { (void)SharedLeaseGuard(client, "cache", plain); }), "fenced = false"));
   EXPECT_TRUE(says(refused([&] { (void)run_once(client, "cache", {.period = 1h}, plain, work); }), "fenced = false"));
   EXPECT_TRUE(commands.empty());
-  Lease lease = *client.try_acquire("cache", plain);
+  Lease lease = client.acquire<Lease>("cache", plain);
   EXPECT_TRUE(says(refused([&] { (void)LeaseGuard(client, std::move(lease), {.min_hold = 1s}); }), "fenced = false"));
 }
 
@@ -172,7 +172,7 @@ TEST(UnfencedRetry, DeadlineIsBeforeTheExpiryIfOnlySetSucceeded) {
     sim::after(5s, [&] { cluster.finish_migration(); });
   });
   const Deadline begun = LeaseClock::now();
-  const Lease lease = *store.client.acquire("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
+  const Lease lease = store.client.acquire<Lease>("cache", {.ttl = 6s, .wait = 20s, .fenced = false});
   cluster.primary(source).redis().observe(nullptr);
 
   ASSERT_GE(LeaseClock::now() - begun, 5s);
@@ -198,13 +198,13 @@ class UnfencedBehindProxy : public ::testing::Test {
 };
 
 TEST_F(UnfencedBehindProxy, SetIsNotSentAgain) {
-  (void)client.acquire("cache", {.wait = 5s, .fenced = false});
+  (void)client.try_acquire<Lease>("cache", {.wait = 5s, .fenced = false});
   EXPECT_EQ(count("SET"), 1);
   EXPECT_GT(count("EVALSHA"), 1);
 }
 
 TEST_F(UnfencedBehindProxy, SetIsWithdrawn) {
-  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  const auto result = client.try_acquire<Lease>("cache", {.fenced = false});
   EXPECT_EQ(result.outcome(), AcquireOutcome::unknown) << result.error().detail;
   EXPECT_GT(count("EVAL"), 0);
 }
@@ -215,7 +215,7 @@ TEST(UnfencedReplies, SurplusOkIsNoGrant) {
     return command.at(0) == "GETRANGE" ? "$5\r\nother\r\n" : "+OK\r\n";
   });
   const Client client{server.url()};
-  const AcquireResult result = client.try_acquire("cache", {.fenced = false});
+  const auto result = client.try_acquire<Lease>("cache", {.fenced = false});
   EXPECT_NE(result.outcome(), AcquireOutcome::acquired);
 }
 

@@ -12,12 +12,3 @@ redlease_test(lease_test
     # Real threads and signals.
     ManualClockAdvance.* *.GuardCanBeQueriedConcurrently *.NothingIsPrintedAndNoSignalIsRaised*)
 redlease_test(data_key_test data_key_test.cpp)
-
-add_test(NAME TemporaryResult.EachQuestionWarnsWithTheReason COMMAND ${CMAKE_CXX_COMPILER} -std=c++20 -fsyntax-only
-  -I${PROJECT_SOURCE_DIR}/include ${CMAKE_CURRENT_SOURCE_DIR}/temporary_result.cpp)
-set(warnings "")
-foreach(line RANGE 7 11)
-  string(APPEND warnings ".*cpp:${line}:[0-9]+: warning: [^\n]*deprecated: this is a temporary, so its lease is released before")
-endforeach()
-set_tests_properties(TemporaryResult.EachQuestionWarnsWithTheReason PROPERTIES FAIL_REGULAR_EXPRESSION "error:"
-  PASS_REGULAR_EXPRESSION "${warnings}")

@@ -33,8 +33,8 @@ class Bounds : public ::testing::Test {
 
  protected:
   void expect_refused(const LeaseOptions& options, const std::string& bound) {
-    for (const std::string& text : {refusal([&] { (void)client.try_acquire("k", options); }),
-                                    refusal([&] { (void)client.acquire("k", options); }),
+    for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
+                                    refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
                                     refusal([&] { (void)LeaseGuard(client, "k", options); }),
                                     refusal([&] { (void)LeaseGuard(client, "k", std::try_to_lock, options); }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
@@ -60,9 +60,9 @@ TEST_F(Bounds, InvalidTtlIsRejected) {
 TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
   for (const LeaseOptions& options : {LeaseOptions{.renew = true}, LeaseOptions{.on_lost = [](LossCause) {}}}) {
     const std::string complaint = options.on_lost ? "on_lost needs a guard" : "renew needs a guard";
-    for (const std::string& text : {refusal([&] { (void)client.try_acquire("k", options); }),
-                                    refusal([&] { (void)client.acquire("k", options); }), refusal([&] {
-                                      (void)client.acquire<Lease>(semaphore("k", {.limit = 2}), options);
+    for (const std::string& text : {refusal([&] { (void)client.try_acquire<Lease>("k", options); }),
+                                    refusal([&] { (void)client.try_acquire<Lease>("k", options); }), refusal([&] {
+                                      (void)client.try_acquire<Lease>(semaphore("k", {.limit = 2}), options);
                                     }),
                                     refusal([&] { (void)client.adopt("k", OwnerToken("t"), options); })}) {
       EXPECT_TRUE(contains(text, complaint)) << text;
@@ -74,13 +74,13 @@ TEST_F(Bounds, OptionsOfAGuardAreRejectedForALease) {
 TEST_F(Bounds, InvalidNamesAreRejected) {
   for (const std::string& name : {std::string(), std::string(513, 'x'), std::string("alease:meta"),
                                   std::string("lease:queue"), std::string("k:lease:seen")}) {
-    EXPECT_NE(refusal([&] { (void)client.try_acquire(name); }), "") << name;
+    EXPECT_NE(refusal([&] { (void)client.try_acquire<Lease>(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.inspect(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)client.break_lease(name); }), "") << name;
     EXPECT_NE(refusal([&] { (void)fenced_set(client, name, "v", FencingToken{1}); }), "") << name;
   }
   const char* null = nullptr;
-  EXPECT_NE(refusal([&] { (void)client.try_acquire(null); }), "");
+  EXPECT_NE(refusal([&] { (void)client.try_acquire<Lease>(null); }), "");
   EXPECT_NE(refusal([&] { (void)Client(null); }), "");
   EXPECT_TRUE(contains(refusal([] { LeaseKey(std::string(513, 'x')); }), "512"));
 }
@@ -92,7 +92,7 @@ TEST_F(Bounds, MovedFromArgumentsAreRejected) {
   const LeaseKey moved = std::move(key);
   for (Client* of : {&client, &prefixed}) {
     for (const std::string& text :
-         {refusal([&] { (void)of->try_acquire(key); }), refusal([&] { (void)of->acquire(key); }),
+         {refusal([&] { (void)of->try_acquire<Lease>(key); }), refusal([&] { (void)of->try_acquire<Lease>(key); }),
           refusal([&] { (void)LeaseGuard(*of, key); }), refusal([&] { (void)of->inspect(key); }),
           refusal([&] { (void)of->break_lease(key); }), refusal([&] { (void)of->adopt(key, OwnerToken("t")); })}) {
       EXPECT_TRUE(contains(text, "moved from")) << text;
@@ -108,14 +108,15 @@ TEST_F(Bounds, PrefixAndNameAreValidatedTogether) {
   Client prefixed(listener.url(), {.key_prefix = std::string(400, 'p')});
   const std::string name(113, 'n');
   for (const std::string& text :
-       {refusal([&] { (void)prefixed.try_acquire(name); }), refusal([&] { (void)prefixed.acquire(name); }),
-        refusal([&] { (void)prefixed.inspect(name); }), refusal([&] { (void)prefixed.break_lease(name); }),
+       {refusal([&] { (void)prefixed.try_acquire<Lease>(name); }),
+        refusal([&] { (void)prefixed.try_acquire<Lease>(name); }), refusal([&] { (void)prefixed.inspect(name); }),
+        refusal([&] { (void)prefixed.break_lease(name); }),
         refusal([&] { (void)prefixed.adopt(name, OwnerToken("t")); }),
         refusal([&] { (void)fenced_set(prefixed, name, "v", FencingToken{1}); })}) {
     EXPECT_TRUE(contains(text, "512") && contains(text, "513")) << text;
   }
   Client ending(listener.url(), {.key_prefix = "lease:"});
-  EXPECT_NE(refusal([&] { (void)ending.try_acquire("meta"); }), "");
+  EXPECT_NE(refusal([&] { (void)ending.try_acquire<Lease>("meta"); }), "");
 }
 
 TEST_F(Bounds, InvalidTokensAndFencesAreRejected) {
@@ -173,7 +174,7 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
     // The shortest may be over before its reply is here; nothing may be refused.
     std::string name = fresh_key();
     name.resize(12, 'x');
-    AcquireResult result = client.try_acquire(name, options);
+    auto result = client.try_acquire<Lease>(name, options);
     if (options.ttl > 10ms) {
       EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
     }
@@ -183,8 +184,9 @@ TEST(BoundaryValues, EveryLimitItselfIsAccepted) {
 TEST(BoundaryValues, ExtremeLimitsDoNotOverflow) {
   RedisServer& server = shared_server();
   Client client(server.unix_url());
-  EXPECT_EQ(outcome_of(client.acquire(fresh_key(), {.wait = Millis::max()})), AcquireOutcome::acquired);
-  EXPECT_EQ(outcome_of(client.acquire(fresh_key(), {.wait = Millis::max() - 1ms})), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = std::chrono::nanoseconds::max()})),
+            AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(fresh_key(), {.wait = forever - 1ms})), AcquireOutcome::acquired);
   LeaseOptions options;
   options.max_hold = Millis::max();
   const LeaseGuard guard(client, fresh_key(), options);

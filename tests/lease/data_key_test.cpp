@@ -48,7 +48,7 @@ INSTANTIATE_TEST_SUITE_P(Servers, DataKey, ::testing::Values(1U, 3U));
 
 TEST_P(DataKey, AcquireSaysThatAForeignValueWithoutExpiryMayBeData) {
   run_everywhere({"SET", key, secret});
-  const auto result = client.try_acquire(key, one_try);
+  const auto result = client.try_acquire<Lease>(key, one_try);
   ASSERT_NE(result.busy(), nullptr);
   EXPECT_TRUE(result.busy()->may_be_data);
   const Error& error = result.error();
@@ -65,7 +65,7 @@ TEST_P(DataKey, AcquireSaysThatAForeignValueWithoutExpiryMayBeData) {
 
 TEST_P(DataKey, ForeignValueWithExpiryIsAnOrdinaryBusyLock) {
   run_everywhere({"SET", key, "theirs", "PX", "600000"});
-  const auto result = client.try_acquire(key, one_try);
+  const auto result = client.try_acquire<Lease>(key, one_try);
   ASSERT_NE(result.busy(), nullptr);
   EXPECT_FALSE(result.busy()->may_be_data);
   EXPECT_TRUE(mentions(result.error(), "is held by another")) << result.error().detail;
@@ -77,7 +77,7 @@ TEST_P(DataKey, ForeignValueWithExpiryIsAnOrdinaryBusyLock) {
 
 TEST_P(DataKey, OwnTokenIsNoDataEvenWithoutExpiryOrHelperKey) {
   run_everywhere({"SET", key, own_token});
-  const auto result = client.try_acquire(key, one_try);
+  const auto result = client.try_acquire<Lease>(key, one_try);
   ASSERT_NE(result.busy(), nullptr);
   EXPECT_FALSE(result.busy()->may_be_data);
   EXPECT_FALSE(client.inspect(key).value().foreign);
@@ -93,7 +93,7 @@ TEST_P(DataKey, AdoptedLockOfAnotherLibraryCountsAsOurs) {
 }
 
 TEST_P(DataKey, BreakRefusesDataThatReplacedALease) {
-  const auto earlier = client.try_acquire(key, one_try);
+  const auto earlier = client.try_acquire<Lease>(key, one_try);
   ASSERT_EQ(earlier.outcome(), AcquireOutcome::acquired);
   run_everywhere({"SET", key, secret});
   const Error error = expect_refusal(BreakMode::leases_only);

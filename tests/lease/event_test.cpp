@@ -78,7 +78,7 @@ TEST_F(EventContents, EventsOfALeaseCarryFenceHolderAndLabel) {
   expect_event(Event::Kind::acquired, lease.fencing_token(), "first run");
   lease.renew();
   expect_event(Event::Kind::renewed, lease.fencing_token(), "first run");
-  busy_of(client.try_acquire("job", {.label = "rival"}));
+  busy_of(client.try_acquire<Lease>("job", {.label = "rival"}));
   expect_event(Event::Kind::busy, std::nullopt, "first run");
   lease.release();
   expect_event(Event::Kind::released, lease.fencing_token(), "first run");

@@ -108,7 +108,7 @@ TEST_F(LateLeaseReply, LateGrantIsWithdrawnWithinCallTimeout) {
   Deadline asked{}, withdrawn{};
   spy.before = [&](std::string_view verb) { (verb == "acquire" ? asked : withdrawn) = spy.limit; };
   take_for("acquire", 11s);
-  EXPECT_EQ(outcome_of(client.try_acquire("key", {.ttl = 10s, .op_timeout = 3s})), AcquireOutcome::unavailable);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("key", {.ttl = 10s, .op_timeout = 3s})), AcquireOutcome::unavailable);
   EXPECT_NE(withdrawn, Deadline{});
   EXPECT_LE(withdrawn, asked);
 }
@@ -119,7 +119,7 @@ TEST(LateRequest, RequestExecutedAfterReleaseIsWithdrawn) {
   Client client(proxy.url());
   ASSERT_TRUE(reachable(client));
   proxy.cut_after(1, 0);  // for all that the waiter knows, its first request may arrive within the op_timeout
-  Lease lease = lease_of(client.acquire("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
+  Lease lease = lease_of(client.try_acquire<Lease>("late", {.ttl = 60s, .wait = 20s, .op_timeout = 3s}));
   const std::string token = lease.token().str();
   ASSERT_EQ(lease.release(), ReleaseOutcome::released);
   truth.set("late", token);

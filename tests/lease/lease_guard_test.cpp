@@ -59,7 +59,7 @@ TEST_F(LeaseGuards, TryGuardOnHeldKeyOwnsNothingAndDoesNotThrow) {
   EXPECT_THROW((void)tried.fencing_token(), LeaseLost);
   EXPECT_EQ(tried.deadline(), Deadline::min());
   EXPECT_EQ(tried.loss(), std::nullopt);
-  EXPECT_FALSE(tried.stop_token().stop_requested());
+  EXPECT_TRUE(tried.stop_token().stop_requested());
   EXPECT_EQ(tried.release(), ReleaseOutcome::not_held);
   EXPECT_EQ(tried.last_error().code, Errc::busy);
 }
@@ -72,7 +72,7 @@ TEST_F(LeaseGuards, TryGuardOwnsFreeKey) {
   EXPECT_FALSE(guard.held());
   EXPECT_THROW(guard.ensure_held(), LeaseLost);
   EXPECT_EQ(guard.loss(), std::nullopt) << "released is not lost";
-  EXPECT_FALSE(guard.stop_token().stop_requested());
+  EXPECT_TRUE(guard.stop_token().stop_requested());
 }
 
 TEST_F(LeaseGuards, LossStopsWorkAndNotifiesOnce) {

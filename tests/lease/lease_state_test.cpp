@@ -201,7 +201,7 @@ TEST_F(LeaseStates, MoveAssignmentReleasesPreviousLease) {
 }
 
 TEST_F(LeaseStates, TakingLeaseFromResultLeavesEmptyLease) {
-  AcquireResult result = client.try_acquire(key);
+  auto result = client.try_acquire<Lease>(key);
   const std::optional<Lease> first = std::move(result).lease();
   ASSERT_TRUE(first && first->held());
   // NOLINTNEXTLINE(bugprone-use-after-move): that nothing is left is the point

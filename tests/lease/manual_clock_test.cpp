@@ -22,8 +22,9 @@ using namespace std::chrono_literals;
 class ManualClockAdvance : public ::testing::Test {
  protected:
   // Returns when the call waits in the queue.
-  std::future<AcquireResult> start_waiter(Millis wait) {
-    auto result = std::async(std::launch::async, [this, wait] { return other.acquire("job", {.wait = wait}); });
+  std::future<BasicAcquireResult<Lease>> start_waiter(Millis wait) {
+    auto result =
+        std::async(std::launch::async, [this, wait] { return other.try_acquire<Lease>("job", {.wait = wait}); });
     EXPECT_TRUE(eventually([&] { return other.inspect("job").value().waiters == 1; }, 20s));
     return result;
   }
@@ -75,15 +76,15 @@ TEST_F(ManualClockAdvance, LossHasBeenSignalledAndObserved) {
 }
 
 TEST_F(ManualClockAdvance, WaiterGivesUpBeforeALaterExpiry) {
-  const AcquireResult holder = client.try_acquire("job", {.ttl = 20s});
+  const auto holder = client.acquire<Lease>("job", {.ttl = 20s});
   auto waiter = start_waiter(10s);
   for (int i = 0; i < 6; ++i) clock.advance(5s);
-  const AcquireResult result = waiter.get();
+  const BasicAcquireResult<Lease> result = waiter.get();
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy);
 }
 
 TEST_F(ManualClockAdvance, WaiterHasTheLeaseThatExpired) {
-  const AcquireResult holder = client.try_acquire("job", {.ttl = 20s});
+  const auto holder = client.acquire<Lease>("job", {.ttl = 20s});
   auto waiter = start_waiter(1h);
   clock.advance(21s);
   const LeaseInfo info = client.inspect("job").value();
@@ -93,7 +94,7 @@ TEST_F(ManualClockAdvance, WaiterHasTheLeaseThatExpired) {
 
 TEST_F(ManualClockAdvance, GuardOfAWaiterIsRenewedFromItsGrantOn) {
   for (int round = 0; round < 20; ++round) {
-    const AcquireResult holder = client.try_acquire("job", {.ttl = 20s});
+    const auto holder = client.acquire<Lease>("job", {.ttl = 20s});
     auto standby = std::async(std::launch::async, [&] { return LeaseGuard(other, "job", {.ttl = 30s, .wait = 1h}); });
     ASSERT_TRUE(eventually([&] { return other.inspect("job").value().waiters == 1; }, 20s));
     for (int i = 0; i < 20; ++i) clock.advance(5s);
@@ -103,10 +104,10 @@ TEST_F(ManualClockAdvance, GuardOfAWaiterIsRenewedFromItsGrantOn) {
 }
 
 TEST_F(ManualClockAdvance, AsynchronousAcquireHasPostedItsResult) {
-  const AcquireResult holder = client.try_acquire("job", {.ttl = 1h});
+  const auto holder = client.acquire<Lease>("job", {.ttl = 1h});
   std::atomic<int> posts{0};
   AsyncClient leases(other, [&](const std::function<void()>&) { ++posts; });
-  leases.acquire("job", {.wait = 10s}, [](auto) {});
+  leases.try_acquire("job", {.wait = 10s}, [](auto) {});
   clock.advance(11s);
   EXPECT_EQ(posts, 1);
 }
@@ -114,8 +115,8 @@ TEST_F(ManualClockAdvance, AsynchronousAcquireHasPostedItsResult) {
 TEST_F(ManualClockAdvance, ObserverOfABlockingCallMayAdvance) {
   const auto on_each_line = std::make_shared<Logger>([&](auto, auto) { clock.advance(11s); });
   const Client observed("memory:advance", {.observer = on_each_line, .clock = &clock});
-  const AcquireResult holder = client.try_acquire("job", {.ttl = 1h});
-  const AcquireResult result = observed.acquire("job", {.wait = 10s});
+  const auto holder = client.acquire<Lease>("job", {.ttl = 1h});
+  const auto result = observed.try_acquire<Lease>("job", {.wait = 10s});
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy);
 }
 

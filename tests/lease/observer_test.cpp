@@ -58,7 +58,7 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   Client client(proxy.url(), {.observer = seen});
   std::vector<Lease> five;
   for (int i = 0; i < 5; ++i) five.push_back(taken(client, key + std::to_string(i)));
-  for (int i = 0; i < 2; ++i) busy_of(client.try_acquire(key + "0"));
+  for (int i = 0; i < 2; ++i) busy_of(client.try_acquire<Lease>(key + "0"));
   for (int i = 0; i < 3; ++i) EXPECT_EQ(five[0].renew(), RenewOutcome::renewed);
   truth.del(key + "1");
   EXPECT_EQ(five[1].renew(), RenewOutcome::lost);
@@ -67,16 +67,16 @@ TEST_F(ObservedLeaseCalls, ObserverReceivesExactEventCounts) {
   five[3].release();
   EXPECT_EQ(seen->connections, 1);
   proxy.withhold_replies();
-  (void)unknown_of(client.try_acquire(key + "5", limited(100ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key + "5", limited(100ms)));
   proxy.refuse();
   proxy.cut_all();
   EXPECT_NE(five[4].renew(), RenewOutcome::renewed);
-  error_of(client.try_acquire(key + "6"));
+  error_of(client.try_acquire<Lease>(key + "6"));
   proxy.heal();
   proxy.refuse(false);
-  busy_of(client.acquire(key + "4"));
+  busy_of(client.try_acquire<Lease>(key + "4"));
   const int busy_before = seen->refusals;
-  lease_of(client.acquire(key + "7", {.wait = 1s})).abandon();
+  lease_of(client.try_acquire<Lease>(key + "7", {.wait = 1s})).abandon();
 
   EXPECT_EQ(seen->acquisitions, 6);
   EXPECT_GE(busy_before, 3);
@@ -116,7 +116,7 @@ TEST_F(ObservedLeaseCalls, PrefixIsPrependedToEveryKeySent) {
   EXPECT_EQ(lease.key().str(), key) << "the prefix is not part of the name";
   EXPECT_EQ(truth.get("prod:" + key), lease.token().str());
   lease.renew();
-  busy_of(client.acquire(key));
+  busy_of(client.try_acquire<Lease>(key));
   (void)client.inspect(key);
   Lease adopted = client.adopt(key, lease.token());
   adopted.renew();
@@ -147,7 +147,7 @@ TEST_F(ObservedLeaseCalls, ConcatenatedPrefixAndNameIdentifyTheKey) {
   const Lease first = taken(one, key);
   const Lease second = taken(two, key);
   const Lease third = taken(none, key);
-  EXPECT_EQ(outcome_of(none.try_acquire("prod:" + key)), AcquireOutcome::busy)
+  EXPECT_EQ(outcome_of(none.try_acquire<Lease>("prod:" + key)), AcquireOutcome::busy)
       << "the key on the server is prefix + name";
 }
 
@@ -161,7 +161,7 @@ TEST_F(ObservedLeaseCalls, NoEventContainsAPassword) {
   };
   const auto details = std::make_shared<Details>();
   Client client("redis://me:" + secret + "@127.0.0.1:" + std::to_string(server.port()), {.observer = details});
-  expect_for_people(error_of(client.try_acquire(key)), key, "127.0.0.1");
+  expect_for_people(error_of(client.try_acquire<Lease>(key)), key, "127.0.0.1");
   EXPECT_FALSE(contains(details->all, secret)) << details->all;
   EXPECT_TRUE(contains(details->all, "127.0.0.1"));
 }

@@ -42,12 +42,12 @@ TEST_P(Promise10Interop, LeaseLeavesOnlyHelperKeyBehind) {
 
 TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(plain_lock(key, "plain"));
-  const Busy busy = busy_of(client.try_acquire(key, limited(10s)));
+  const Busy busy = busy_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(busy.holder, "") << "it is not one of ours";
   ASSERT_TRUE(busy.remaining);
   EXPECT_GT(*busy.remaining, 30s);
   EXPECT_TRUE(plain_unlock(key, "plain"));
-  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
 }
 
 TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
@@ -61,7 +61,7 @@ TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
 
 TEST_P(Promise10Interop, EmptyValueCountsAsForeignLock) {
   truth.command({"SET", key, "", "PX", "60000"});
-  EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(truth.get(key), "");
 }
 
@@ -73,7 +73,7 @@ TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
   EXPECT_EQ(info.holders.at(0).holder, "");
   EXPECT_EQ(info.holders.at(0).label, "");
   EXPECT_EQ(info.holders.at(0).held_for, std::nullopt);
-  EXPECT_EQ(busy_of(client.try_acquire(key, limited(10s))).holder, "");
+  EXPECT_EQ(busy_of(client.try_acquire<Lease>(key, limited(10s))).holder, "");
   ours.abandon();
 }
 
@@ -86,7 +86,7 @@ TEST_P(Promise10Interop, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
   for (const auto& make : makers) {
     truth.command(make);
     const std::string dump = truth.command({"DUMP", key}).text;
-    const Error error = error_of(client.acquire(key, {.wait = forever}));
+    const Error error = error_of(client.try_acquire<Lease>(key, {.wait = forever}));
     EXPECT_EQ(error.code, Errc::not_a_lease) << make[0];
     expect_for_people(error, key, place_of(url));
     EXPECT_EQ(client.inspect(key).error().code, Errc::not_a_lease);
@@ -104,7 +104,7 @@ TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
   EXPECT_FALSE(truth.exists(key));
-  const Error error = error_of(client.try_acquire(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(error.code, Errc::not_a_lease);
   EXPECT_TRUE(contains(error.detail, "lease:meta")) << error.detail;
   EXPECT_FALSE(truth.exists(key));

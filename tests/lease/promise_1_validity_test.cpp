@@ -114,7 +114,7 @@ TEST_P(Promise1Validity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
   spy.behind = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
-  const Error error = error_of(spied.try_acquire(key, limited(1s)));
+  const Error error = error_of(spied.try_acquire<Lease>(key, limited(1s)));
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, spied.server());
   EXPECT_FALSE(truth.exists(key));
@@ -128,7 +128,7 @@ TEST_P(Promise1Validity, LateGrantThatCannotBeReleasedIsUnknown) {
     clock.advance(30s);
     stopped.emplace(server);
   };
-  const Error error = unknown_of(spied.try_acquire(key, limited(500ms)));
+  const Error error = unknown_of(spied.try_acquire<Lease>(key, limited(500ms)));
   expect_for_people(error, key, spied.server());
   EXPECT_EQ(error.code, Errc::unknown_outcome);
   stopped.reset();

@@ -11,7 +11,7 @@ class Promise2Outcomes : public OverBothWays {};
 INSTANTIATE_TEST_SUITE_P(Over, Promise2Outcomes, both_ways, name_of);
 
 TEST_P(Promise2Outcomes, AFreeKeyIsAcquired) {
-  AcquireResult result = client.try_acquire(key);
+  auto result = client.try_acquire<Lease>(key);
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_EQ(result.busy(), nullptr);
   EXPECT_EQ(result.unavailable(), nullptr);
@@ -23,7 +23,7 @@ TEST_P(Promise2Outcomes, AFreeKeyIsAcquired) {
 TEST_P(Promise2Outcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
   const Lease lease = taken(client, key, {.ttl = 30s, .label = "nightly run"});
   Client other(url);
-  const Busy busy = busy_of(other.try_acquire(key));
+  const Busy busy = busy_of(other.try_acquire<Lease>(key));
   ASSERT_TRUE(busy.remaining);
   EXPECT_LE(*busy.remaining, 30s);
   EXPECT_GT(*busy.remaining, 15s);
@@ -37,7 +37,7 @@ TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
     const std::string name = key + (executed ? "yes" : "no");
     ASSERT_TRUE(reachable(cut_off));
     executed ? proxy.withhold_replies() : proxy.withhold_requests();
-    const Error error = unknown_of(cut_off.try_acquire(name, limited(1s)));
+    const Error error = unknown_of(cut_off.try_acquire<Lease>(name, limited(1s)));
     EXPECT_EQ(truth.exists(meta_of(name)), executed) << "a grant leaves its fence there, even if it is withdrawn";
     EXPECT_EQ(error.code, Errc::unknown_outcome);
     expect_for_people(error, name, place_of(proxy.url()));
@@ -49,7 +49,7 @@ TEST_P(Promise2Outcomes, UnreachableServerIsUnavailable) {
   FaultProxy proxy(url);
   proxy.refuse();
   Client nobody(proxy.url());
-  const Error error = error_of(nobody.try_acquire(key));
+  const Error error = error_of(nobody.try_acquire<Lease>(key));
   EXPECT_EQ(error.code, Errc::connect_failed);
   expect_for_people(error, key, place_of(proxy.url()));
   EXPECT_TRUE(contains(error.detail, "nothing was sent")) << error.detail;
@@ -106,7 +106,7 @@ TEST_P(Promise2Outcomes, ABareErrorFromWithinAScriptIsUnknown) {
     return "+OK\r\n";
   });
   Client asked(odd.url());
-  const Error error = unknown_of(asked.try_acquire(key));
+  const Error error = unknown_of(asked.try_acquire<Lease>(key));
   EXPECT_TRUE(contains(error.detail, "ERR something broke")) << error.detail;
 }
 

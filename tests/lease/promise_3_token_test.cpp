@@ -25,7 +25,8 @@ class Promise3OwnerToken : public OverBothWays {
 
   // Waits for the lease through a proxy that withholds the replies. `meanwhile` runs on another thread, after the first
   // request has got the lease and has timed out, and is given its token.
-  AcquireResult acquire_unanswered(FaultProxy& proxy, const std::function<void(const std::string&)>& meanwhile) {
+  BasicAcquireResult<Lease> acquire_unanswered(FaultProxy& proxy,
+                                               const std::function<void(const std::string&)>& meanwhile) {
     const Client doubtful(proxy.url());
     EXPECT_TRUE(reachable(doubtful));
     proxy.withhold_replies();
@@ -35,7 +36,7 @@ class Promise3OwnerToken : public OverBothWays {
       std::this_thread::sleep_for(1'500ms);
       meanwhile(token);
     });
-    return doubtful.acquire(key, {.wait = 20s, .op_timeout = 1s});
+    return doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 1s});
   }
 };
 INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
@@ -43,7 +44,7 @@ INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
 TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
   truth.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
-  for (int i = 0; i < 5; ++i) busy_of(client.try_acquire(key));
+  for (int i = 0; i < 5; ++i) busy_of(client.try_acquire<Lease>(key));
   const auto tokens = tokens_of(monitor.lines(), "4");
   EXPECT_GE(tokens.size(), 5U);
   EXPECT_EQ(std::set<std::string>(tokens.begin(), tokens.end()).size(), tokens.size());
@@ -71,7 +72,7 @@ TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
     stop.request_stop();
     proxy.cut_all();
   });
-  (void)unknown_of(doubtful.acquire(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 3s}, stop.get_token()));
   cutter.join();
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
   EXPECT_TRUE(eventually([&] { return truth.command(second), truth.exists(key); })) << "it is refused already";

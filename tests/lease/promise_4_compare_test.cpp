@@ -95,7 +95,7 @@ TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
     flush();
     Lease lease = taken(client, key, limited(10s));
     flush();
-    EXPECT_EQ(outcome_of(client.try_acquire(key, limited(10s))), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
     flush();
     EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
     flush();

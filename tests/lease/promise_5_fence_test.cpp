@@ -11,7 +11,7 @@ using namespace testing_support;
 class Promise5Fencing : public OverBothWays {
  protected:
   std::uint64_t grant(Client& by) {
-    Lease lease = lease_of(by.acquire(key, {.ttl = 30s, .wait = 10s, .op_timeout = 10s}));
+    Lease lease = lease_of(by.try_acquire<Lease>(key, {.ttl = 30s, .wait = 10s, .op_timeout = 10s}));
     EXPECT_EQ(lease.release(), ReleaseOutcome::released);
     return fence_of(lease);
   }
@@ -75,7 +75,7 @@ TEST_P(Promise5Fencing, FenceSurvivesCorruptHelperKey) {
   const std::uint64_t before = grant(client);
   for (const std::string nonsense : {"", "x", "v1 -5 a b", "v1 12", "v1 99999999999999999999 a 1 b", "\xff\xff"}) {
     truth.command({"SET", meta_of(key), nonsense, "PX", "100000"});
-    const AcquireResult result = client.try_acquire(key, limited(10s));
+    const auto result = client.try_acquire<Lease>(key, limited(10s));
     if (result.outcome() == AcquireOutcome::unavailable) {
       EXPECT_EQ(error_of(result).code, Errc::server_error) << describe(result);
       EXPECT_TRUE(nonsense.starts_with("v1 999")) << nonsense;
@@ -108,7 +108,7 @@ TEST_P(Promise5Fencing, FloorRaisesFenceAboveWhatResourceHasSeen) {
 TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
   truth.command({"SET", meta_of(key), "v1 " + std::to_string(highest - 1) + " t 1 h", "PX", "100000"});
   EXPECT_EQ(grant(client), highest);
-  const Error error = error_of(client.try_acquire(key, limited(10s)));
+  const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(error.code, Errc::server_error);
   expect_for_people(error, key, place_of(url));
   EXPECT_TRUE(contains(error.detail, "2^53 - 2")) << error.detail;
@@ -119,7 +119,7 @@ TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
 TEST_P(Promise5Fencing, FenceRejectsStaleWriter) {
   Lease stale = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
-  const Lease current = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
+  const Lease current = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   const std::string resource = key + "-resource";
   EXPECT_TRUE(fenced_set(client, resource, "new", *current.fencing_token()).value().accepted);
   const Fenced refused = fenced_set(client, resource, "old", *stale.fencing_token()).value();

@@ -21,13 +21,13 @@ TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan)
   EXPECT_TRUE(reachable(client));
   Stopped stopped(server);
   const Stopwatch watch;
-  (void)unknown_of(client.try_acquire(key, limited(300ms)));
+  (void)unknown_of(client.try_acquire<Lease>(key, limited(300ms)));
   EXPECT_LE(watch.elapsed_ms(), 350ms);
   EXPECT_GE(watch.elapsed_ms(), 299ms);
   stopped.go_on();
   expect_gone_within_a_second(key);
   // By token: whoever comes next is left alone by whatever is still on its way.
-  const Lease next = lease_of(client.acquire(key, {.ttl = 30s, .wait = 5s}));
+  const Lease next = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));
   std::this_thread::sleep_for(500ms);
   EXPECT_EQ(truth.get(key), next.token().str());
 }
@@ -38,7 +38,7 @@ TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection)
   ASSERT_TRUE(reachable(doubtful));
   Monitor monitor(server.url());
   proxy.withhold_replies();
-  (void)unknown_of(doubtful.try_acquire(key, limited(1s)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(1s)));
   std::string token;
   for (const auto& line : monitor.lines()) {
     if (line.by_script() && line.name() == "SET" && line.argv[1] == key) token = line.argv[2];
@@ -59,7 +59,7 @@ TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
-  (void)unknown_of(doubtful.try_acquire(key, limited(150ms)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(150ms)));
   std::this_thread::sleep_for(300ms);
   Monitor monitor(server.url());
   const auto before = proxy.stats(0).down;
@@ -84,7 +84,7 @@ TEST_P(Promise6UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
     std::this_thread::sleep_for(400ms);  // the not-after of the first request is over
     stopped.go_on();
   });
-  Lease lease = lease_of(client.acquire(key, {.wait = 5s, .op_timeout = 150ms}));
+  Lease lease = lease_of(client.try_acquire<Lease>(key, {.wait = 5s, .op_timeout = 150ms}));
   EXPECT_EQ(truth.get(key), lease.token().str());
   const auto is_grant = [&](const MonitorLine& line) { return line.name() == "SET" && line.argv[1] == key; };
   EXPECT_EQ(std::ranges::count_if(monitor.lines(), is_grant), 1);
@@ -101,7 +101,7 @@ TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServe
   ASSERT_TRUE(reachable(doubtful));
   proxy.withhold_requests();
   const Deadline begun = LeaseClock::now();
-  (void)unknown_of(doubtful.try_acquire(key, limited(300ms)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, limited(300ms)));
   proxy.cut_all();  // the request dies on the way, which nobody here can know
   proxy.heal();
   EXPECT_TRUE(eventually([&] { return metrics->snapshot().withdrawn == 1; }));
@@ -141,7 +141,7 @@ TEST_P(Promise6UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
   const Stopped stopped(server);
   Client fresh(url);
   const Stopwatch watch;
-  const Error error = error_of(fresh.try_acquire(key, limited(200ms)));
+  const Error error = error_of(fresh.try_acquire<Lease>(key, limited(200ms)));
   EXPECT_LE(watch.elapsed_ms(), 250ms);
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, place_of(url));

@@ -23,10 +23,10 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
       proxy.cut_all();  // a stalled connection that recovers would be used, although its replacement is the newest
     };
     const std::string free = key + "free";
-    time("try_acquire",
-         [&](const Lease&) { EXPECT_EQ(outcome_of(proxied.try_acquire(free, options)), AcquireOutcome::unknown); });
-    time("acquire",
-         [&](const Lease&) { EXPECT_EQ(outcome_of(proxied.acquire(free, options)), AcquireOutcome::unknown); });
+    time("try_acquire", [&](const Lease&) {
+      EXPECT_EQ(outcome_of(proxied.try_acquire<Lease>(free, options)), AcquireOutcome::unknown);
+    });
+    time("acquire", [&](const Lease&) { EXPECT_THROW((void)proxied.acquire(free, options), AcquireError); });
     time("renew", [&](Lease& lease) { EXPECT_NE(lease.renew(), RenewOutcome::lost); });
     time("release", [&](Lease& lease) { EXPECT_NE(lease.release(), ReleaseOutcome::not_held); });
   }
@@ -59,7 +59,7 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   proxy.on_new(dribbling);
   Client fresh(proxy.url());
   const Stopwatch watch;
-  const Error error = error_of(fresh.try_acquire(key, limited(100ms)));
+  const Error error = error_of(fresh.try_acquire<Lease>(key, limited(100ms)));
   EXPECT_LE(watch.elapsed_ms(), 150ms);
   EXPECT_EQ(error.code, Errc::timed_out);
   expect_for_people(error, key, place_of(proxy.url()));
@@ -110,13 +110,13 @@ TEST_P(Promise8OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   proxy.cut_all();
   Client nobody(proxy.url());
   const Stopwatch watch;
-  EXPECT_EQ(error_of(nobody.try_acquire(key, limited(5s))).code, Errc::connect_failed);
+  EXPECT_EQ(error_of(nobody.try_acquire<Lease>(key, limited(5s))).code, Errc::connect_failed);
   EXPECT_LE(watch.elapsed_ms(), 1s);
 }
 
 TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   const Stopwatch watch;
-  const Lease lease = lease_of(client.acquire(key, {.wait = 10s}));
+  const Lease lease = lease_of(client.try_acquire<Lease>(key, {.wait = 10s}));
   EXPECT_LE(watch.elapsed(), 2ms);
 }
 

@@ -34,7 +34,7 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
   std::optional<Lease> of_other = taken(*other, key + "3", options);
   ASSERT_TRUE(reachable(client));
   const Stopped stopped(server);
-  (void)unknown_of(client.try_acquire(key + "4", options));
+  (void)unknown_of(client.try_acquire<Lease>(key + "4", options));
   expect_within_one_op_timeout("Lease", [&] { lease.reset(); });
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
   expect_within_one_op_timeout("Client", [&] { other.reset(); });
@@ -49,7 +49,7 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerIsDown) {
   std::optional<LeaseGuard> guard;
   guard.emplace(cut_off, key + "2", options);
   proxy.withhold_replies();
-  (void)unknown_of(cut_off.try_acquire(key + "3", options));
+  (void)unknown_of(cut_off.try_acquire<Lease>(key + "3", options));
   proxy.refuse();
   proxy.cut_all();
   expect_within_one_op_timeout("Lease", [&] { lease.reset(); });
@@ -76,7 +76,7 @@ TEST_P(Promise9Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   auto mortal = std::make_unique<Client>(proxy.url());
   ASSERT_TRUE(reachable(*mortal));
   proxy.withhold_replies();
-  (void)unknown_of(mortal->try_acquire(key, limited(op_timeout)));
+  (void)unknown_of(mortal->try_acquire<Lease>(key, limited(op_timeout)));
   expect_within_one_op_timeout("Client", [&] { mortal.reset(); });
   EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
   EXPECT_FALSE(truth.exists(key));
@@ -108,14 +108,14 @@ TEST_P(Promise9Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   {
     FaultProxy proxy(url);
     Client cut_off(proxy.url());
-    std::optional<Lease> lease = std::move(cut_off.try_acquire(key, limited(op_timeout))).lease();
+    std::optional<Lease> lease = std::move(cut_off.try_acquire<Lease>(key, limited(op_timeout))).lease();
     Faults reset;
     reset.reset = true;
     proxy.on_newest(reset);
     proxy.cut_all();
     proxy.refuse();
     if (lease) (void)lease->renew();
-    (void)cut_off.try_acquire(key, limited(op_timeout));
+    (void)cut_off.try_acquire<Lease>(key, limited(op_timeout));
     if (lease) (void)lease->release();
     (void)cut_off.ping();
   }

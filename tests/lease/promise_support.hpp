@@ -45,36 +45,36 @@ inline std::string queue_of(const std::string& key) { return key + ":{" + key + 
 
 inline LeaseOptions limited(Millis op_timeout, Millis ttl = 30s) { return {.ttl = ttl, .op_timeout = op_timeout}; }
 
-inline std::string describe(const AcquireResult& result) {
+inline std::string describe(const BasicAcquireResult<Lease>& result) {
   std::string text(to_string(result.outcome()));
   if (!result) text += ": " + result.error().detail;
   return text;
 }
 
 // The one that must have come; anything else is std::runtime_error.
-inline Lease lease_of(AcquireResult result) {
+inline Lease lease_of(BasicAcquireResult<Lease> result) {
   const std::string text = describe(result);
   if (auto lease = std::move(result).lease()) return *std::move(lease);
   throw std::runtime_error("not acquired but " + text);
 }
-inline Error unknown_of(const AcquireResult& result) {
+inline Error unknown_of(const BasicAcquireResult<Lease>& result) {
   if (result.outcome() == AcquireOutcome::unknown) return result.error();
   throw std::runtime_error("not unknown but " + describe(result));
 }
-inline Error error_of(const AcquireResult& result) {
+inline Error error_of(const BasicAcquireResult<Lease>& result) {
   if (const auto* unavailable = result.unavailable()) return unavailable->error;
   throw std::runtime_error("not unavailable but " + describe(result));
 }
-inline Busy busy_of(const AcquireResult& result) {
+inline Busy busy_of(const BasicAcquireResult<Lease>& result) {
   if (const auto* busy = result.busy()) return *busy;
   throw std::runtime_error("not busy but " + describe(result));
 }
 // A lease to begin with, and a connection, however many tries the machine needs.
 inline Lease taken(const Client& client, const LeaseKey& key, const LeaseOptions& options = {}) {
-  AcquireResult result = client.try_acquire(key, options);
+  auto result = client.try_acquire<Lease>(key, options);
   for (int i = 0; i < 20 && result.outcome() != AcquireOutcome::acquired; ++i) {
     std::this_thread::sleep_for(50ms);  // an earlier request may still have to be withdrawn
-    result = client.try_acquire(key, options);
+    result = client.try_acquire<Lease>(key, options);
   }
   return lease_of(std::move(result));
 }
@@ -87,7 +87,7 @@ inline bool reachable(const Client& client) {
 inline Error unanswered(const Client& client, FaultProxy& proxy, const std::string& key) {
   EXPECT_TRUE(reachable(client));
   proxy.withhold_replies();
-  return unknown_of(client.try_acquire(key, limited(1s)));
+  return unknown_of(client.try_acquire<Lease>(key, limited(1s)));
 }
 
 // `next` takes over with a copy of all data, `key` included, and `former` becomes its replica. In between, `lead` leads

@@ -36,7 +36,7 @@ INSTANTIATE_TEST_SUITE_P(Over, BlockingAcquire, both_ways, name_of);
 TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
   const Stopwatch watch;
   hold(300ms);
-  const Lease lease = lease_of(client.acquire(key, long_wait(10s)));
+  const Lease lease = lease_of(client.try_acquire<Lease>(key, long_wait(10s)));
   EXPECT_GE(watch.elapsed_ms(), 299ms);
   EXPECT_LE(watch.elapsed_ms(), 360ms);
 }
@@ -44,7 +44,7 @@ TEST_P(BlockingAcquire, WaiterAcquiresExpiredLeasePromptly) {
 TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
   hold(60s);
   const Stopwatch watch;
-  EXPECT_GT(busy_of(client.acquire(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
+  EXPECT_GT(busy_of(client.try_acquire<Lease>(key, long_wait(300ms))).remaining.value_or(0ms), 30s);
   EXPECT_GE(watch.elapsed_ms(), 270ms);  // it ends 20 ms and two round trips early
   EXPECT_LE(watch.elapsed_ms(), 300ms);
   EXPECT_EQ(truth.get(key), "another");
@@ -52,8 +52,8 @@ TEST_P(BlockingAcquire, WaiterReportsBusyAtItsDeadline) {
 
 TEST_P(BlockingAcquire, KeyWithoutExpiryIsBusyWithoutTtlAndNeverStolen) {
   truth.set(key, "for ever");
-  EXPECT_EQ(busy_of(client.try_acquire(key)).remaining, std::nullopt);
-  const AcquireResult result = client.acquire(key, {.ttl = 1'200ms, .wait = 1'400ms});
+  EXPECT_EQ(busy_of(client.try_acquire<Lease>(key)).remaining, std::nullopt);
+  const auto result = client.try_acquire<Lease>(key, {.ttl = 1'200ms, .wait = 1'400ms});
   EXPECT_EQ(result.outcome(), AcquireOutcome::busy) << describe(result);
   EXPECT_EQ(truth.get(key), "for ever");
   EXPECT_EQ(truth.pttl(key), -1);
@@ -67,30 +67,30 @@ TEST_P(BlockingAcquire, ZeroWaitTriesOnceImmediately) {
   hold(60s);
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
-  busy_of(client.acquire(key, long_wait(0ms)));
-  busy_of(client.try_acquire(key, long_wait(forever)));
+  busy_of(client.try_acquire<Lease>(key, long_wait(0ms)));
+  busy_of(client.try_acquire<Lease>(key, long_wait(-1s)));
   std::size_t requests = 0;
   for (const auto& line : monitor.lines()) requests += !line.by_script();
   EXPECT_LE(requests, 3U) << "one try each (and once the script's text)";
 }
 
 TEST_P(BlockingAcquire, NegativeWaitIsOneTry) {
-  EXPECT_EQ(outcome_of(client.acquire(key, long_wait(-1s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, long_wait(-1s))), AcquireOutcome::acquired);
   hold(60s);
   const Stopwatch watch;
-  busy_of(client.acquire(key, long_wait(Millis::min())));
+  busy_of(client.try_acquire<Lease>(key, long_wait(Millis::min())));
   EXPECT_LE(watch.elapsed_ms(), 2ms);
 }
 
 TEST_P(BlockingAcquire, WaitMayExceedTtl) {
-  const AcquireResult result = client.acquire(key, {.ttl = 100ms, .wait = 60s});
+  const auto result = client.try_acquire<Lease>(key, {.ttl = 100ms, .wait = 60s});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
 TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
   hold(60s);
   expect_prompt_stop([&](const std::stop_token& stop) {
-    const Error error = error_of(client.acquire(key, long_wait(forever), stop));
+    const Error error = error_of(client.try_acquire<Lease>(key, long_wait(forever), stop));
     EXPECT_EQ(error.code, Errc::cancelled);
     expect_for_people(error, key, place_of(url));
   });
@@ -99,8 +99,9 @@ TEST_P(BlockingAcquire, StopWakesSleepingWaiter) {
 TEST_P(BlockingAcquire, StopWithPendingRequestIsUnknownAndWithdrawn) {
   ASSERT_TRUE(reachable(client));
   Stopped stopped(server);
-  expect_prompt_stop(
-      [&](const std::stop_token& stop) { (void)unknown_of(client.acquire(key, long_wait(forever, 9s), stop)); });
+  expect_prompt_stop([&](const std::stop_token& stop) {
+    (void)unknown_of(client.try_acquire<Lease>(key, long_wait(forever, 9s), stop));
+  });
   stopped.go_on();
   EXPECT_TRUE(eventually([&] { return !truth.exists(key); }, 1s));
 }
@@ -109,7 +110,7 @@ TEST_P(BlockingAcquire, AStopWhileConnectingIsUnavailable) {
   const BlackHole hole;
   Client lost(hole.listener().url());
   expect_prompt_stop([&](const std::stop_token& stop) {
-    EXPECT_EQ(error_of(lost.acquire(key, long_wait(forever, 9s), stop)).code, Errc::cancelled);
+    EXPECT_EQ(error_of(lost.try_acquire<Lease>(key, long_wait(forever, 9s), stop)).code, Errc::cancelled);
   });
 }
 
@@ -118,7 +119,7 @@ TEST_P(BlockingAcquire, AStopBeforeTheCallSendsNothing) {
   Monitor monitor(server.url());
   std::stop_source source;
   source.request_stop();
-  EXPECT_EQ(error_of(client.acquire(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>(key, long_wait(forever), source.get_token())).code, Errc::cancelled);
   EXPECT_THROW((void)LeaseGuard(client, key, long_wait(forever), source.get_token()), AcquireError);
   EXPECT_TRUE(monitor.lines().empty());
   EXPECT_FALSE(truth.exists(key));
@@ -132,7 +133,7 @@ TEST_P(BlockingAcquire, WaitContinuesAfterRefusedConnection) {
     std::this_thread::sleep_for(200ms);
     proxy.refuse(false);
   });
-  const AcquireResult result = early.acquire(key, long_wait(20s));
+  const auto result = early.try_acquire<Lease>(key, long_wait(20s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
@@ -141,7 +142,7 @@ TEST_P(BlockingAcquire, TimedOutWaitReportsRefusedConnection) {
   proxy.refuse();
   Client early(proxy.url());
   const Stopwatch watch;
-  EXPECT_EQ(error_of(early.acquire(key, long_wait(200ms))).code, Errc::connect_failed);
+  EXPECT_EQ(error_of(early.try_acquire<Lease>(key, long_wait(200ms))).code, Errc::connect_failed);
   EXPECT_GE(watch.elapsed_ms(), 100ms);
 }
 
@@ -157,7 +158,7 @@ TEST_P(BlockingAcquire, RetryWithSameTokenResolvesUnknownOutcome) {
     std::this_thread::sleep_for(1'500ms);  // after one timeout; a second one would replace the connection
     proxy.heal();
   });
-  const Lease lease = lease_of(doubtful.acquire(key, long_wait(20s, 1s)));
+  const Lease lease = lease_of(doubtful.try_acquire<Lease>(key, long_wait(20s, 1s)));
   healer.join();
   EXPECT_EQ(lease.token().str(), first_token) << "another token while the first one's fate was open";
   EXPECT_EQ(proxy.connections(), 1U);
@@ -172,7 +173,7 @@ TEST_P(BlockingAcquire, UnresolvedOutcomeIsReportedAsUnknown) {
   silent.down.withhold = true;
   proxy.on_new(silent);
   const Stopwatch watch;
-  (void)unknown_of(doubtful.acquire(key, long_wait(1'500ms, 500ms)));
+  (void)unknown_of(doubtful.try_acquire<Lease>(key, long_wait(1'500ms, 500ms)));
   EXPECT_LE(watch.elapsed_ms(), 2s);
   EXPECT_TRUE(truth.exists(meta_of(key))) << "it was never granted";
   proxy.heal();
@@ -185,7 +186,7 @@ TEST_P(BlockingAcquire, TheFirstTryAlwaysGetsItsOpTimeout) {
   slow.down.delay = 50ms;
   proxy.on_new(slow);
   Client far(proxy.url());
-  const AcquireResult result = far.acquire(key, long_wait(10ms, 5s));
+  const auto result = far.try_acquire<Lease>(key, long_wait(10ms, 5s));
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 

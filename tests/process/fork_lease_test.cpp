@@ -138,7 +138,7 @@ TEST_F(ForkedLease, ChildAndGrandchildStartFreshOnSameClient) {
   expect_well_in_child([&] {
     Lease childs = acquire(client, "childs");
     require(client_id(childs) != client_id(mine), "the child goes by its parent's id");
-    require(outcome_of(client.try_acquire("parents", lasting)) == AcquireOutcome::busy,
+    require(outcome_of(client.try_acquire<Lease>("parents", lasting)) == AcquireOutcome::busy,
             "the child got the parent's lease");
     const auto statuses = run_children(1, [&](int) {
       require(!mine.held() && !childs.held(), "the grandchild holds what its elders do");
@@ -209,7 +209,7 @@ TEST_F(ForkedLease, NamedMemoryBackendIsEmptyInTheChild) {
     }
   });
   EXPECT_TRUE(lease.held());
-  EXPECT_EQ(outcome_of(memory.try_acquire("parents", lasting)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(memory.try_acquire<Lease>("parents", lasting)), AcquireOutcome::busy);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 

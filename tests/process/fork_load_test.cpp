@@ -32,7 +32,7 @@ TEST(ForkUnderLoad, NoChildHangsAndNoThreadOfTheParentNotices) {
   const auto load = [&](Client& on, int i) {
     const LeaseKey key("load:" + std::to_string(i));
     while (!stop) {
-      auto lease = on.try_acquire(key, lasting).lease();
+      auto lease = on.try_acquire<Lease>(key, lasting).lease();
       if (!lease || lease->renew() != RenewOutcome::renewed || lease->release() != ReleaseOutcome::released) {
         ++failures;
       }
@@ -114,7 +114,7 @@ TEST(ForkUnderLoad, ChildUsesTlsAlthoughItsParentWasConnecting) {
     while (!stop.stop_requested()) {
       std::ofstream(changing.tls.ca_file, std::ios::app) << '\n';  // so that it is parsed again
       const Client client(server.url(), changing);
-      EXPECT_EQ(testing_support::outcome_of(client.try_acquire("parents", lasting)), AcquireOutcome::acquired);
+      EXPECT_EQ(testing_support::outcome_of(client.try_acquire<Lease>("parents", lasting)), AcquireOutcome::acquired);
       ++connections;
     }
   });

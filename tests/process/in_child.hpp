@@ -32,7 +32,7 @@ inline void expect_well_in_child(const std::function<void()>& body, Millis limit
 }
 
 inline Lease acquire(const Client& client, const LeaseKey& key, const LeaseOptions& options = lasting) {
-  auto lease = client.try_acquire(key, options).lease();
+  auto lease = client.try_acquire<Lease>(key, options).lease();
   if (!lease) throw std::runtime_error("could not acquire " + key.str());
   return *std::move(lease);
 }

@@ -73,7 +73,7 @@ TEST_F(ProcessEnd, ExitDoesNotBlockOnWaitingThread) {
     auto* client = new Client(server.unix_url());  // outlives the statics: a thread still uses it
     LeaseOptions waiting = lasting;
     waiting.wait = forever;
-    std::thread([client, waiting] { (void)client->acquire("held for ever", waiting); }).detach();
+    std::thread([client, waiting] { (void)client->try_acquire<Lease>("held for ever", waiting); }).detach();
     RawClient own(server.unix_url());
     require(eventually([&] { return std::stoi(own.info("connected_clients")) >= 3; }), "the thread does not wait");
     static Client other(server.url());
@@ -137,7 +137,8 @@ TEST_F(ProcessEnd, AStormOfSignalsBreaksNoCallAndNoReconnect) {
       LeaseOptions waiting = lasting;
       waiting.wait = Millis(300);
       const Stopwatch watch;
-      require(outcome_of(client.acquire("stormy", waiting)) != AcquireOutcome::acquired, "acquired though held");
+      require(outcome_of(client.try_acquire<Lease>("stormy", waiting)) != AcquireOutcome::acquired,
+              "acquired though held");
       require(watch.elapsed_ms() >= Millis(270), "gave up too early");
     });
     if (HasFailure()) break;
@@ -154,7 +155,7 @@ TEST_F(ProcessEnd, NothingIsEverWrittenToStdoutOrStderr) {
     const LeaseOptions brisk{.ttl = Millis(600'000), .op_timeout = Millis(30)};
     const auto try_all = [&](const std::string& url) {
       Client client(url);
-      (void)client.try_acquire("silent", brisk);
+      (void)client.try_acquire<Lease>("silent", brisk);
       (void)client.inspect("silent");
       (void)client.break_lease("silent");
       (void)fenced_set(client, "silent", "value", FencingToken{7});
@@ -170,7 +171,7 @@ TEST_F(ProcessEnd, NothingIsEverWrittenToStdoutOrStderr) {
                                    "rediss://" + open, std::string("unix:///no/such/socket")}) {
       try_all(url);
     }
-    (void)Client("redis://no-such-host.invalid").try_acquire("silent", brisk);
+    (void)Client("redis://no-such-host.invalid").try_acquire<Lease>("silent", brisk);
     Client client(server.url());
     Lease lost = acquire(client, "lost");
     const Lease held = acquire(client, "doubtful");
@@ -179,11 +180,11 @@ TEST_F(ProcessEnd, NothingIsEverWrittenToStdoutOrStderr) {
     own.set("lost", "another's");
     (void)lost.renew();
     own.command({"HSET", "hash", "a", "b"});
-    (void)client.try_acquire("hash", brisk);
+    (void)client.try_acquire<Lease>("hash", brisk);
     ::kill(server.pid(), SIGSTOP);
     (void)doubtful.renew();
     (void)doubtful.release();
-    (void)client.try_acquire("silent", brisk);
+    (void)client.try_acquire<Lease>("silent", brisk);
     ::kill(server.pid(), SIGCONT);
     require(std::fflush(nullptr) == 0, "flush");
   });

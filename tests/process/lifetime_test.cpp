@@ -44,7 +44,7 @@ TEST_F(Lifetime, ManualRenewalNeedsNoThreadAndWaitLeavesNone) {
   Lease lease = acquire(client, "held");
   LeaseOptions waiting = lasting;
   waiting.wait = Millis(100);
-  EXPECT_NE(outcome_of(client.acquire("held", waiting)), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>("held", waiting)), AcquireOutcome::acquired);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_TRUE(eventually([&] { return threads() == before; }));
 }
@@ -66,7 +66,7 @@ TEST_F(Lifetime, FailedCallsLeaveNoDescriptor) {
     Client mortal(server.url());
     ASSERT_TRUE(eventually([&] { return mortal.ping().has_value(); }));
     server.pause();
-    for (int i = 0; i < 100; ++i) (void)mortal.try_acquire("doubtful", brisk);
+    for (int i = 0; i < 100; ++i) (void)mortal.try_acquire<Lease>("doubtful", brisk);
     server.resume();
     // Replaced connections are kept until they have answered.
     constexpr int per_loop = REDLEASE_LINUX_CALLS ? 2 : 3;  // a connection, and an eventfd or a pipe

@@ -20,7 +20,7 @@ class MinHold : public OnItsOwnServer {
     const LeaseInfo info = client.inspect(key).value();
     EXPECT_TRUE(info.held);
     EXPECT_TRUE(info.released);
-    EXPECT_TRUE(busy_of(client.try_acquire(key)).released);
+    EXPECT_TRUE(busy_of(client.try_acquire<Lease>(key)).released);
   }
   bool is_released() { return client.inspect(key).value().released; }
 
@@ -93,7 +93,7 @@ TEST_F(MinHold, MinHoldAppliesToServedWaiter) {
   std::jthread next([&] {
     LeaseOptions options = short_job();
     options.wait = 30s;
-    lease_of(client.acquire(key, options)).abandon();
+    lease_of(client.try_acquire<Lease>(key, options)).abandon();
   });
   ASSERT_TRUE(eventually([&] { return client.inspect(key).value().waiters == 1; }));
   (void)first.release();
@@ -175,7 +175,7 @@ TEST_F(MinHoldFaults, WithdrawnAcquireIgnoresMinHold) {
   proxy.withhold_replies();
   LeaseOptions options = short_job();
   options.op_timeout = 1s;
-  unknown_of(cut_off.try_acquire(key, options));
+  unknown_of(cut_off.try_acquire<Lease>(key, options));
   EXPECT_TRUE(eventually([&] { return events->withdrawn == 1; }));
   EXPECT_FALSE(truth.exists(key));
   proxy.heal();

@@ -20,7 +20,7 @@ TEST_F(QueueFairness, TryAcquireNeverOvertakesWaiters) {
   auto waiters = enqueue_many(8, client);
   lease.release();
   std::optional<Lease> tried;
-  while (!tried) tried = holder.try_acquire(key).lease();
+  while (!tried) tried = holder.try_acquire<Lease>(key).lease();
   EXPECT_GT(fence_of(*tried), expect_all_served(waiters, 0ms).back());
 }
 
@@ -68,7 +68,7 @@ TEST_F(QueueFairness, WaiterIsServedWhenMinHoldEnds) {
 TEST_F(QueueFairness, TheSameNameUnderTwoPrefixesHasTwoQueues) {
   Client one(server.url(), {.key_prefix = "one:"}), two(server.url(), {.key_prefix = "two:"});
   Lease of_one = taken(one, key), of_two = taken(two, key);
-  auto waiting = std::async(std::launch::async, [&] { return one.acquire(key, {.ttl = 60s, .wait = 60s}); });
+  auto waiting = std::async(std::launch::async, [&] { return one.try_acquire<Lease>(key, {.ttl = 60s, .wait = 60s}); });
   ASSERT_TRUE(eventually([&] { return one.inspect(key).value().waiters == 1; }, 20s));
   EXPECT_EQ(two.inspect(key).value().waiters, 0U);
   EXPECT_TRUE(raw.exists(queue_of("one:" + key)));

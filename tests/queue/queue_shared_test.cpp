@@ -52,7 +52,8 @@ TEST_F(ManyWaiters, SharedSubscriptionEndsWithWaitersEvenIfServerIsDown) {
   Client counted(server.url(), {.observer = connects});
   hold().abandon();
   {
-    const std::jthread waiter([&](const std::stop_token& stop) { unknown_of(counted.acquire(key, long_wait, stop)); });
+    const std::jthread waiter(
+        [&](const std::stop_token& stop) { unknown_of(counted.try_acquire<Lease>(key, long_wait, stop)); });
     ASSERT_TRUE(await_queued(1));
     server.kill();
     ASSERT_TRUE(eventually([&] { return connects->count >= 5; }));

@@ -115,7 +115,7 @@ TEST_F(QueueCancellation, UnknownOutcomeLeavesTheQueueAndSparesTheHolder) {
   server.pause();
   EXPECT_EQ(stop(waiter).outcome, AcquireOutcome::unknown);
   server.resume();
-  EXPECT_EQ(outcome_of(client.try_acquire(key)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
   EXPECT_EQ(queued(), 0);
   EXPECT_EQ(raw.get(key), lease.token().str());
 }

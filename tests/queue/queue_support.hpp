@@ -88,7 +88,7 @@ class QueueFaults : public ::testing::Test {
 
   // Waits for the lease, works, and releases it.
   WaitEnd take_turn(const Client& of, const LeaseOptions& options = long_wait, std::stop_token stop = {}) {
-    AcquireResult result = of.acquire(key, options, std::move(stop));
+    auto result = of.try_acquire<Lease>(key, options, std::move(stop));
     WaitEnd end{result.outcome(), LeaseClock::now()};
     if (const auto* unavailable = result.unavailable()) end.cancelled = unavailable->error.code == Errc::cancelled;
     if (const auto lease = std::move(result).lease()) {

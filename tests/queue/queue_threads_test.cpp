@@ -58,7 +58,7 @@ TEST_F(QueueThreads, ManyNamesLeakNoChannelMemoryOrDescriptor) {
     for (int i = 0; i < crew_size; ++i) {
       crew.emplace_back([&, from, to] {
         for (int name = from; name < to; ++name) {
-          auto lease = client.acquire("fresh:" + std::to_string(name), patient).lease();
+          auto lease = client.try_acquire<Lease>("fresh:" + std::to_string(name), patient).lease();
           lease ? void(lease->release()) : void(++failed);
         }
       });
@@ -91,7 +91,7 @@ TEST_F(QueueThreads, ManyNamesLeakNoChannelMemoryOrDescriptor) {
 TEST_F(QueueThreads, ForkDuringWaitKeepsParentWaitingAndResetsChild) {
   Lease lease = hold();
   auto waiter = enqueue(client, patient);
-  Children child(1, [&](int) { lease_of(client.acquire(key, patient)).release(); });
+  Children child(1, [&](int) { lease_of(client.try_acquire<Lease>(key, patient)).release(); });
   ASSERT_TRUE(await_queued(2));
   EXPECT_EQ(channels(), 2U);
   EXPECT_EQ(std::ranges::count(raw.command({"CLIENT", "LIST", "TYPE", "pubsub"}).text, '\n'), 2)

@@ -53,7 +53,7 @@ TEST_F(SlowLink, StoppedWaitReturnsCancelled) {
 TEST_F(SlowLink, ManyWaitersOnOneConnectionDoNotHoldUpTheHoldersRelease) {
   Client far(url_over(20ms));
   Crew crew(60, [&](int) {
-    EXPECT_EQ(lease_of(far.acquire(key, wait_options(3s, 20s))).release(), ReleaseOutcome::released);
+    EXPECT_EQ(lease_of(far.try_acquire<Lease>(key, wait_options(3s, 20s))).release(), ReleaseOutcome::released);
   });
   std::this_thread::sleep_for(3s);
   crew.end();

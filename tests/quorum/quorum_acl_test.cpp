@@ -73,10 +73,10 @@ class QuorumAcl : public ::testing::Test {
       url += (i == 0 ? "unix://billing:password@" : ",unix://billing:password@") + servers[i].socket_path();
     }
     Client client(url, {.key_prefix = "billing:"});
-    auto first = client.try_acquire("a", {.op_timeout = 10s}).lease();
+    auto first = client.try_acquire<Lease>("a", {.op_timeout = 10s}).lease();
     if (!first) return false;
-    auto next =
-        std::async(std::launch::async, [&] { return client.acquire("a", {.wait = 10s, .op_timeout = 10s}).lease(); });
+    auto next = std::async(std::launch::async,
+                           [&] { return client.try_acquire<Lease>("a", {.wait = 10s, .op_timeout = 10s}).lease(); });
     while (listening("billing:a") == 0 && refused().empty()) std::this_thread::sleep_for(1ms);
     bool well = client.inspect("a").has_value();
     well = client.ping().has_value() && well;
@@ -90,7 +90,7 @@ class QuorumAcl : public ::testing::Test {
     well = client.break_lease("a").has_value() && well;
     // Released long before its min_hold is over, and after it.
     for (const Millis min_hold : {500ms, 10ms}) {
-      auto brief = client.acquire("b", {.wait = 10s, .op_timeout = 10s, .min_hold = min_hold}).lease();
+      auto brief = client.try_acquire<Lease>("b", {.wait = 10s, .op_timeout = 10s, .min_hold = min_hold}).lease();
       if (!brief) return false;
       if (min_hold == 10ms) std::this_thread::sleep_for(2 * min_hold);
       well = brief->release() == ReleaseOutcome::released && well;

@@ -33,7 +33,7 @@ class MachineDelay {
 };
 
 /// What went wrong, as text; empty if the lease was acquired.
-inline std::string failure_of(AcquireResult result) {
+inline std::string failure_of(BasicAcquireResult<Lease> result) {
   return std::move(result).match(
       [](Lease) { return std::string(); }, [](const Busy&) { return std::string("busy"); },
       [](const Unknown& why) { return "unknown: " + why.error.code.message() + ": " + why.error.detail; },

@@ -23,7 +23,7 @@ TEST_F(QuorumClient, FencesGrowWhicheverServersReply) {
     RedisServer &one = servers[i % servers.size()], &other = servers[(i + 2) % servers.size()];
     one.pause();
     other.pause();
-    auto lease = client.acquire("job", {.ttl = Millis(3'000), .wait = Millis(10'000)}).lease();
+    auto lease = client.try_acquire<Lease>("job", {.ttl = Millis(3'000), .wait = Millis(10'000)}).lease();
     one.resume();
     other.resume();
     ASSERT_TRUE(lease);
@@ -37,28 +37,28 @@ TEST_F(QuorumClient, ThePrefixIsPartOfTheKeys) {
   ClientOptions options = without_quarantine();
   options.key_prefix = "app:";
   Client prefixed(servers.url(), options);
-  auto lease = prefixed.try_acquire("job").lease();
+  auto lease = prefixed.try_acquire<Lease>("job").lease();
   ASSERT_TRUE(lease);
   EXPECT_TRUE(servers.renew_until_all_hold(*lease, "app:"));
-  EXPECT_EQ(failure_of(client.try_acquire("job")), "");
-  EXPECT_EQ(failure_of(client.try_acquire("app:job")), "busy");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job")), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("app:job")), "busy");
 }
 
 TEST_F(QuorumClient, AForkedChildHasConnectionsOfItsOwnAndNoLease) {
-  auto lease = client.try_acquire("job", lasting).lease();
+  auto lease = client.try_acquire<Lease>("job", lasting).lease();
   ASSERT_TRUE(lease);
   const auto statuses = run_children(4, [&](int i) {
     require(!lease->held(), "the child holds the lease");
-    require(failure_of(client.try_acquire("job", lasting)) == "busy", "not busy");
+    require(failure_of(client.try_acquire<Lease>("job", lasting)) == "busy", "not busy");
     for (int round = 0; round < 20; ++round) {
-      const std::string failure = failure_of(client.try_acquire("child-" + std::to_string(i), lasting));
+      const std::string failure = failure_of(client.try_acquire<Lease>("child-" + std::to_string(i), lasting));
       require(failure.empty(), failure);
     }
   });
   EXPECT_EQ(statuses, std::vector<int>(4, 0));
   EXPECT_EQ(lease->renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease->release(), ReleaseOutcome::released);
-  EXPECT_EQ(failure_of(client.try_acquire("job", lasting)), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", lasting)), "");
 }
 
 // Each server's answer to a raise says that it does not know the script.
@@ -72,7 +72,7 @@ TEST_F(QuorumClient, ServersThatForgetTheScriptsAreSentThemAgain) {
       // Each grants another fence, so they are raised.
       raw.set(meta, "v1 " + std::to_string(fence += 1'000) + " another 0 ");
     }
-    auto lease = client.try_acquire("job", lasting).lease();
+    auto lease = client.try_acquire<Lease>("job", lasting).lease();
     ASSERT_TRUE(lease) << "in round " << i;
     EXPECT_EQ(lease->release(), ReleaseOutcome::released);
   }

@@ -20,7 +20,7 @@ TEST(QuorumClock, LeaseIsRestoredAtServersWhoseClocksJumpedForward) {
   const ServersWithOwnClocks own_clocks;
   QuorumServers servers(3);
   Client client(servers.url(), without_quarantine());
-  auto lease = client.acquire("key", {.ttl = 60s, .wait = 10s}).lease();
+  auto lease = client.try_acquire<Lease>("key", {.ttl = 60s, .wait = 10s}).lease();
   ASSERT_TRUE(lease);
   ASSERT_TRUE(servers.renew_until_all_hold(*lease));
 

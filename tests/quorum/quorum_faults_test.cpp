@@ -61,7 +61,8 @@ std::vector<Fault> all_faults() {
 // Acquires, renews and releases.
 void expect_cycle(Client& client, Millis limit = op_timeout) {
   const Stopwatch watch;
-  Lease lease = testing_support::lease_of(client.try_acquire("job", {.ttl = Millis(10'000), .op_timeout = op_timeout}));
+  Lease lease =
+      testing_support::lease_of(client.try_acquire<Lease>("job", {.ttl = Millis(10'000), .op_timeout = op_timeout}));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << text_of(lease.last_error());
   EXPECT_EQ(lease.release(), ReleaseOutcome::released) << text_of(lease.last_error());
   EXPECT_LE(watch.elapsed_ms(), limit);
@@ -94,7 +95,8 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
   // What was sent before the fault was known may have been executed.
   for (int i = 0; i < 3; ++i) {
     const Stopwatch watch;
-    const std::string failure = failure_of(client.try_acquire("job-" + std::to_string(i), {.op_timeout = op_timeout}));
+    const std::string failure =
+        failure_of(client.try_acquire<Lease>("job-" + std::to_string(i), {.op_timeout = op_timeout}));
     EXPECT_LE(watch.elapsed_ms(), op_timeout + Millis(5));
     for (const std::size_t bad : {0U, 2U, 3U}) {
       const auto named = failure.find(servers[bad].socket_path());
@@ -110,7 +112,7 @@ TEST_P(QuorumServerFaults, FaultyMajorityIsReportedWithReasonsAndServiceResumes)
   }
   for (const std::size_t bad : {0U, 2U, 3U}) fault.end(servers[bad]);
   EXPECT_TRUE(eventually([&] {
-    return testing_support::outcome_of(client.try_acquire("job", {.op_timeout = op_timeout})) ==
+    return testing_support::outcome_of(client.try_acquire<Lease>("job", {.op_timeout = op_timeout})) ==
            AcquireOutcome::acquired;
   }));
 }
@@ -130,7 +132,7 @@ TEST(QuorumHungServer, LateRequestsToHungServerLeaveNothingBehind) {
     for (int i = 0; i < 4; ++i) {
       threads.emplace_back([&, i] {
         while (LeaseClock::now() < end) {
-          auto lease = client.try_acquire("job-" + std::to_string(i % 2), options).lease();
+          auto lease = client.try_acquire<Lease>("job-" + std::to_string(i % 2), options).lease();
           if (lease) (void)lease->renew();
           std::this_thread::sleep_for(Millis(5));
         }
@@ -184,7 +186,7 @@ TEST(QuorumOnSlowLinks, OnlyASlowMajorityAddsDelay) {
   Client client(quorum_of(urls), without_quarantine());
   ASSERT_TRUE(eventually([&] { return client.ping().has_value(); }));
   const Stopwatch watch;
-  EXPECT_EQ(failure_of(client.try_acquire("slow", {.ttl = Millis(20'000), .op_timeout = Millis(5'000)})), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("slow", {.ttl = Millis(20'000), .op_timeout = Millis(5'000)})), "");
   EXPECT_GE(watch.elapsed_ms(), Millis(200));
 }
 
@@ -194,7 +196,7 @@ TEST(QuorumOnSlowLinks, AdoptedLeaseIsRenewedDespiteSlowDecidingReply) {
   FaultProxy slow(servers[1].unix_url());
   const std::string url = quorum_of({servers[0].unix_url(), slow.url(), servers[2].unix_url()});
   Client client(url, without_quarantine());
-  auto lease = client.try_acquire("job").lease();
+  auto lease = client.try_acquire<Lease>("job").lease();
   ASSERT_TRUE(lease);
   ASSERT_TRUE(servers.renew_until_all_hold(*lease));
   slow.delay(Millis(30));

@@ -95,7 +95,7 @@ TEST_F(QuorumGuard, LeaseIsRestoredDespiteWaiter) {
   std::stop_source stop;
   std::jthread waiter([&] {
     Client other(servers.url(), without_quarantine());
-    (void)other.acquire("job", {.wait = forever}, stop.get_token());
+    (void)other.try_acquire<Lease>("job", {.wait = forever}, stop.get_token());
   });
   std::this_thread::sleep_for(Millis(300));
   for (std::size_t i = 0; i < servers.size(); ++i) {

@@ -30,7 +30,7 @@ std::optional<Lease> wait_for_lease(Client& client, const std::string& name = "j
                                     const std::stop_token& stop = {}) {
   LeaseOptions options{.ttl = 60s, .wait = limit};
   options.op_timeout = 10s;
-  return client.acquire(name, options, stop).lease();
+  return client.try_acquire<Lease>(name, options, stop).lease();
 }
 
 FutureFence wait_in_thread(Client& client, Millis limit = 50s, const std::stop_token& stop = {}) {
@@ -132,7 +132,7 @@ TEST_F(QuorumLocalQueue, WaiterTimedOutBeforeItsTurnReportsBusy) {
   FutureFence first = enqueue();
   LeaseOptions options{.ttl = 60s, .wait = 300ms};
   options.op_timeout = 10s;
-  EXPECT_EQ(failure_of(client.acquire("job", options)), "busy");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", options)), "busy");
   held.reset();
   EXPECT_TRUE(first.get());
 }

@@ -19,9 +19,9 @@ constexpr Millis longest_ttl{2'000};
 TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
   QuorumServers servers;
   Client client(servers.url(), quarantine_of_2s);
-  ASSERT_EQ(failure_of(client.acquire("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
+  ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
   ASSERT_TRUE(eventually([&] {  // the last of them
-    auto lease = client.try_acquire("job", {.ttl = longest_ttl}).lease();
+    auto lease = client.try_acquire<Lease>("job", {.ttl = longest_ttl}).lease();
     return lease && eventually([&] { return servers.holding("job", lease->token().str()) == 5; }, Millis(100));
   }));
 
@@ -29,7 +29,7 @@ TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
   const Stopwatch since_restart;
   servers[0].restart();
   ASSERT_TRUE(eventually([&] {
-    auto lease = client.try_acquire("job", {.ttl = longest_ttl}).lease();
+    auto lease = client.try_acquire<Lease>("job", {.ttl = longest_ttl}).lease();
     if (!lease) return false;
     std::this_thread::sleep_for(Millis(20));
     return servers.values("job")[0] == lease->token().str();
@@ -41,7 +41,7 @@ TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
   std::string failure;
   EXPECT_TRUE(eventually(
       [&] {
-        failure = failure_of(client.try_acquire("job", {.ttl = longest_ttl}));
+        failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl}));
         return std::ranges::all_of(std::array{1U, 2U, 3U}, [&](std::size_t i) {
           return mentions(failure, servers[i].socket_path() + "?db=0 grants nothing for another");
         });
@@ -49,14 +49,14 @@ TEST(QuorumQuarantine, RestartedServerGrantsNothingAndReportsQuarantine) {
       Millis(900)))
       << failure;
   EXPECT_TRUE(mentions(failure, "ClientOptions::quarantine")) << failure;
-  ASSERT_EQ(failure_of(client.acquire("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
+  ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(5'000)})), "");
   EXPECT_GE(again.elapsed(), Millis(2'000));
 }
 
 TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
   QuorumServers servers(3);
   Client client(servers.url(), quarantine_of_2s);
-  const std::string failure = failure_of(client.try_acquire("job", {.ttl = longest_ttl + Millis(1)}));
+  const std::string failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl + Millis(1)}));
   EXPECT_TRUE(mentions(failure, "ClientOptions::quarantine")) << failure;
   EXPECT_TRUE(mentions(failure, "nothing was sent")) << failure;
 }
@@ -64,15 +64,15 @@ TEST(QuorumQuarantine, TtlLongerThanQuarantineIsRejectedImmediately) {
 TEST(QuorumQuarantine, AServerThatSyncsEachChangeForgetsNothing) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   Client client(servers.url());  // its quarantine is far longer than these waits
-  EXPECT_EQ(failure_of(client.acquire("job", {.wait = Millis(10'000)})), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("job", {.wait = Millis(10'000)})), "");
   servers[0].restart_with_data();
   servers[1].restart_with_data();
-  EXPECT_EQ(failure_of(client.acquire("next", {.wait = Millis(10'000)})), "");
+  EXPECT_EQ(failure_of(client.try_acquire<Lease>("next", {.wait = Millis(10'000)})), "");
 }
 
 TEST(QuorumQuarantine, AServerThatDoesNotSyncWhileItSavesMayForget) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite yes"});
-  const std::string failure = failure_of(Client(servers.url()).try_acquire("job"));
+  const std::string failure = failure_of(Client(servers.url()).try_acquire<Lease>("job"));
   EXPECT_TRUE(mentions(failure, "grants nothing for another")) << failure;
 }
 
@@ -80,12 +80,12 @@ TEST(QuorumQuarantine, ARestartThatSwitchesSyncingOnMayHaveForgotten) {
   QuorumServers servers(3, {"appendonly yes", "appendfsync always"});
   for (std::size_t i = 0; i < 3; ++i) RawClient(servers[i].unix_url()).config_set("appendfsync", "everysec");
   Client client(servers.url(), {.quarantine = Millis(6'000)});
-  ASSERT_EQ(failure_of(client.acquire("job", {.ttl = longest_ttl, .wait = Millis(20'000)})), "");
+  ASSERT_EQ(failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl, .wait = Millis(20'000)})), "");
   for (const std::size_t i : {0U, 1U}) servers[i].restart_with_data();
   std::string failure;
   EXPECT_TRUE(eventually(
       [&] {
-        failure = failure_of(client.try_acquire("job", {.ttl = longest_ttl}));
+        failure = failure_of(client.try_acquire<Lease>("job", {.ttl = longest_ttl}));
         return mentions(failure, "grants nothing for another");
       },
       Millis(900)))
@@ -140,7 +140,7 @@ class QuorumBareMajorityLease : public ::testing::Test {
   void SetUp() override {
     RawClient(servers[2].unix_url()).set("job", "another");
     // Their first quarantine is over.
-    ASSERT_EQ(failure_of(client.acquire("other", {.ttl = ttl, .wait = Millis(20'000)})), "");
+    ASSERT_EQ(failure_of(client.try_acquire<Lease>("other", {.ttl = ttl, .wait = Millis(20'000)})), "");
   }
 
   static constexpr Millis ttl{3'000};
@@ -149,7 +149,7 @@ class QuorumBareMajorityLease : public ::testing::Test {
 };
 
 TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterEmptyRestart) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
   EXPECT_TRUE(eventually([&] { return lease->renew() == RenewOutcome::renewed; }, ttl));
@@ -158,7 +158,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterEmptyRestart) {
 
 // An old copy of the data, in which a former holder has the lease.
 TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterRestartWithStaleData) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
   RawClient(servers[0].unix_url()).command({"SET", "job", "former", "PX", "500"});
@@ -167,7 +167,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterRestartWithStaleData) {
 }
 
 TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterEmptyRestart) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   servers[0].restart();
   (void)client.ping();  // so that all are connected to
@@ -176,7 +176,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterEmptyRestart) {
 
 // redlease renew and release, and guards with a min_hold, renew so. It does not put the lease back.
 TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   Lease adopted = client.adopt("job", lease->token(), {.ttl = ttl});
   servers[0].restart();
@@ -186,7 +186,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsNotLostForAdoptingClient) {
 
 // The server that has it answers last.
 TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterMajorityRestarts) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 2U}) servers[i].restart();
   (void)client.ping();
@@ -199,7 +199,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsReleasedAfterMajorityRestarts) {
 }
 
 TEST_F(QuorumBareMajorityLease, LeaseIsNotReportedLostIfItsServerHangs) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 2U}) servers[i].restart();
   (void)client.ping();
@@ -209,7 +209,7 @@ TEST_F(QuorumBareMajorityLease, LeaseIsNotReportedLostIfItsServerHangs) {
 }
 
 TEST_F(QuorumBareMajorityLease, LeaseIsRenewedAfterMajorityRestarts) {
-  auto lease = client.acquire("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
+  auto lease = client.try_acquire<Lease>("job", {.ttl = ttl, .wait = Millis(20'000)}).lease();
   ASSERT_TRUE(lease);
   for (const std::size_t i : {0U, 1U}) servers[i].restart();
   EXPECT_TRUE(eventually([&] { return lease->renew() == RenewOutcome::renewed; }, ttl));
@@ -234,10 +234,11 @@ TEST(QuorumQuarantine, MissingInfoPermissionIsReported) {
     urls.push_back("redis://app:pw@127.0.0.1:" + std::to_string(servers[i].port()));
   }
   const std::string failure =
-      failure_of(Client(quorum_of(urls), quarantine_of_2s).try_acquire("job", {.ttl = longest_ttl}));
+      failure_of(Client(quorum_of(urls), quarantine_of_2s).try_acquire<Lease>("job", {.ttl = longest_ttl}));
   EXPECT_TRUE(mentions(failure, "does not answer INFO")) << failure;
   EXPECT_TRUE(mentions(failure, "Allow +info")) << failure;
-  EXPECT_EQ(failure_of(Client(quorum_of(urls), without_quarantine()).try_acquire("job", {.ttl = longest_ttl})), "");
+  EXPECT_EQ(failure_of(Client(quorum_of(urls), without_quarantine()).try_acquire<Lease>("job", {.ttl = longest_ttl})),
+            "");
 }
 
 }  // namespace

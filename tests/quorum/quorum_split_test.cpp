@@ -53,10 +53,10 @@ TEST_F(QuorumSplit, ClientsThatReachDifferentMajoritiesExcludeEachOther) {
   FencingToken last{};
   Side *holder = &here, *other = &there;
   for (int turn = 0; turn < 4; ++turn) {
-    Lease lease = lease_of(holder->client().acquire("job", options));
+    Lease lease = lease_of(holder->client().try_acquire<Lease>("job", options));
     EXPECT_GT(*lease.fencing_token(), last);
     last = *lease.fencing_token();
-    EXPECT_EQ(outcome_of(other->client().acquire("job", options)), AcquireOutcome::busy);
+    EXPECT_EQ(outcome_of(other->client().try_acquire<Lease>("job", options)), AcquireOutcome::busy);
     EXPECT_TRUE(lease.held());
     lease.release();
     std::swap(holder, other);
@@ -69,13 +69,13 @@ TEST_F(QuorumSplit, HolderInMinorityIsNotifiedBeforeAnotherAcquires) {
   const std::stop_callback on_stop(guard.stop_token(), [&] { stopped_at = LeaseClock::now(); });
   here.reach_only({0});
   there.reach_only({1, 2});
-  const Lease next = lease_of(there.client().acquire("job", {.ttl = 30s, .wait = 20s}));
+  const Lease next = lease_of(there.client().try_acquire<Lease>("job", {.ttl = 30s, .wait = 20s}));
   const Deadline acquired_at = LeaseClock::now();
   EXPECT_FALSE(guard.held());
   ASSERT_TRUE(eventually([&] { return stopped_at.load() != Deadline::max(); }));
   EXPECT_LT(stopped_at.load(), acquired_at);
   EXPECT_GT(next.fencing_token(), guard.fencing_token());
-  EXPECT_NE(outcome_of(here.client().try_acquire("job", {.op_timeout = 300ms})), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(here.client().try_acquire<Lease>("job", {.op_timeout = 300ms})), AcquireOutcome::acquired);
 }
 
 TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
@@ -83,13 +83,13 @@ TEST_F(QuorumSplit, AcquireThatArrivesAfterItsReleaseIsReleasedAgain) {
   Client client(quorum_of({proxy.url(), servers[1].url(), servers[2].url()}), without_quarantine());
   ASSERT_TRUE(client.ping().has_value());
   proxy.withhold_requests();
-  (void)client.try_acquire("overdue", {.op_timeout = 100ms});  // so the connection is replaced
-  Lease lease = lease_of(client.try_acquire("job", {.ttl = 1h, .op_timeout = 3s}));
+  (void)client.try_acquire<Lease>("overdue", {.op_timeout = 100ms});  // so the connection is replaced
+  Lease lease = lease_of(client.try_acquire<Lease>("job", {.ttl = 1h, .op_timeout = 3s}));
   std::this_thread::sleep_for(200ms);
   ASSERT_TRUE(eventually([&] { return client.ping().has_value() && proxy.connections() > 1; }));
   std::this_thread::sleep_for(20ms);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  (void)lease_of(client.try_acquire("job"));  // the server forgets that the first token is spent
+  (void)lease_of(client.try_acquire<Lease>("job"));  // the server forgets that the first token is spent
   std::this_thread::sleep_for(2s);
   proxy.heal();
   ASSERT_TRUE(eventually([&] { return servers.holding("job", lease.token().str()) == 1; }));

@@ -27,7 +27,7 @@ TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
   trusted.close();
   Client client(quorum_of(urls), options);
   const LeaseOptions long_timeout{.wait = Millis(10'000), .op_timeout = Millis(5'000)};
-  Lease lease = testing_support::lease_of(client.acquire("job", long_timeout));
+  Lease lease = testing_support::lease_of(client.try_acquire<Lease>("job", long_timeout));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }

@@ -24,14 +24,15 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveNoVoteAndAreBothNamed) {
   Client three(quorum_of({servers[0].unix_url(), twice, servers[1].unix_url()}), without_quarantine());
   // The connections are made at the same time, so the first call may not know yet.
   std::string failure;
-  EXPECT_TRUE(eventually([&] { return mentions(failure = failure_of(three.try_acquire("job")), "same server"); }));
+  EXPECT_TRUE(
+      eventually([&] { return mentions(failure = failure_of(three.try_acquire<Lease>("job")), "same server"); }));
   EXPECT_TRUE(mentions(failure, servers[0].socket_path())) << failure;
   EXPECT_TRUE(mentions(failure, std::to_string(servers[0].port()))) << failure;
 
   Client five(
       quorum_of({servers[0].unix_url(), twice, servers[1].unix_url(), servers[2].unix_url(), servers[3].unix_url()}),
       without_quarantine());
-  EXPECT_EQ(failure_of(five.try_acquire("other")), "");
+  EXPECT_EQ(failure_of(five.try_acquire<Lease>("other")), "");
 }
 
 // The first call may count one of the two URLs, since the other is not connected yet. It must not count both.
@@ -39,7 +40,7 @@ TEST(QuorumVotes, NoLeaseIsGrantedByOneServerUnderTwoUrls) {
   QuorumServers servers(2);
   for (int i = 0; i < 20; ++i) {
     Client client(quorum_of({servers[0].unix_url(), servers[0].url(), servers[1].unix_url()}), without_quarantine());
-    const auto lease = client.try_acquire("job").lease();
+    const auto lease = client.try_acquire<Lease>("job").lease();
     if (lease) {
       ASSERT_EQ(servers.holding("job", lease->token().str()), 2U) << "in attempt " << i;
     }
@@ -65,16 +66,17 @@ TEST(QuorumVotes, TwoUrlsOfOneServerHaveTheirVotesOnceOneOfThemIsCorrected) {
   QuorumServers servers(3);
   ChangingUrl name(servers[1]);
   Client client(quorum_of({name.url(), servers[1].unix_url(), servers[2].unix_url()}), without_quarantine());
-  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire("job")), "same server"); }));
+  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
   name.lead_to(servers[0]);
-  ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire("job")).empty(); }));
+  ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire<Lease>("job")).empty(); }));
 
   name.lead_to(servers[1]);
   RawClient(servers[0].unix_url()).command({"CLIENT", "KILL", "TYPE", "normal"});
-  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire("job")), "same server"); }));
+  ASSERT_TRUE(eventually([&] { return mentions(failure_of(client.try_acquire<Lease>("job")), "same server"); }));
   servers[0].kill();
   name.lead_to(servers[0]);
-  ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire("job")).empty(); })) << "the other two suffice";
+  ASSERT_TRUE(eventually([&] { return failure_of(client.try_acquire<Lease>("job")).empty(); }))
+      << "the other two suffice";
 }
 
 class QuorumUrlVotes : public ::testing::Test {
@@ -141,7 +143,7 @@ TEST(QuorumVotes, AReplicaHasNoVoteAndIsNamedWithItsPrimary) {
   const std::string port = std::to_string(servers[0].port());
   for (const std::size_t i : {1U, 2U}) RawClient(servers[i].unix_url()).command({"REPLICAOF", "127.0.0.1", port});
   Client client(servers.url(), without_quarantine());
-  const std::string failure = failure_of(client.try_acquire("job"));
+  const std::string failure = failure_of(client.try_acquire<Lease>("job"));
   for (const std::size_t i : {1U, 2U}) {
     EXPECT_TRUE(mentions(failure, servers[i].socket_path() + "?db=0 is a replica of 127.0.0.1:" + port)) << failure;
   }

@@ -78,11 +78,11 @@ TEST_F(QuorumWaiting, ThreadsAllGetTheirTurns) {
 TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
   Client client(servers.url(), without_quarantine());
   for (int i = 0; i < 7; ++i) {
-    auto lease = client.try_acquire("turn").lease();
+    auto lease = client.try_acquire<Lease>("turn").lease();
     ASSERT_TRUE(lease);
     std::atomic<Deadline> acquired{};
     std::jthread waiter([&] {
-      const auto next = client.acquire("turn", {.wait = Millis(10'000)}).lease();
+      const auto next = client.try_acquire<Lease>("turn", {.wait = Millis(10'000)}).lease();
       acquired = next ? LeaseClock::now() : Deadline::max();
     });
     std::this_thread::sleep_for(Millis(900));  // by now it would ask every 250 ms
@@ -96,13 +96,14 @@ TEST_F(QuorumWaiting, AWaiterIsWokenByTheRelease) {
 
 TEST_F(QuorumWaiting, AStopEndsTheWait) {
   Client client(servers.url(), without_quarantine());
-  const auto lease = client.try_acquire("turn").lease();
+  const auto lease = client.try_acquire<Lease>("turn").lease();
   ASSERT_TRUE(lease);
   for (const bool one_is_hung : {false, true}) {
     if (one_is_hung) servers[2].pause();
     std::stop_source stop;
     std::string failure;
-    std::jthread waiter([&] { failure = failure_of(client.acquire("turn", {.wait = forever}, stop.get_token())); });
+    std::jthread waiter(
+        [&] { failure = failure_of(client.try_acquire<Lease>("turn", {.wait = forever}, stop.get_token())); });
     std::this_thread::sleep_for(Millis(400));
     const Stopwatch watch;
     stop.request_stop();
@@ -117,7 +118,7 @@ TEST_F(QuorumWaiting, AStopEndsTheWait) {
 // A waiter releases what it has got at a minority, and that must wake no other waiter.
 TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
   Client client(servers.url(), without_quarantine());
-  auto lease = client.try_acquire("turn", {.ttl = Millis(60'000)}).lease();
+  auto lease = client.try_acquire<Lease>("turn", {.ttl = Millis(60'000)}).lease();
   ASSERT_TRUE(lease);
   ASSERT_TRUE(servers.renew_until_all_hold(*lease));
   for (const std::size_t i : {0U, 1U}) RawClient(servers[i].unix_url()).flushall();
@@ -126,7 +127,7 @@ TEST_F(QuorumWaiting, WaitersDoNotWakeEachOtherWhileTheLeaseIsHeld) {
     std::stop_source stop;
     std::vector<std::jthread> threads;
     for (int i = 0; i < waiters; ++i) {
-      threads.emplace_back([&] { (void)client.acquire("turn", {.wait = forever}, stop.get_token()); });
+      threads.emplace_back([&] { (void)client.try_acquire<Lease>("turn", {.wait = forever}, stop.get_token()); });
     }
     std::this_thread::sleep_for(Millis(2'000));
     RawClient raw(servers[4].unix_url());

@@ -42,8 +42,8 @@ class Contender {
   void try_once() {
     LeaseOptions options{.ttl = config_.ttl, .op_timeout = config_.op_timeout};
     if (dice_.one_in(8)) options.wait = Millis(20);
-    const Deadline limit = deadline_in(std::max<Millis>(config_.op_timeout, options.wait));
-    AcquireResult result = client_.acquire(config_.key, options);
+    const Deadline limit = deadline_in(std::max<LeaseClock::duration>(config_.op_timeout, options.wait));
+    auto result = client_.try_acquire<Lease>(config_.key, options);
     board_.record_excess(std::chrono::duration_cast<Millis>(LeaseClock::now() - limit));
     std::move(result).match([this](Lease lease) { hold(lease); },
                             [this](const Busy&) {

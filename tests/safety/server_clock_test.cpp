@@ -30,7 +30,7 @@ class ServerClock : public ::testing::Test {
     options.ttl = 60s;
     options.op_timeout = 5s;
     options.wait = 10s;
-    auto lease = client.acquire("job", options).lease();
+    auto lease = client.try_acquire<Lease>("job", options).lease();
     if (!lease) throw std::runtime_error("not acquired");
     return *std::move(lease);
   }
@@ -68,16 +68,16 @@ TEST_F(ServerClock, BackwardClockJumpExtendsLeaseAndFenceStillGrows) {
   EXPECT_GT(remaining(), 90s);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
-  EXPECT_GT(acquire(other()).fencing_token(), lease.fencing_token());
+  EXPECT_GT(testing_support::fencing_token_of(acquire(other())), lease.fencing_token());
 }
 
 TEST_F(ServerClock, BackwardClockJumpWithDataLossLowersFenceWithoutFloor) {
   set(0, 2min);
-  const FencingToken seen = acquire(holder()).fencing_token().value();
+  const FencingToken seen = testing_support::fencing_token_of(acquire(holder())).value();
   set(0, 0min);
   restart_empty();
-  EXPECT_LT(acquire(other()).fencing_token(), seen);
-  EXPECT_GT(acquire(other(), {.fence_floor = seen}).fencing_token(), seen);
+  EXPECT_LT(testing_support::fencing_token_of(acquire(other())), seen);
+  EXPECT_GT(testing_support::fencing_token_of(acquire(other(), {.fence_floor = seen})), seen);
 }
 
 class QuorumServerClocks : public ServerClock {
@@ -88,7 +88,7 @@ class QuorumServerClocks : public ServerClock {
 TEST_F(QuorumServerClocks, ForwardClockJumpAtOneServerKeepsMutualExclusion) {
   Lease lease = acquire_everywhere();
   set(0, 2min);
-  EXPECT_EQ(outcome_of(other().try_acquire("job", {.op_timeout = 5s})), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(other().try_acquire<Lease>("job", {.op_timeout = 5s})), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 
@@ -106,7 +106,7 @@ TEST_F(QuorumServerClocks, BackwardClockJumpExtendsLease) {
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 2min);
   Lease lease = acquire_everywhere();
   for (const std::size_t server : {0U, 1U, 2U}) set(server, 0min);
-  EXPECT_EQ(outcome_of(other().try_acquire("job", {.op_timeout = 5s})), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(other().try_acquire<Lease>("job", {.op_timeout = 5s})), AcquireOutcome::busy);
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
 }
 

@@ -42,7 +42,7 @@ TEST(SentinelFaults, AHungAndAMissingSentinelDelayNobody) {
   const ClosedPort closed;
   Client client(url_of({closed.port(), hung.port(), well.server.port()}));
   const Stopwatch watch;
-  EXPECT_EQ(outcome_of(client.try_acquire("job")), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
   EXPECT_LE(watch.elapsed(), 500ms);
 }
 
@@ -60,7 +60,7 @@ TEST(SentinelFaults, TheKnownPrimaryIsUsedWhenAllSentinelsAreGone) {
 TEST(SentinelFaults, WithoutAnySentinelTheErrorNamesThemAll) {
   const ClosedPort one, other;
   Client client(url_of({one.port(), other.port()}));
-  const Error error = error_of(client.try_acquire("job"));
+  const Error error = error_of(client.try_acquire<Lease>("job"));
   EXPECT_EQ(error.code, Errc::connect_failed) << error.detail;
   expect_for_people(error, "job", "127.0.0.1:" + std::to_string(one.port()));
   EXPECT_TRUE(contains(error.detail, "127.0.0.1:" + std::to_string(other.port()))) << error.detail;
@@ -71,14 +71,14 @@ TEST(SentinelFaults, WaitContinuesIfOneSentinelMayRecover) {
   const ClosedPort closed;
   Client client(url_of({denies.port(), closed.port()}));
   const Stopwatch watch;
-  EXPECT_EQ(error_of(client.acquire("job", {.wait = 300ms})).code, Errc::connect_failed);
+  EXPECT_EQ(error_of(client.try_acquire<Lease>("job", {.wait = 300ms})).code, Errc::connect_failed);
   EXPECT_GE(watch.elapsed(), 200ms);
 }
 
 TEST(SentinelFaults, UnmonitoredPrimaryNameIsReported) {
   const PretendedSentinel ignorant(0);
   Client client(url_of({ignorant.server.port()}, "other"));
-  const Error error = error_of(client.try_acquire("job"));
+  const Error error = error_of(client.try_acquire<Lease>("job"));
   EXPECT_EQ(error.code, Errc::resolve_failed) << error.detail;
   EXPECT_TRUE(contains(error.detail, "\"other\"")) << error.detail;
 }
@@ -108,7 +108,7 @@ TEST(SentinelFaults, NewProcessWaitsForOtherSentinelsAfterFirstReply) {
   const ScriptedServer silent([](const auto&) { return std::string(); });
   Client client(url_of({nearest.server.port(), silent.port()}));
   const Stopwatch watch;
-  EXPECT_EQ(outcome_of(client.try_acquire("job")), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job")), AcquireOutcome::acquired);
   EXPECT_GE(watch.elapsed(), 50ms);
   EXPECT_LE(watch.elapsed(), 500ms);
 }
@@ -118,7 +118,7 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
   RedisServer replica({"replicaof 127.0.0.1 " + std::to_string(primary.port())});
   PretendedSentinel sentinel(replica.port());
   Client client(url_of({sentinel.server.port()}));
-  const Error error = error_of(client.try_acquire("job", limited(1s)));
+  const Error error = error_of(client.try_acquire<Lease>("job", limited(1s)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   expect_for_people(error, "job", std::to_string(replica.port()));
   EXPECT_TRUE(contains(error.detail, "replica")) << error.detail;
@@ -128,7 +128,7 @@ TEST(SentinelFaults, AReplicaIsNotTakenForThePrimaryThoughSentinelsNameIt) {
     sentinel.epoch = 2;
     sentinel.port = primary.port();
   });
-  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(5s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(5s))), AcquireOutcome::acquired);
 }
 
 // What `REPLICAOF` does by hand: the connections stay open.
@@ -143,7 +143,7 @@ TEST(SentinelFaults, APrimaryThatBecomesAReplicaIsLeftWithinTheCall) {
     sentinel.port = next.port();
   });
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed) << lease.last_error().detail;
-  EXPECT_EQ(outcome_of(client.try_acquire("another")), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("another")), AcquireOutcome::acquired);
   std::this_thread::sleep_for(3s);
   EXPECT_TRUE(guard.held());
 }
@@ -156,9 +156,9 @@ TEST(SentinelFaults, SentinelsHaveALoginOfTheirOwn) {
   RedisServer sentinel({.config = {watch, lines.sentinel[0], lines.sentinel[1]}, .arguments = {"--sentinel"}});
   const std::string host = "127.0.0.1:" + std::to_string(sentinel.port()) + "/mymaster";
   Client client("redis+sentinel://:data-" + secret + "@" + host + "?sentinel_password=" + secret);
-  EXPECT_EQ(outcome_of(client.try_acquire("job", limited(10s))), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", limited(10s))), AcquireOutcome::acquired);
   Client without("redis+sentinel://:data-" + secret + "@" + host);
-  const Error error = error_of(without.try_acquire("job", limited(10s)));
+  const Error error = error_of(without.try_acquire<Lease>("job", limited(10s)));
   EXPECT_EQ(error.code, Errc::denied);
   EXPECT_TRUE(contains(error.detail, "sentinel_password")) << error.detail;
   EXPECT_FALSE(contains(error.detail, secret)) << error.detail;
@@ -174,7 +174,7 @@ TEST(SentinelFaults, ForkedChildRunsItsOwnDiscovery) {
     Client client(url_of({sentinel.server.port()}));
     Lease lease = taken(client, "parent", limited(10s));
     const auto inner = run_children(1, [&](int) {
-      if (outcome_of(client.try_acquire("child", limited(10s))) != AcquireOutcome::acquired)
+      if (outcome_of(client.try_acquire<Lease>("child", limited(10s))) != AcquireOutcome::acquired)
         throw std::runtime_error("no lease");
     });
     if (inner[0] != 0 || lease.renew() != RenewOutcome::renewed) throw std::runtime_error("not both work");

@@ -27,7 +27,7 @@ class SentinelLimits : public ::testing::Test {
  protected:
   Lease acquire(unsigned acks) {
     Client client(group.url(), {.acks = acks});
-    return lease_of(client.acquire(key, {.ttl = 10min, .wait = 20s, .op_timeout = 2s}));
+    return lease_of(client.try_acquire<Lease>(key, {.ttl = 10min, .wait = 20s, .op_timeout = 2s}));
   }
 
   const ServersWithOwnClocks clocks;
@@ -58,12 +58,12 @@ TEST_F(SentinelLimits, PrimaryPartitionedWithClientAllowsSecondHolder) {
   const std::size_t former = group.primary();
   const std::string port = std::to_string(group.sentinel(0).port());
   Client cut_off("redis+sentinel://127.0.0.1:" + port + "/mymaster");
-  lease_of(cut_off.try_acquire("another key", limited(10s))).release();
+  lease_of(cut_off.try_acquire<Lease>("another key", limited(10s))).release();
   group.set_down_after(2s);
   group.sentinel(0).kill();
   cut_off_from_replicas_and_sentinels(group.server(former));
   ASSERT_TRUE(eventually([&] { return group.primary() != former; }, 90s));
-  const Lease lease = lease_of(cut_off.try_acquire(key, limited(10s, 60s)));
+  const Lease lease = lease_of(cut_off.try_acquire<Lease>(key, limited(10s, 60s)));
   const Lease next = acquire(0);
   EXPECT_TRUE(lease.held());
   EXPECT_GT(next.fencing_token(), lease.fencing_token());

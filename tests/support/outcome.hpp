@@ -1,4 +1,6 @@
 #pragma once
+#include <system_error>
+
 #include "redlease/acquire_result.hpp"
 
 namespace redlease::testing_support {
@@ -7,6 +9,18 @@ namespace redlease::testing_support {
 template <class Holder>
 AcquireOutcome outcome_of(const BasicAcquireResult<Holder>& result) noexcept {
   return result.outcome();
+}
+
+// The same for the error's code.
+template <class Holder>
+std::error_code code_of(const BasicAcquireResult<Holder>& result) noexcept {
+  return result.error().code;
+}
+
+// The same for the fence of a lease or a guard.
+template <class Holder>
+auto fencing_token_of(const Holder& holder) {
+  return holder.fencing_token();
 }
 
 }  // namespace redlease::testing_support

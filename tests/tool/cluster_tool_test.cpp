@@ -28,7 +28,7 @@ TEST(ToolOnACluster, ToolRunsAndFindsLeasesOnAllNodes) {
   std::vector<Lease> held;
   std::set<std::string> names;
   for (std::size_t i = 0; i < 3; ++i) {
-    held.push_back(client.try_acquire(cluster().key_at(i), {.ttl = Millis(600'000)}).lease().value());
+    held.push_back(client.try_acquire<Lease>(cluster().key_at(i), {.ttl = Millis(600'000)}).lease().value());
     names.insert(held.back().key().str());
   }
   const auto run = [&](const std::vector<std::string>& words) { return run_tool(words, {.url = cluster().url(1)}); };

@@ -40,9 +40,9 @@ TEST(Flags, FlagsReplaceEveryOptionNamedInLibraryErrors) {
   int found = 0;
   each_match(library, std::regex(R"re("[^"\n]*(?:Lease|Client|Tls)Options::[^"\n]*")re"),
              [&](const fs::path& file, const std::smatch& literal) {
-               // The tool sets no clock, and gives the options of a guard to no Lease.
+               // The tool sets no clock, gives the options of a guard to no Lease, and makes no asynchronous call.
                const std::string text = literal.str();
-               if (std::regex_search(text, std::regex("Options::clock|needs a guard"))) return;
+               if (std::regex_search(text, std::regex("Options::clock|needs a guard|asynchronous call"))) return;
                ++found;
                EXPECT_EQ(with_flags(text).find("Options::"), std::string::npos) << file << ": " << text;
              });

@@ -54,7 +54,7 @@ class ToolInput : public ::testing::Test {
  protected:
   ToolInput() {
     raw_.command({"ACL", "SETUSER", "strong", "on", ">p@ss w:rd", "~*", "&*", "+@all"});
-    lease_.emplace(client_.try_acquire("nightly", {.ttl = Millis(600'000)}).lease().value());
+    lease_.emplace(client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000)}).lease().value());
   }
   // With the user that needs the password, which is in `file`.
   ToolResult run(Words arguments, const std::string& file, ToolSetup setup = {}) const {

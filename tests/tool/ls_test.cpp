@@ -31,7 +31,7 @@ class ToolLs : public ::testing::Test {
     return out;
   }
   void hold(const std::string& name) {
-    held_.push_back(client_.try_acquire(name, {.ttl = Millis(600'000)}).lease().value());
+    held_.push_back(client_.try_acquire<Lease>(name, {.ttl = Millis(600'000)}).lease().value());
   }
   // Keys that are no leases, by pipelining.
   void fill(int count, const std::string& prefix, const std::string& value = "x") {
@@ -52,7 +52,7 @@ class ToolLs : public ::testing::Test {
 TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
   hold("stock:7");
   hold("nightly");
-  client_.try_acquire("released").lease()->release();
+  client_.try_acquire<Lease>("released").lease()->release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});
@@ -70,7 +70,7 @@ TEST_F(ToolLs, LsListsOnlyHeldLeasesByName) {
 
 TEST_F(ToolLs, LsAllIncludesFreeAndForeignKeys) {
   hold("nightly");
-  client_.try_acquire("released").lease()->release();
+  client_.try_acquire<Lease>("released").lease()->release();
   raw_.set("data", "x");
   raw_.command({"SET", "foreign", "someone", "PX", "100000"});
   raw_.command({"HSET", "hash", "a", "b"});
@@ -101,7 +101,7 @@ TEST_F(ToolLs, NamesWithBracesAndWildcardsInThemAreFound) {
 
 TEST_F(ToolLs, ThePrefixIsTakenAsItIsAndNotShown) {
   Client prefixed(server_.unix_url(), {.key_prefix = "a*:"});
-  const Lease mine = prefixed.try_acquire("nightly").lease().value();
+  const Lease mine = prefixed.try_acquire<Lease>("nightly").lease().value();
   hold("ab:nightly");
   EXPECT_EQ(names({"--prefix", "a*:"}), std::vector<std::string>{"nightly"});
   EXPECT_EQ(names({"--prefix", "a*:", "n*"}), std::vector<std::string>{"nightly"});
@@ -161,7 +161,7 @@ TEST_F(ToolLs, LsToleratesKeysVanishingDuringScan) {
   std::jthread churn([&](const std::stop_token& over) {
     Client client(server_.unix_url());
     while (!over.stop_requested()) {
-      for (int i = 0; i < 50; ++i) (void)client.try_acquire("order:" + std::to_string(i), {.ttl = Millis(20)});
+      for (int i = 0; i < 50; ++i) (void)client.try_acquire<Lease>("order:" + std::to_string(i), {.ttl = Millis(20)});
     }
   });
   hold("stays");

@@ -44,7 +44,8 @@ class ToolProgress : public ::testing::Test {
 };
 
 TEST_F(ToolProgress, ProgressIsRedrawnAndClearedAfterResize) {
-  auto lease = client_.try_acquire("nightly", {.ttl = Millis(600'000), .label = "日本語 and more of it"}).lease();
+  auto lease =
+      client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000), .label = "日本語 and more of it"}).lease();
   const std::string started =
       tmux("new-session -d -x 120 -y 12 \"seq 20; echo before; REDLEASE_URL=" + server_.unix_url() + " " +
            REDLEASE_TOOL + " wait nightly; echo behind; sleep 600\"");

@@ -28,8 +28,9 @@ class ToolQuorum : public ::testing::Test {
     return Json::parse(result.out);
   }
   Lease acquire_everywhere(const std::string& key) {
-    Lease lease =
-        client_.acquire(key, {.ttl = Millis(60'000), .wait = Millis(10'000), .label = "report"}).lease().value();
+    Lease lease = client_.try_acquire<Lease>(key, {.ttl = Millis(60'000), .wait = Millis(10'000), .label = "report"})
+                      .lease()
+                      .value();
     EXPECT_TRUE(servers_.renew_until_all_hold(lease));
     return lease;
   }

@@ -67,7 +67,7 @@ TEST_F(ToolShow, AFreeKeyIsFreeAndAForeignOneIsHeld) {
 }
 
 TEST_F(ToolShow, ShowEscapesUntrustedText) {
-  auto lease = client_.try_acquire("bell\x1b[31m\xff", {.label = "a\x07z"}).lease();
+  auto lease = client_.acquire<Lease>("bell\x1b[31m\xff", {.label = "a\x07z"});
   const auto text = run({"show", "bell\x1b[31m\xff"});
   EXPECT_NE(text.out.find("bell\\x1b[31m\\xff"), std::string::npos) << text.out;
   EXPECT_NE(text.out.find("a\\x07z"), std::string::npos) << text.out;
@@ -93,6 +93,7 @@ TEST_F(ToolShow, EveryCommandSaysThatAKeyMayBeDataAndLeavesItAlone) {
                                                                          {{"acquire", "user:1"}, 75},
                                                                          {{"run", "user:1", "--", "true"}, 75},
                                                                          {{"wait", "user:1", "--wait", "0"}, 75},
+                                                                         {{"watch", "user:1", "--for", "50ms"}, 0},
                                                                          {{"break", "user:1", "--yes"}, 65}};
   for (const auto& [command, exit_code] : exit_codes) {
     const ToolResult result = run(command);

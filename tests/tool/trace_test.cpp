@@ -42,7 +42,7 @@ class ToolTrace : public ::testing::Test {
 };
 
 TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
-  Lease mine = client_.try_acquire("nightly", {.ttl = Millis(600'000), .label = "first"}).lease().value();
+  Lease mine = client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000), .label = "first"}).lease().value();
   const std::string svg = file("out.svg");
   Tool trace({"trace", "nightly", "--for", "60s", "--interval", "10ms", "--output", svg, "--json"},
              {.url = server_.unix_url()});
@@ -78,11 +78,11 @@ TEST_F(ToolTrace, TraceDrawsHoldersAndWaiters) {
 }
 
 TEST_F(ToolTrace, TraceFindsKeysByPattern) {
-  const Lease mine = client_.try_acquire("stock:7", {.ttl = Millis(600'000)}).lease().value();
+  const Lease mine = client_.try_acquire<Lease>("stock:7", {.ttl = Millis(600'000)}).lease().value();
   Tool trace({"trace", "--pattern", "stock:*", "--for", "4s", "--interval", "10ms"}, {.url = server_.unix_url()});
   ASSERT_TRUE(becomes([&] { return tool_is_connected(raw_); }));
-  const Lease late = client_.try_acquire("stock:8", {.ttl = Millis(600'000)}).lease().value();
-  const Lease other = client_.try_acquire("nightly", {.ttl = Millis(600'000)}).lease().value();
+  const Lease late = client_.try_acquire<Lease>("stock:8", {.ttl = Millis(600'000)}).lease().value();
+  const Lease other = client_.try_acquire<Lease>("nightly", {.ttl = Millis(600'000)}).lease().value();
   const auto result = trace.wait();
   EXPECT_EQ(result.exit, 0);
   EXPECT_NE(result.out.find(">stock:7</text>"), std::string::npos) << result.out;

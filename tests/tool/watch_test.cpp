@@ -29,7 +29,7 @@ class ToolWatch : public ::testing::Test {
     return becomes([&] { return tool.out().find(text) != std::string::npos; });
   }
   Lease acquired(const std::string& key, Millis ttl = Millis(600'000)) {
-    return client_.try_acquire(key, {.ttl = ttl, .label = "night"}).lease().value();
+    return client_.try_acquire<Lease>(key, {.ttl = ttl, .label = "night"}).lease().value();
   }
 
   RedisServer server_;

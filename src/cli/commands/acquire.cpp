@@ -16,6 +16,7 @@
 #include "cli/leases/release_retries.hpp"
 #include "cli/process/stop_on_signal.hpp"
 #include "cli/terminal/output.hpp"
+#include "redlease/share_guard.hpp"
 
 namespace redlease::cli {
 namespace {
@@ -44,14 +45,22 @@ void hand_out(const Context& context, const Lease& lease, const StopOnSignal& si
   }
 }
 
+// This command has one name and renews nothing, so it asks for a Lease of the request's kind.
+Target<Lease> lease_target(const Request& request) {
+  const LeaseKey& key = request.keys.front();
+  const Share& share = request.target.share();
+  if (share.kind == Share::Kind::reader) return shared_lease(key);
+  if (share.kind == Share::Kind::semaphore) return semaphore(key, {.limit = share.limit, .permits = share.permits});
+  return key;
+}
+
 int acquire(const Context& context, const Request& request, const LeaseOptions& options, int busy_exit) {
   context.insist_on_a_server();
   const StopOnSignal signals;
   const auto report = std::make_shared<AcquireReport>(context, busy_exit);
   const auto retries = std::make_shared<ReleaseRetries>(context);
   const Client client = context.client({.observer = {report, retries}});
-  const Target<Lease> target({request.keys.front()}, request.target.share());
-  std::optional<Lease> lease = report->acquire(client, target, options, signals);
+  std::optional<Lease> lease = report->acquire(client, lease_target(request), options, signals);
   if (!lease) return busy_exit;
   try {
     hand_out(context, *lease, signals);

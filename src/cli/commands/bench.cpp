@@ -82,7 +82,9 @@ class Bench {
             .label = "redlease bench"};
   }
 
-  Lease acquired(const LeaseOptions& options) { return lease_or_throw(client_.acquire(key_, options, stop_), key_); }
+  Lease acquired(const LeaseOptions& options) {
+    return lease_or_throw(client_.try_acquire<Lease>(key_, options, stop_), key_);
+  }
 
   void cycle(Latencies& latencies, Deadline end) {
     do {
@@ -120,7 +122,7 @@ class Bench {
     const auto take_turns = [&] {
       try {
         while (!done()) {
-          auto result = client_.acquire(key_, scratch_options(scratch_ttl), enough.get_token());
+          auto result = client_.try_acquire<Lease>(key_, scratch_options(scratch_ttl), enough.get_token());
           const Deadline got = LeaseClock::now();
           if (enough.stop_requested()) return;
           Lease lease = lease_or_throw(std::move(result), key_);

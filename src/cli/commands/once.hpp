@@ -7,9 +7,12 @@
 
 #include "cli/input/context.hpp"
 #include "cli/process/stop_on_signal.hpp"
+#include "redlease/detail/lease/once_run.hpp"
 #include "redlease/once.hpp"
 
 namespace redlease::cli {
+
+using detail::OnceRun;
 
 /// Adds --once-per, --period-id and the options that go with them. After parsing, the result returns their values, or
 /// nothing if none was given.

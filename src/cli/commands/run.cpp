@@ -175,15 +175,15 @@ int run(const Context& context, const Request& request, const RunInput& given) {
   // Not the stop token: it fires only once, and may have fired for stop_before already.
   options.on_lost = [renewals](LossCause) { renewals->wake(); };
   OnceSteps once(context, client, request.keys.front(), given.once, options, reports_busy(given.busy_exit));
-  if (const auto exit = once.prepare(options.wait, signals)) return *exit;
+  auto wait_left = std::chrono::ceil<Millis>(options.wait);
+  if (const auto exit = once.prepare(wait_left, signals)) return *exit;
   BasicAcquireResult<Guard> guard;
   const auto acquire = [&](Millis wait, const std::stop_token& stop) {
     options.wait = wait;
     guard = report->request(client, request.target, options, stop);
     return guard.error();
   };
-  if (const auto exit = once.acquire(options.wait, acquire, given.busy_exit != number(Exit::busy), signals))
-    return *exit;
+  if (const auto exit = once.acquire(wait_left, acquire, given.busy_exit != number(Exit::busy), signals)) return *exit;
   if (guard) return hold(context, *guard, signals, *renewals, *retries, once, request, given);
   report->explain(guard.outcome(), guard.error(), guard.busy(), signals.signal());
   return given.busy_exit;

@@ -206,10 +206,12 @@ int break_one(const Context& context, const BreakArguments& given) {
   if (!broken.has_value()) throw failure(broken.error());
   if (context.json()) {
     Context::print_json({{"key", key.str()}, {"broken", broken.value()}});
+  } else if (!broken.value()) {
+    context.remark(printable(key.str()) + (fence ? " has no holder with that fence" : " was already free"));
+  } else if (given.force) {
+    context.remark("broken: the value is deleted. If it was a lock, its holder may still be working");
   } else {
-    context.remark(broken.value()
-                       ? "broken: the holder will notice at its next renewal"
-                       : printable(key.str()) + (fence ? " has no holder with that fence" : " was already free"));
+    context.remark("broken: the holder will notice at its next renewal");
   }
   return number(Exit::ok);
 }

@@ -24,7 +24,7 @@ constexpr auto renewing = 2'000ms;  // at most
 
 LeaseOptions scratch_options(const Exam& exam) {
   const Millis limit = std::clamp<Millis>(exam.left(), 100ms, exam.call_timeout());
-  return {.ttl = std::max(scratch_ttl, limit * 3), .wait = limit, .op_timeout = limit, .label = "redlease doctor"};
+  return {.ttl = std::max(scratch_ttl, limit * 3), .op_timeout = limit, .label = "redlease doctor"};
 }
 
 std::string_view cure(const std::error_code& code) {
@@ -57,7 +57,7 @@ Verdict cycle(Exam& exam) {
   Client client = exam.client();
   const LeaseKey key(exam.options().scratch_key);
   std::optional<Verdict> verdict;
-  auto held = client.try_acquire(key, scratch_options(exam))
+  auto held = client.try_acquire<Lease>(key, scratch_options(exam))
                   .match([](Lease lease) { return std::optional(std::move(lease)); },
                          [&](Busy) { return verdict = unknown("the scratch key is in use"), std::optional<Lease>(); },
                          [&](Unknown u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); },
@@ -93,19 +93,20 @@ Verdict handover(Exam& exam) {
   const auto observer = std::make_shared<PollingObserver>();
   Client client = exam.client({.observer = observer});
   const LeaseKey key(exam.options().scratch_key);
-  auto held = client.try_acquire(key, scratch_options(exam)).lease();
+  auto held = client.try_acquire<Lease>(key, scratch_options(exam)).lease();
   if (!held) return unknown("the scratch lease could not be acquired a second time");
   exam.expire_scratch();
+  LeaseOptions waiting = scratch_options(exam);
+  waiting.wait = *waiting.op_timeout;
   bool acquired = false;
   Deadline at{};
   std::jthread waiter([&] {
-    auto next = client.acquire(key, scratch_options(exam), exam.stop()).lease();
+    auto next = client.try_acquire<Lease>(key, waiting, exam.stop()).lease();
     at = LeaseClock::now();
     acquired = next.has_value();
     if (next) next->release();
   });
-  for (const Deadline end = deadline_in(scratch_options(exam).wait);
-       LeaseClock::now() < end && !exam.stop().stop_requested();) {
+  for (const Deadline end = deadline_in(waiting.wait); LeaseClock::now() < end && !exam.stop().stop_requested();) {
     const auto seen = client.inspect(key);
     if (!seen.has_value() || seen.value().waiters > 0) break;
     std::this_thread::sleep_for(5ms);

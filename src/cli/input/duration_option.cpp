@@ -29,6 +29,11 @@ CLI::Option* add_duration(CLI::App& app, const std::string& names, Millis& into,
   return add(app, names, into, help, word);
 }
 
+CLI::Option* add_duration(CLI::App& app, const std::string& names, std::chrono::nanoseconds& into,
+                          const std::string& help, std::string_view word) {
+  return add(app, names, into, help, word);
+}
+
 CLI::Option* add_duration(CLI::App& app, const std::string& names, std::optional<Millis>& into,
                           const std::string& help) {
   return add(app, names, into, help, {});

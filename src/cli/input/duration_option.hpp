@@ -1,5 +1,6 @@
 #pragma once
 #include <CLI/CLI.hpp>
+#include <chrono>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +11,9 @@ namespace redlease::cli {
 
 /// An option that takes a duration (see parse_duration). `word`, if any, is another thing it may say: "forever".
 CLI::Option* add_duration(CLI::App&, const std::string& names, Millis& into, const std::string& help,
+                          std::string_view word = {});
+
+CLI::Option* add_duration(CLI::App&, const std::string& names, std::chrono::nanoseconds& into, const std::string& help,
                           std::string_view word = {});
 
 CLI::Option* add_duration(CLI::App&, const std::string& names, std::optional<Millis>& into, const std::string& help);

@@ -63,7 +63,7 @@ bool AcquireReport::try_renewal(const LeaseOptions& options) const {
   const Error& error = trial.last_error();
   if (!error.is_final()) return false;
   throw failure(
-      {error.code, "the lease would be lost at its first renewal, which was tried in advance: " + error.detail});
+      {error.code, "the lease would be lost at its first renewal, which was tried in advance: " + user_message(error)});
 }
 
 void AcquireReport::explain(AcquireOutcome outcome, const Error& error, const Busy* busy, int signal) const {
@@ -100,7 +100,7 @@ void add_busy_exit(CLI::App& app, int& into) {
       ->type_name("CODE");
 }
 
-Lease lease_or_throw(AcquireResult result, const LeaseKey& key) {
+Lease lease_or_throw(BasicAcquireResult<Lease> result, const LeaseKey& key) {
   if (const Busy* const busy = result.busy())
     throw Failure(Exit::busy, "busy", busy_text(key.str(), *busy, result.error()));
   if (!result) throw failure(result.error());

@@ -47,7 +47,7 @@ class AcquireReport final : public Observer {
     key_ = target.keys().front().str();
     kind_ = target.share().kind;
     const bool needs_trial = takes_without_script(options) && !try_renewal(options);
-    BasicAcquireResult<Holder> result = client.acquire(target, options, stop);
+    BasicAcquireResult<Holder> result = client.try_acquire(target, options, stop);
     // The server was away before the wait, so it can be asked only now.
     if (result && needs_trial) (void)try_renewal(options);
     return result;
@@ -71,7 +71,7 @@ class AcquireReport final : public Observer {
 };
 
 /// Throws Failure for any outcome but `acquired`.
-Lease lease_or_throw(AcquireResult, const LeaseKey&);
+Lease lease_or_throw(BasicAcquireResult<Lease>, const LeaseKey&);
 
 /// Takes the outcome of this lease's release, and throws Failure for any but `released`.
 void throw_unless_released(ReleaseOutcome, const Lease&);

@@ -33,6 +33,7 @@ std::vector<Change> changes(const LeaseInfo* before, const LeaseInfo& now, Milli
       out.back() = {ChangeKind::handed_over, holder, now.waiters, previous.front()};
     } else {
       out.push_back({before == nullptr ? ChangeKind::held : ChangeKind::acquired, holder, now.waiters});
+      out.back().may_be_data = now.may_be_data;
     }
   }
   if (before != nullptr && out.empty() && now.released && now.fence != last.fence) {

@@ -25,6 +25,7 @@ struct Change {
   LeaseInfo::Holder holder;                   ///< whom it befell; for waiting the oldest
   std::size_t waiters;                        ///< at the look that showed this holder
   std::optional<LeaseInfo::Holder> before{};  ///< for handed_over: the previous holder
+  bool may_be_data{false};                    ///< for held and acquired: see LeaseInfo::may_be_data
 };
 
 /// The changes between two looks at a key, in order. `before` is null at the first look; `elapsed` is the time between

@@ -36,7 +36,7 @@ ReleaseRetries::Report ReleaseRetries::release(const std::function<ReleaseOutcom
 
 void ReleaseRetries::wait_for_retries(Deadline until) const {
   const auto time_left = std::chrono::ceil<Millis>(std::max(until, LeaseClock::now()) - LeaseClock::now());
-  if (!is_retrying() || time_left <= Millis(0)) return;
+  if (!is_retrying() || time_left < poll_interval) return;
   StopOnSignal::block();
   if (StopOnSignal::has_come()) return;
   std::unique_lock lock(mutex_);

@@ -78,14 +78,14 @@ class Dns : public ::testing::Test {
 
 TEST_F(Dns, LateDnsReplyServesLaterAttempt) {
   name_server.set({.delay = 2s});
-  const AcquireResult result = client.acquire("job", {.wait = 15s, .op_timeout = 500ms});
+  const auto result = client.try_acquire<Lease>("job", {.wait = 15s, .op_timeout = 500ms});
   EXPECT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
 }
 
 TEST_F(Dns, LateDnsReplyServesSentinelDiscovery) {
   const LoneSentinel sentinel(server);
   name_server.set({.delay = 2'500ms});
-  EXPECT_EQ(outcome_of(Client(sentinels(sentinel)).acquire("job", {.wait = 15s})), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(Client(sentinels(sentinel)).try_acquire<Lease>("job", {.wait = 15s})), AcquireOutcome::acquired);
 }
 
 TEST_F(Dns, GuardSurvivesAnOutageBeforeItsFirstRenewal) {
@@ -159,14 +159,15 @@ TEST_F(ReplicasFirst, WaiterSubscribesAtThePrimary) {
   demote(first);
   RawClient primary(server.unix_url());
   primary.set("job", "another's");
-  const std::jthread waiter(
-      [&](const std::stop_token& stop) { (void)client.acquire("job", {.wait = forever, .op_timeout = 10s}, stop); });
+  const std::jthread waiter([&](const std::stop_token& stop) {
+    (void)client.try_acquire<Lease>("job", {.wait = forever, .op_timeout = 10s}, stop);
+  });
   EXPECT_TRUE(eventually([&] { return primary.info("pubsub_channels") != "0"; }, 20s));
 }
 
 TEST_F(ReplicasFirst, CallEndsWhenEveryAddressHasRefusedIt) {
   demote(server);
-  const Error error = error_of(client.try_acquire("job", limited(60s, 10min)));
+  const Error error = error_of(client.try_acquire<Lease>("job", limited(60s, 10min)));
   EXPECT_EQ(error.code, Errc::not_ready) << error.detail;
   EXPECT_TRUE(contains(error.detail, "READONLY")) << error.detail;
 }
@@ -211,7 +212,7 @@ TEST_F(Dns, NameWithAFinalDotMatchesItsCertificate) {
   Client direct(fmt::format("rediss://{}.:{}", name, port), options);
   EXPECT_TRUE(acquires_at(direct, secure));
   Client misnamed(fmt::format("rediss://dns-test.test.:{}", port), options);
-  EXPECT_EQ(error_of(misnamed.try_acquire("job", limited(10s))).code, Errc::tls_failed);
+  EXPECT_EQ(error_of(misnamed.try_acquire<Lease>("job", limited(10s))).code, Errc::tls_failed);
 
   // A sentinel is reached by its address, but checked by its name.
   const std::uint16_t sentinel_port = free_port();

@@ -34,12 +34,13 @@ class NewerFormat : public ::testing::Test {
 
 TEST_F(NewerFormat, MetaMakesAFreeNameBusyForEveryKind) {
   raw.command({"SET", meta, newer, "PX", "5000000"});
-  const AcquireResult result = client.try_acquire("job", one_try);
+  const auto result = client.try_acquire<Lease>("job", one_try);
   ASSERT_EQ(result.outcome(), AcquireOutcome::busy);
   EXPECT_GT(result.busy()->remaining, 1h) << "a waiter would ask again at once";
   EXPECT_NE(result.error().detail.find("newer-redlease-version"), std::string::npos) << result.error().detail;
   EXPECT_EQ(outcome_of(client.try_acquire(semaphore("job", {.limit = 4}), one_try)), AcquireOutcome::busy);
-  EXPECT_NE(outcome_of(client.acquire("job", {.ttl = 1min, .wait = 1s, .op_timeout = 20s})), AcquireOutcome::acquired);
+  EXPECT_NE(outcome_of(client.try_acquire<Lease>("job", {.ttl = 1min, .wait = 1s, .op_timeout = 20s})),
+            AcquireOutcome::acquired);
   EXPECT_FALSE(raw.exists("job"));
   EXPECT_EQ(raw.get(meta), newer);
   EXPECT_GT(raw.pttl(meta), 4'000'000);
@@ -50,7 +51,7 @@ TEST_F(NewerFormat, MetaMakesAServerOfAQuorumBusy) {
   RawClient raw_second(second.url());
   for (RawClient* const each : {&raw, &raw_second}) each->command({"SET", meta, newer, "PX", "5000000"});
   const Client quorum("quorum:" + server.url() + "," + second.url() + "," + third.url(), {.quarantine = 0ms});
-  EXPECT_EQ(outcome_of(quorum.try_acquire("job", one_try)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(quorum.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
   EXPECT_EQ(raw.get(meta), newer);
   EXPECT_GT(raw.pttl(meta), 4'000'000);
 }
@@ -58,16 +59,16 @@ TEST_F(NewerFormat, MetaMakesAServerOfAQuorumBusy) {
 TEST_F(NewerFormat, SharesMakeTheNameBusy) {
   raw.command({"HSET", "job", "redlease:shares:2", "totals"});
   raw.command({"PEXPIRE", "job", "600000"});
-  EXPECT_EQ(outcome_of(client.try_acquire("job", one_try)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
   EXPECT_EQ(outcome_of(client.try_acquire(semaphore("job", {.limit = 4}), one_try)), AcquireOutcome::busy);
   EXPECT_EQ(raw.command({"HLEN", "job"}).integer, 1);
 }
 
 TEST_F(NewerFormat, LiveWaiterKeepsItsTurnButIsGrantedNothing) {
-  AcquireResult holder = client.try_acquire("job", one_try);
+  auto holder = client.try_acquire<Lease>("job", one_try);
   plant_waiter(0s);
   EXPECT_EQ(holder->release(), ReleaseOutcome::released);
-  const AcquireResult result = client.try_acquire("job", one_try);
+  const auto result = client.try_acquire<Lease>("job", one_try);
   ASSERT_EQ(result.outcome(), AcquireOutcome::busy);
   EXPECT_GT(result.busy()->remaining, 0ms) << "a waiter would ask again at once";
   EXPECT_FALSE(raw.exists("job"));
@@ -76,7 +77,7 @@ TEST_F(NewerFormat, LiveWaiterKeepsItsTurnButIsGrantedNothing) {
 
 TEST_F(NewerFormat, DeadWaiterHoldsUpNobody) {
   plant_waiter(2min);
-  EXPECT_EQ(outcome_of(client.try_acquire("job", one_try)), AcquireOutcome::acquired);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", one_try)), AcquireOutcome::acquired);
 }
 
 TEST_F(NewerFormat, RecordStartsNoRun) {

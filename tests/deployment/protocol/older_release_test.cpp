@@ -92,7 +92,7 @@ TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {
   // A fence ahead of the clock grows only if each release reads the other's meta.
   LeaseOptions ahead = one_try;
   ahead.fence_floor = FencingToken{std::uint64_t{1} << 51};
-  AcquireResult first = client.try_acquire("job", ahead);
+  auto first = client.try_acquire<Lease>("job", ahead);
   EXPECT_FALSE(old.try_acquire());
   EXPECT_FALSE(old.release());
   ASSERT_EQ(first->release(), ReleaseOutcome::released);
@@ -100,12 +100,12 @@ TEST_F(OlderRelease, HoldersExcludeEachOtherAndShareOneSequenceOfFences) {
   const std::uint64_t second = old.try_acquire().value();
   EXPECT_GT(second, to_integer(first->fencing_token().value()));
   EXPECT_TRUE(old.renew());
-  const AcquireResult refused = client.try_acquire("job", one_try);
+  const auto refused = client.try_acquire<Lease>("job", one_try);
   ASSERT_NE(refused.busy(), nullptr);
   EXPECT_EQ(refused.busy()->holder, "old:1 label");
   ASSERT_TRUE(old.release());
 
-  const AcquireResult third = client.try_acquire("job", one_try);
+  const auto third = client.try_acquire<Lease>("job", one_try);
   EXPECT_GT(to_integer(third->fencing_token().value()), second);
 }
 
@@ -135,15 +135,15 @@ TEST_F(OlderRelease, ContendersNeverHoldAtOnce) {
 
 TEST_F(OlderRelease, EachHandsOverToTheOthersWaiter) {
   ASSERT_TRUE(old.try_acquire());
-  auto waiter = std::async(std::launch::async, [&] { return client.acquire("job", patient); });
+  auto waiter = std::async(std::launch::async, [&] { return client.try_acquire<Lease>("job", patient); });
   ASSERT_TRUE(eventually([&] { return client.inspect("job").value().waiters == 1; }, 20s));
   ASSERT_TRUE(old.release());
   ASSERT_FALSE(old.wait_in_queue());
-  AcquireResult granted = waiter.get();
+  BasicAcquireResult<Lease> granted = waiter.get();
 
   EXPECT_EQ(client.inspect("job").value().waiting.at(0).holder, "old:1");
   ASSERT_EQ(granted->release(), ReleaseOutcome::released);
-  EXPECT_EQ(outcome_of(client.try_acquire("job", one_try)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(client.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
   EXPECT_GT(old.wait_in_queue().value(), to_integer(granted->fencing_token().value()));
 }
 
@@ -167,10 +167,10 @@ TEST_F(OlderRelease, QuorumHoldersExcludeEachOther) {
   const Client quorum(fmt::format("quorum:{},{},{}", server.url(), second.url(), third.url()), {.quarantine = 0ms});
   const std::uint64_t fence = old.try_acquire_in_quorum().value();
   ASSERT_TRUE(at_second.try_acquire_in_quorum());
-  EXPECT_EQ(outcome_of(quorum.try_acquire("job", one_try)), AcquireOutcome::busy);
+  EXPECT_EQ(outcome_of(quorum.try_acquire<Lease>("job", one_try)), AcquireOutcome::busy);
   ASSERT_TRUE(old.release_in_quorum() && at_second.release_in_quorum());
 
-  const AcquireResult ours = quorum.acquire("job", patient);
+  const auto ours = quorum.try_acquire<Lease>("job", patient);
   EXPECT_GT(to_integer(ours->fencing_token().value()), fence);
   EXPECT_FALSE(old.try_acquire_in_quorum() && at_second.try_acquire_in_quorum());
 }

@@ -6,7 +6,7 @@ int main() {
   redlease::RedisServer server;
   redlease::FaultProxy proxy{server.url()};
   redlease::Client client{proxy.url()};
-  if (const auto result = client.try_acquire("report"); !result) return 1;
+  if (const auto result = client.try_acquire<redlease::Lease>("report"); !result) return 1;
 
   proxy.refuse();
   proxy.cut_all();

@@ -59,7 +59,7 @@ void guards_end_together(const Experiment& experiment) {
 void full_server(const Experiment& experiment) {
   const Call call = experiment.begin(experiment.new_name(experiment.shard));
   const LeaseOptions options{.ttl = millis_between(2s, 30s)};
-  std::optional<Lease> lease = experiment.client.try_acquire(call.key, options).lease();
+  std::optional<Lease> lease = experiment.client.try_acquire<Lease>(call.key, options).lease();
   if (!lease) report_violation("outcome", call.key, "was not acquired, and no fault explains it");
   sleep_for(100ms);  // until the servers have seen all connections come and go
   ++summary().faults;

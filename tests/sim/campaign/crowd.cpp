@@ -15,7 +15,7 @@ Crowd::~Crowd() {
 void Crowd::add(const std::string& key, const AsyncOptions& options, Tally& tally) {
   ++tally.calls;
   ++total_.calls;
-  leases_.acquire(key, options, [this, &tally, options, call = experiment_.begin(key)](AsyncResult result) {
+  leases_.try_acquire(key, options, [this, &tally, options, call = experiment_.begin(key)](AsyncResult result) {
     ++tally.completed;
     ++total_.completed;
     // Hundreds of calls may complete at once, and one thread has to work through them.

@@ -9,7 +9,7 @@ namespace {
 
 // A waiter may have to leave the queue after its wait.
 Duration acquire_limit(const LeaseOptions& options) {
-  return std::max<Millis>(options.wait, options.op_timeout_or_default()) + options.op_timeout_or_default();
+  return std::max<Duration>(options.wait, options.op_timeout_or_default()) + options.op_timeout_or_default();
 }
 
 // One call and what follows from its result.
@@ -17,14 +17,14 @@ struct Attempt {
   void contend() const {
     if (worker.is_async) return contend_on_loop();
     if (options.wait == 0ms) {
-      AcquireResult result = worker.client.try_acquire(call.key, of_lease());
+      auto result = worker.client.try_acquire<Lease>(call.key, of_lease());
       call.expect_within(options.op_timeout_or_default(), "try_acquire");
       if (result.outcome() != AcquireOutcome::acquired && result.busy() == nullptr) expect_fault("try_acquire");
       if (result.busy() != nullptr) return try_again_at_expiry(*result.busy());
       return on_result(std::move(result));
     }
     const RandomStop stop(worker);
-    AcquireResult result = worker.client.acquire(call.key, of_lease(), stop.token());
+    auto result = worker.client.try_acquire<Lease>(call.key, of_lease(), stop.token());
     call.expect_within(acquire_limit(options), "acquire");
     stop.on_return(call);
     if (result.busy() != nullptr && !stop.token().stop_requested()) expect_whole_wait();
@@ -39,7 +39,7 @@ struct Attempt {
     sleep_for(*busy.remaining + dice().up_to(2ms));
     const Call again = worker.begin(call.key);
     again.record("is tried again at its expiry");
-    Attempt{worker, again, options}.on_result(worker.client.try_acquire(call.key, of_lease()));
+    Attempt{worker, again, options}.on_result(worker.client.try_acquire<Lease>(call.key, of_lease()));
   }
 
   void contend_on_loop() const {
@@ -48,13 +48,10 @@ struct Attempt {
     const RandomStop stop(worker);
     AsyncResult result;
     int completions = 0;
-    leases->acquire(call.key,
-                    {options.ttl, options.wait, options.op_timeout, options.renew.value_or(true), options.max_hold,
-                     options.min_hold, options.stop_before, options.fence_floor, options.fenced, options.label},
-                    stop.token(), [&](AsyncResult given) {
-                      result = std::move(given);
-                      ++completions;
-                    });
+    leases->try_acquire(call.key, options, stop.token(), [&](AsyncResult given) {
+      result = std::move(given);
+      ++completions;
+    });
     if (one_in(16)) {
       sleep_for(between(1us, 500ms));
       return call.record("is dropped with its event loop");
@@ -78,7 +75,7 @@ struct Attempt {
       report_violation("completion", call.key, "has completed twice for " + worker.name);
   }
 
-  void on_result(AcquireResult result) const {
+  void on_result(BasicAcquireResult<Lease> result) const {
     std::move(result).match(
         [&](Lease lease) { one_in(3) ? hold_by_hand(std::move(lease)) : hold_in_guard(std::move(lease)); },
         [&](const Busy& busy) { call.record("busy: " + busy.holder); },
@@ -121,7 +118,13 @@ struct Attempt {
       LeaseGuard guard(worker.client, std::move(lease), with_callback);
       if (!work(guard) && losses != 1)
         report_violation("loss", call.key, fmt::format("of {}: on_lost was called {} times", worker.name, losses));
-      release(std::move(guard));
+      if (options.await_release) return release(std::move(guard));
+      const std::stop_token stop = guard.stop_token();
+      const Call releasing = worker.begin(call.key);
+      { const LeaseGuard ending = std::move(guard); }
+      call.record("is released without waiting");
+      releasing.expect_within(0ms, "a release that is not awaited");
+      if (!stop.stop_requested()) report_violation("loss", call.key, "has a token that did not stop at its release");
     } catch (const LeaseLost& lost) {
       call.record(lost.what());
     }
@@ -156,10 +159,11 @@ struct Attempt {
     call.record(fmt::format("release: {}", outcome));
   }
 
-  // A Lease refuses `renew`, which is for the guard that may take it over.
+  // A Lease refuses `renew` and `await_release`, which are for the guard that may take it over.
   LeaseOptions of_lease() const {
     LeaseOptions plain = options;
     plain.renew.reset();
+    plain.await_release = true;
     return plain;
   }
 

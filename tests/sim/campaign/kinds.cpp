@@ -3,6 +3,7 @@
 #include <list>
 
 #include "history.hpp"
+#include "redlease/detail/lease/once_run.hpp"
 #include "redlease/leader.hpp"
 #include "redlease/once.hpp"
 #include "support/any_guard.hpp"
@@ -88,15 +89,16 @@ struct Turn {
   // A result may reach the server long after its lease has ended, when another run has started. With run_once that
   // takes a rare delay, so this job uses the single steps, and releases its lease before it records the result.
   void run_job_with_late_result() const {
-    OnceRun job(client, call.key, once_options(), options);
+    detail::OnceRun job(client, call.key, once_options(), options);
     LeaseOptions lease = options;
-    BasicAcquireResult<LeaseGuard> guard;
+    AcquireResult guard;
     const auto request = [&](Millis wait, const std::stop_token& end_wait) {
       lease.wait = wait;
-      guard = client.acquire<LeaseGuard>(call.key, lease, end_wait);
+      guard = client.try_acquire(call.key, lease, end_wait);
       return guard.error();
     };
-    if (!job.prepare(lease.wait, stop) || !job.acquire(lease.wait, request, stop) || !job.begin(*guard, stop))
+    auto wait_left = std::chrono::ceil<Millis>(options.wait);
+    if (!job.prepare(wait_left, stop) || !job.acquire(wait_left, request, stop) || !job.begin(*guard, stop))
       return check_job_result(job.result(), {});
     const int exit_code = do_job(*guard, *job.result().last_run);
     (void)guard->release();

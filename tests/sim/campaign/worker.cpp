@@ -24,6 +24,7 @@ LeaseOptions random_options(const Worker& worker, bool is_order) {
   if (one_in(16) && !is_order) options.min_hold = millis_between(1ms, 500ms);
   if (one_in(16)) options.fence_floor = FencingToken{dice().one_of(1'000)};
   options.renew = !one_in(16);
+  options.await_release = !one_in(4);
   return options;
 }
 
@@ -40,9 +41,9 @@ LeaseOptions options_for_long_hold(const Worker& worker) {
 void contend_for(const Worker& worker, std::string key, const LeaseOptions& options) {
   const Call call = worker.begin(std::move(key));
   call.record(fmt::format("requested, ttl {} wait {} op_timeout {} min_hold {} max_hold {} stop_before {}",
-                          options.ttl.count(), options.wait.count(), options.op_timeout_or_default().count(),
-                          options.min_hold.value_or(0ms).count(), options.max_hold.value_or(0ms).count(),
-                          options.stop_before.count()));
+                          options.ttl.count(), std::chrono::ceil<Millis>(options.wait).count(),
+                          options.op_timeout_or_default().count(), options.min_hold.value_or(0ms).count(),
+                          options.max_hold.value_or(0ms).count(), options.stop_before.count()));
   if (worker.world.scenario.all_kinds && !one_in(5)) return contend_with_any_kind(worker, call, options);
   if (options.min_hold || options.fence_floor || !one_in(4)) return contend_exclusively(worker, call, options);
   LeaseOptions plain = options;

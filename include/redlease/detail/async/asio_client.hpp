@@ -70,7 +70,7 @@ concept MayBeMiscompiled =
 ///
 /// A `key` is a name or a Target. The result holds the Async guard of its kind, and is an AsyncResult for a name.
 ///
-/// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_acquire or
+/// Thread-safe. Copies share their operations. Destroying the last copy completes a pending async_try_acquire or
 /// async_release as unknown. An async_run holds a copy, and so does the result of a lazy token like use_awaitable.
 /// Destroying the execution context cancels all of them. A grant that a stopped context has not taken
 /// within one ttl is released. Completions are posted from other threads, so the context needs its locks.
@@ -110,10 +110,10 @@ class AsioClient {
     return run();
   }
 
-  /// Acquires as Client::acquire does. The signature is `void(AsyncResult)`. After a terminal or partial cancellation
-  /// the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided before.
+  /// Acquires as Client::try_acquire does. The signature is `void(AsyncResult)`. After a terminal or partial
+  /// cancellation the outcome is unavailable (Errc::cancelled) or unknown, unless another one was decided before.
   template <class Key = LeaseKey, class Token>
-  auto async_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
+  auto async_try_acquire(const Key& key, const AsyncOptions& options, Token&& token) const {
     return initiate<Token, void(detail::ResultFor<Key>)>(token, initiation_.scope.prepare(key, options));
   }
 

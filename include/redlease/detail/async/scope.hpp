@@ -33,7 +33,7 @@ class TypedReceiver final : public Receiver<GuardResult> {
   explicit TypedReceiver(std::shared_ptr<Receiver<Typed>> next) : next_(std::move(next)) {}
 
   void complete(GuardResult&& result) override {
-    Typed typed(OfKind{}, std::move(result));
+    Typed typed = Access::of_kind<Kind>(std::move(result));
     next_->complete(std::move(typed));
     // NOLINTNEXTLINE(bugprone-use-after-move): a receiver leaves a result that nobody wants any more
     if (typed) result = Guard(std::move(*typed));

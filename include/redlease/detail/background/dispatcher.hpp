@@ -37,12 +37,20 @@ class Dispatcher {
   // Waits for the operations and for the end of the thread, unless an operation calls this. Later ones still run.
   void close() noexcept;
 
-  // The other members are for Operation::run().
+  // How many operations have been submitted so far. It does not need the loop's lock.
+  std::uint64_t submitted_count() const noexcept { return submitted_count_; }
+
+  // The other members are for tasks of the loop.
 
   // Registers a release while it is in flight. A resend could otherwise put it behind the next acquire of its key.
   class Release;
-  // Waits for the releases of this key that are in flight now. Not for later ones: with shares there may be no gap.
-  Task<void> await_release(std::string_view key, const Limits&);
+  // Waits until the first `submitted` operations have started, since any of them may be a release of this key. Then it
+  // waits for the key's releases that are in flight. Not for later ones: with shares there may be no gap between them.
+  Task<void> await_release(std::string_view key, std::uint64_t submitted, const Limits&);
+  // Whether await_release() may have anything to wait for.
+  bool may_have_releases(std::uint64_t submitted) const noexcept {
+    return started_count_ < submitted || !releases_.empty();
+  }
   // How long a request may have to queue if all operations that may send one do so at the same time.
   const LeaseClock::duration& queueing_delay() const noexcept { return queueing_delay_; }
 
@@ -65,6 +73,9 @@ class Dispatcher {
   Loop& loop_;
   const std::weak_ptr<void> owner_;
   std::atomic<bool> closed_{false};
+  std::atomic<std::uint64_t> submitted_count_{0};
+  std::uint64_t started_count_{0};
+  IntrusiveList<Follower> awaiting_start_;
   Releases releases_;
   std::map<ServerId, Window> windows_;
   std::uint64_t last_release_{0};

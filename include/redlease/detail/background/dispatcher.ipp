@@ -28,6 +28,7 @@ void Dispatcher::submit(std::unique_ptr<Operation>& operation) {
     }
     const bool notified = !submitted_.empty();
     submitted_.push_back(*operation.release());
+    ++submitted_count_;
     if (notified) return;
   }
   changed_.notify_all();
@@ -67,6 +68,7 @@ Task<Unit> Dispatcher::serve() {
       while (Operation* const operation = submitted_.front()) queued.push_back(*operation);
     }
     while (!queued.empty()) operations.spawn(execute(*queued.front(), progress), caller);
+    while (Follower* const follower = awaiting_start_.pop_front()) follower->set();
     if (operations.empty() && (!woken || closed_)) co_return Unit{};
     woken = co_await progress.wait(loop_.cached_now() + dispatcher_linger);
   }
@@ -74,6 +76,7 @@ Task<Unit> Dispatcher::serve() {
 
 Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
   operation.unlink();
+  ++started_count_;
   queueing_delay_ += delay_per_operation;
   try {
     co_await operation.run(*this);
@@ -86,7 +89,12 @@ Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
   progress.set();
 }
 
-Task<void> Dispatcher::await_release(std::string_view key, const Limits& limits) {
+Task<void> Dispatcher::await_release(std::string_view key, std::uint64_t submitted, const Limits& limits) {
+  while (started_count_ < submitted && !loop_.expired(limits)) {
+    Follower started(loop_);
+    awaiting_start_.push_back(started);
+    co_await started.wait(limits);
+  }
   const Releases::key_type first{key, 0}, last{key, last_release_};
   for (;;) {
     const auto found = releases_.lower_bound(first);

@@ -40,6 +40,14 @@ class Notice {
   // Stops the work, which calls the program's stop callbacks. Only if has_stop().
   void stop() noexcept { stop_.request_stop(); }
 
+  // Stops the work because its guard is about to release the lease. Returns false if one of the stop callbacks has
+  // released or destroyed that guard, which it notices because they have come through here too.
+  bool stop_for_release() noexcept {
+    const unsigned this_call = ++releases_begun_;
+    stop();
+    return releases_begun_ == this_call;
+  }
+
   // Stops the work, then calls on_lost, unless the lease was released before. Called once, after set_loss().
   void lose() noexcept {
     if (stop_first_) stop();
@@ -68,6 +76,7 @@ class Notice {
   std::stop_source stop_{std::nostopstate};
   std::atomic<std::thread::id> runner_{};  // the thread that runs on_lost
   std::atomic<bool> begun_{false};
+  unsigned releases_begun_{0};  // only the thread that has the guard uses it
   bool stop_first_{false};
   LossCause cause_{};
 

@@ -42,4 +42,10 @@ inline std::string in_quotes(std::string_view name) {
   return out += '"';
 }
 
+// Appends a sentence to a message. Messages end without a full stop, but they may end with a question.
+inline std::string with_sentence(std::string message, std::string_view sentence) {
+  message += message.ends_with('?') ? " " : ". ";
+  return message += sentence;
+}
+
 }  // namespace redlease::inline v0::detail

@@ -85,7 +85,7 @@ class AcquireOperation final : public Dispatcher::Operation {
       : core_(core),
         request_(std::move(request)),
         stop_(std::move(stop)),
-        builder_(std::in_place, core, request_.target.view(), request_.options, request_.options.wait,
+        builder_(std::in_place, core, view_of(request_.target), request_.options, wait_limit(request_.options),
                  stop_.get_token(), GuardBuilder::Front::async),
         completion_(std::move(continuation)),
         on_cancel_(cancelled, [this] { stop_.request_stop(); }),
@@ -101,9 +101,6 @@ class AcquireOperation final : public Dispatcher::Operation {
       if (std::optional<GuardResult> result = builder_->advance()) post_result(*std::move(result));
     };
     while (builder_) {
-      const LeaseContext& name = builder_->context();
-      const Limits behind_release{loop.cached_now() + name.op_timeout / 2, stop_.get_token()};
-      co_await dispatcher.await_release(name.full_key(), behind_release);
       co_await builder_->acquire_name(dispatcher.queueing_delay());
       co_await loop.on_caller(advance);
     }
@@ -162,6 +159,25 @@ class PostScheduler final : public Scheduler {
 
 }  // namespace
 
+LeaseOptions::operator AsyncOptions() const&& { return *this; }
+
+LeaseOptions::operator AsyncOptions() const& {
+  if (on_lost) {
+    throw std::invalid_argument(
+        "redlease: LeaseOptions::on_lost cannot be passed to an asynchronous call. Use the stop_token() of its guard");
+  }
+  return {.ttl = ttl,
+          .wait = wait,
+          .op_timeout = op_timeout,
+          .renew = renew.value_or(true),
+          .max_hold = max_hold,
+          .min_hold = min_hold,
+          .stop_before = stop_before,
+          .fence_floor = fence_floor,
+          .fenced = fenced,
+          .label = label};
+}
+
 AsyncClient::AsyncClient(const Client& client, Post post)
     : scheduler_(std::make_shared<PostScheduler>(std::move(post))), scope_(client) {}
 
@@ -178,10 +194,10 @@ AsyncRequest AsyncScope::validated(Target<Guard> target, const AsyncOptions& opt
                         .stop_before = options.stop_before,
                         .fence_floor = options.fence_floor,
                         .fenced = options.fenced,
-                        .label = std::string(options.label)}};
+                        .label = std::string(std::string_view(options.label))}};
   if (const auto what = validate(request.options))
     throw std::invalid_argument(fmt::format("redlease: AsyncOptions::{}", *what));
-  check_request(*state_->core, request.target.view(), request.options);
+  check_request(*state_->core, view_of(request.target), request.options);
   (void)state_->core->full_name(request.target.keys().front().str());  // a lazy operation makes its Wait much later
   return request;
 }

@@ -85,6 +85,7 @@ void queue_release(std::unique_ptr<GuardState> name, const std::shared_ptr<Relea
 void AsyncScope::release(Guard guard, Continuation<ReleaseOutcome> continuation) const {
   const auto group = std::make_shared<ReleaseGroup>(std::move(continuation), state_->destroyed.get().get_token());
   if (!guard.owns() || GuardState::of(guard)->in_forked_child()) return;
+  stop_work(guard);
   for (std::unique_ptr<GuardState> name = GuardState::take(guard); name;) {
     std::unique_ptr<GuardState> next = std::move(name->next);
     queue_release(std::exchange(name, std::move(next)), group);

@@ -12,11 +12,15 @@ namespace {
 
 // A program that sets these options relies on them, so ignoring them could let its work run without the lease.
 void refuse_guard_options(const LeaseOptions& options) {
-  if (!options.renew.value_or(false) && !options.on_lost) return;
-  throw std::invalid_argument(
-      fmt::format("redlease: LeaseOptions::{} needs a guard, since nothing renews or watches a Lease. Use LeaseGuard, "
-                  "or Client::acquire<LeaseGuard>",
-                  options.on_lost ? "on_lost" : "renew"));
+  const auto refuse = [](std::string_view option) {
+    throw std::invalid_argument(fmt::format(
+        "redlease: LeaseOptions::{} needs a guard, since nothing happens to a Lease in the background. Use a "
+        "LeaseGuard, which acquire and try_acquire give unless they are asked for a Lease",
+        option));
+  };
+  if (options.on_lost) refuse("on_lost");
+  if (options.renew.value_or(false)) refuse("renew");
+  if (!options.await_release) refuse("await_release = false");
 }
 
 Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only,
@@ -33,24 +37,24 @@ Client::Client(std::string_view url, const ClientOptions& options)
 
 Client::Client(std::shared_ptr<Core> core) noexcept : core_(std::move(core)) {}
 
-AcquireResult Client::acquire_lease(TargetView target, const LeaseOptions& options, Millis limit,
-                                    const std::stop_token& stop) const {
+BasicAcquireResult<Lease> Client::acquire_lease(TargetView target, const LeaseOptions& options,
+                                                const std::stop_token& stop) const {
   check_request(*core_, target, options);
   refuse_guard_options(options);
-  Wait wait(core_, *target.keys, target.share, options, limit, stop);
+  Wait wait(core_, *target.keys, target.share, options, wait_limit(options), stop);
   const Sleepers::Call call(wait.context().core->sleepers(), true);
   wait.block();
-  if (!wait.is_granted()) return wait.take_refusal();
+  if (!wait.is_granted()) return Access::refused<Lease>(wait.take_refusal());
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
   std::unique_ptr<LeaseState> lease(new LeaseState(wait.take_lease()));
   wait.report_grant(*lease);
   return LeaseState::make_lease(std::move(lease));
 }
 
-BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOptions& options, Millis limit,
+BasicAcquireResult<Guard> Client::acquire_guard(TargetView target, const LeaseOptions& options,
                                                 const std::stop_token& stop) const {
   check_request(*core_, target, options);
-  return GuardBuilder(core_, target, options, limit, stop, GuardBuilder::Front::blocking).block();
+  return GuardBuilder(core_, target, options, wait_limit(options), stop, GuardBuilder::Front::blocking).block();
 }
 
 Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOptions& options) const {

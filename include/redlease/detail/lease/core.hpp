@@ -1,4 +1,5 @@
 #pragma once
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <stdexcept>
@@ -82,6 +83,11 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
   PerProcess<Engine> engine;
   PerProcess<Services> services;
 };
+
+// LeaseOptions::wait in whole milliseconds, from zero to `forever`.
+inline Millis wait_limit(const LeaseOptions& options) noexcept {
+  return std::clamp(std::chrono::ceil<Millis>(options.wait), Millis(0), forever);
+}
 
 // Returns the options. Throws std::invalid_argument if they are invalid.
 template <class Options>

@@ -22,7 +22,7 @@ struct Guard::FailedTry {
 Guard::Guard(const Client& client, TargetView target, const LeaseOptions& options, const std::stop_token& stop) {
   check_request(*Core::of(client), target, options);
   auto result =
-      GuardBuilder(Core::of(client), target, options, options.wait, stop, GuardBuilder::Front::blocking).block();
+      GuardBuilder(Core::of(client), target, options, wait_limit(options), stop, GuardBuilder::Front::blocking).block();
   first_ = std::move(result->first_);
 }
 
@@ -42,6 +42,7 @@ Guard::Guard(Guard&&) noexcept = default;
 
 Guard& Guard::operator=(Guard&& other) noexcept {
   if (&other == this) return *this;
+  stop_work(*this);                      // now, while the stop callbacks still find the old lease in this guard
   const Guard before(std::move(*this));  // released on return
   first_ = std::move(other.first_);
   failed_try_ = std::move(other.failed_try_);
@@ -49,13 +50,14 @@ Guard& Guard::operator=(Guard&& other) noexcept {
 }
 
 Guard::~Guard() {
-  if (first_ && first_->next && !first_->is_async && !first_->in_forked_child()) (void)release_all(*first_, true);
+  stop_work(*this);
+  if (first_ && first_->next && !first_->queues_release && !first_->in_forked_child()) (void)release_all(*first_, true);
   while (std::unique_ptr<GuardState> name = std::move(first_)) {
     first_ = std::move(name->next);
     if (name->in_forked_child()) {
       LeaseContext& context = name->lease.context;
       leak_inherited(std::move(name), context);
-    } else if (name->is_async) {
+    } else if (name->queues_release) {
       queue_release(std::move(name), nullptr);
     }
   }
@@ -73,13 +75,12 @@ bool Guard::held() const& noexcept {
 void Guard::ensure_held() const {
   if (!first_) (void)fence_of(nullptr);  // it throws the reason
   for (const GuardState* name = first_.get(); name != nullptr; name = name->next.get()) {
-    if (!name->held()) throw LeaseLost({Errc::lost, name->not_held_error().detail + ". Stop the work"});
+    if (!name->held()) throw LeaseLost({Errc::lost, with_sentence(name->not_held_error().detail, "Stop the work")});
   }
 }
 
-std::stop_token Guard::stop_token() const noexcept {
-  if (!first_) return {};
-  if (!first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
+std::stop_token Guard::stop_token() const& noexcept {
+  if (owns() && !first_->in_forked_child()) return first_->renewer().stop_source(first_->entry).get_token();
   std::stop_source stopped;
   stopped.request_stop();
   return stopped.get_token();
@@ -137,7 +138,10 @@ std::vector<Guard::Grant> Guard::grants() const {
   return all;
 }
 
-ReleaseOutcome Guard::release() noexcept { return first_ ? release_all(*first_, false) : ReleaseOutcome::not_held; }
+ReleaseOutcome Guard::release() noexcept {
+  if (!first_ || !stop_work(*this)) return ReleaseOutcome::not_held;
+  return release_all(*first_, false);
+}
 
 ReleaseOutcome Guard::cancel() noexcept {
   waive_min_hold(*this);

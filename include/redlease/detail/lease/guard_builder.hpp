@@ -32,9 +32,7 @@ class GuardBuilder {
   // Releases the names of a guard that it has not returned.
   ~GuardBuilder() { waive_min_hold(guard_); }
 
-  // Of the name that is acquired next.
-  const LeaseContext& context() const noexcept { return wait_->context(); }
-  // Waits for that name, and starts its renewals if it is granted. `grace`: see Wait::run.
+  // Waits for the next name, and starts its renewals if it is granted. `grace`: see Wait::run.
   Task<Unit> acquire_name(const LeaseClock::duration& grace);
   // Call it when acquire_name() has ended. Returns nothing if another name must be acquired.
   std::optional<BasicAcquireResult<Guard>> advance();

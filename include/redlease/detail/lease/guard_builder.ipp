@@ -109,11 +109,12 @@ bool GuardBuilder::start_again() {
 }
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_refusal(Refusal refusal) {
-  if (!several_ || several_->caller.stop_requested() || refusal.reason.error.is_final()) return refusal;
+  if (!several_ || several_->caller.stop_requested() || refusal.reason.error.is_final())
+    return Access::refused<Guard>(std::move(refusal));
   std::optional<Unavailable> loss = earlier_loss();
-  if (!loss) return refusal;
+  if (!loss) return Access::refused<Guard>(std::move(refusal));
   if (start_again()) return std::nullopt;
-  if (refusal.outcome == AcquireOutcome::busy) return refusal;
+  if (refusal.outcome == AcquireOutcome::busy) return Access::refused<Guard>(std::move(refusal));
   // The loss has stopped the Wait, whose own error would blame a stop request that the caller never made.
   if (refusal.outcome == AcquireOutcome::unavailable) return *std::move(loss);
   return Unknown{
@@ -139,7 +140,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
 void GuardBuilder::keep_granted_name() {
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
   std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, notice_));
-  name->is_async = front_ == Front::async;
+  name->queues_release = front_ == Front::async || !options_.await_release;
   name->entry.is_announced = false;
   GuardState* const before = std::exchange(last_, name.get());
   if (before != nullptr) {
@@ -178,7 +179,7 @@ std::optional<Unavailable> GuardBuilder::earlier_loss() const {
     if (name->loss()) {
       const std::string why = name->not_held_error().detail;
       return Unavailable{
-          {Errc::lost, why + ". It was lost before all names were acquired, so the others are released"}};
+          {Errc::lost, with_sentence(why, "It was lost before all names were acquired, so the others are released")}};
     }
     if (at_risk == nullptr || name->entry.deadline.load() < at_risk->entry.deadline.load()) at_risk = name;
   }

@@ -53,11 +53,21 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
   // `new` allocates before the state leaves the Lease. So if memory is short, the Lease still releases it.
   std::unique_ptr<GuardState> name(
       new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(notice)));
+  name->queues_release = !options.await_release;
   name->start_renewals();
   return GuardState::make_guard(std::move(name));
 }
 
+// The default options, with the times that the lease has.
+LeaseOptions options_of(Lease& lease) {
+  const LeaseState* const state = LeaseState::of(lease).get();
+  if (state == nullptr) return {};
+  return {.ttl = state->context.ttl, .op_timeout = state->context.op_timeout};
+}
+
 }  // namespace
+
+LeaseGuard::LeaseGuard(const Client& client, Lease lease) : Guard(take_over(client, lease, options_of(lease))) {}
 
 LeaseGuard::LeaseGuard(const Client& client, Lease lease, const LeaseOptions& options)
     : Guard(take_over(client, lease, options)) {}
@@ -69,17 +79,18 @@ Target<SemaphoreGuard> semaphore(const LeaseKey& key, SemaphoreOptions options) 
   if (options.limit < 1 || options.limit > Share::max_limit) refuse("the limit must be between 1 and 1,000,000");
   if (options.permits < 1) refuse("permits must be at least 1");
   if (options.permits > options.limit) refuse("more permits than the limit could never be granted");
-  return {{key}, {Share::Kind::semaphore, options.permits, options.limit}};
+  const Share permits{Share::Kind::semaphore, options.permits, options.limit};
+  return Access::make_target<Target<SemaphoreGuard>>(std::vector{key}, permits);
 }
 
-std::optional<SemaphoreGuard::Slot> SemaphoreGuard::slot() const {
+std::optional<SemaphoreGuard::Slot> SemaphoreGuard::slot() const& {
   const FencingToken fence{fence_of(nullptr)};
   if (!has_slot(share_of(token().str()))) return std::nullopt;
   return Slot{GuardState::of(*this)->lease.slot, fence};
 }
 
 Target<SharedLeaseGuard> shared_lease(const LeaseKey& key) {
-  return {{key}, {Share::Kind::reader, 1, Share::max_limit}};
+  return Access::make_target<Target<SharedLeaseGuard>>(std::vector{key}, {Share::Kind::reader, 1, Share::max_limit});
 }
 
 // All names of a Client have the same prefix, so this is also the order of their keys, on which all Clients agree.
@@ -90,7 +101,7 @@ Target<MultiLeaseGuard> multi_lease(std::vector<LeaseKey> keys) {
     throw std::invalid_argument(
         fmt::format("redlease: the name {} is given twice, and would wait for itself", in_quotes(twice->str())));
   }
-  return {std::move(keys), Share{}};
+  return Access::make_target<Target<MultiLeaseGuard>>(std::move(keys), Share{});
 }
 
 }  // namespace redlease::inline v0

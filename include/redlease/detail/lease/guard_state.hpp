@@ -41,12 +41,16 @@ struct GuardState {
   RenewalEntry entry;
   std::unique_ptr<GuardState> next;  // the guard's next name
   bool released{false};
-  bool is_async{false};  // the guard's destructor queues the release
+  bool queues_release{false};  // the guard's destructor does not wait for the server: see queue_release()
 
  private:
   bool in_time() const noexcept { return lease.now() < entry.deadline.load() && !entry.loss.load(); }
   LossCause cause_at_deadline() const noexcept;
 };
+
+// Stops the tokens that the guard has handed out. Call it before the release, so that the work is told before anybody
+// else can have the lease. Returns false if a stop callback has released the guard, and may have destroyed it.
+bool stop_work(const Guard&) noexcept;
 
 // For work that has not begun: the release will free the guard's names at once.
 void waive_min_hold(const Guard&) noexcept;

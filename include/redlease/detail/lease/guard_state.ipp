@@ -126,6 +126,13 @@ ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept {
   return outcome;
 }
 
+bool stop_work(const Guard& guard) noexcept {
+  const GuardState* const first = GuardState::of(guard);
+  if (first == nullptr || first->in_forked_child() || !first->entry.has_stop_source) return true;
+  const std::shared_ptr<Notice> notice = first->entry.notice;  // this copy outlives the guard
+  return notice->stop_for_release();
+}
+
 void waive_min_hold(const Guard& guard) noexcept {
   for (GuardState* name = GuardState::of(guard); name != nullptr; name = name->next.get())
     name->lease.context.min_hold = {};

@@ -54,13 +54,13 @@ std::optional<Leader> leader_in(const LeaseInfo& info) {
 void run_as_leader(const Client& client, const LeaseKey& key, LeaseOptions options, const std::stop_token& stop,
                    const std::function<void(const LeaseGuard&)>& work) {
   if (!work) throw std::invalid_argument("redlease: run_as_leader needs work, and this function is empty");
-  if (!options.wait.is_set) options.wait = forever;
+  if (options.wait == Millis(0)) options.wait = forever;
   for (;;) {
     const Deadline next = deadline_in(min_candidacy_interval);
     {
-      auto term = client.acquire<LeaseGuard>(key, options, stop);
+      auto term = client.try_acquire(key, options, stop);
       // Even a wait without a limit ends if its grant is read too late.
-      if (!term && !stop.stop_requested() && (options.wait != forever || term.error().is_final()))
+      if (!term && !stop.stop_requested() && (options.wait < forever || term.error().is_final()))
         throw AcquireError(term.outcome(), term.error());
       if ((term && !lead(*term, stop, work)) || stop.stop_requested()) return;
     }

@@ -53,7 +53,7 @@ Millis Lease::remaining() const noexcept {
 const LeaseKey& Lease::key() const noexcept { return state_ ? state_->context.key : no_key(); }
 const OwnerToken& Lease::token() const noexcept { return state_ ? state_->token : no_token(); }
 
-std::optional<FencingToken> Lease::fencing_token() const noexcept {
+std::optional<FencingToken> Lease::fencing_token() const& noexcept {
   return state_ ? state_->public_fence() : std::nullopt;
 }
 

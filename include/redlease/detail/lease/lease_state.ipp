@@ -88,7 +88,7 @@ void LeaseState::remember(Error error) noexcept {
 
 RenewOutcome LeaseState::not_renewed(std::string_view why) noexcept {
   Error error = not_held_error();
-  if (!why.empty()) error.detail += fmt::format(". {}", why);
+  if (!why.empty()) error.detail = with_sentence(std::move(error.detail), why);
   remember(std::move(error));
   return RenewOutcome::lost;
 }

@@ -10,6 +10,7 @@
 
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/lease/once_record.hpp"
+#include "redlease/detail/lease/once_run.hpp"
 
 namespace redlease::inline v0 {
 using namespace detail;
@@ -20,15 +21,16 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
   if (!work) throw std::invalid_argument("redlease: run_once needs work to run, and this function is empty");
   OnceRun call(client, key, options, lease_options);
   LeaseOptions lease = lease_options;
-  if (!call.prepare(lease.wait, stop)) return call.result();
+  Millis wait_left = wait_limit(lease);
+  if (!call.prepare(wait_left, stop)) return call.result();
 
-  BasicAcquireResult<LeaseGuard> guard;
+  AcquireResult guard;
   const auto request = [&](Millis wait, const std::stop_token& end_wait) {
     lease.wait = wait;
-    guard = client.acquire<LeaseGuard>(key, lease, end_wait);
+    guard = client.try_acquire(key, lease, end_wait);
     return guard.error();
   };
-  if (!call.acquire(lease.wait, request, stop) || !call.begin(*guard, stop)) return call.result();
+  if (!call.acquire(wait_left, request, stop) || !call.begin(*guard, stop)) return call.result();
 
   GuardState& state = *GuardState::of(*guard);
   std::stop_source stop_work = state.renewer().stop_source(state.entry);

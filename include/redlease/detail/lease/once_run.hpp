@@ -1,58 +1,63 @@
 #pragma once
 #include <functional>
 #include <memory>
-#include <optional>
 #include <stop_token>
-#include <string>
 #include <string_view>
-#include <system_error>
 
-#include "redlease/detail/lease/once_record.hpp"
+#include "redlease/once.hpp"
 
-namespace redlease::inline v0 {
+namespace redlease::inline v0::detail {
 
-// OnceRun documents the steps.
-struct OnceRun::State {
-  State(const Client&, const LeaseKey&, const OnceOptions&, const LeaseOptions&);
+// The steps of run_once(). The tool uses them too, since its jobs acquire their leases themselves. Call
+// prepare(), acquire() and begin(), do the work, call finish() or interrupt(), and release. If a step returns false,
+// the job must not run, and result() says why.
+//
+// The steps block. The object is neither copied nor moved, and not thread-safe.
+class REDLEASE_EXPORT OnceRun {
+ public:
+  // A step calls it on its own thread before it sleeps, and says for people what it is waiting for. It may be empty.
+  using OnWait = std::function<void(std::string_view what)>;
+  // Acquires the exclusive lease of the job's name, with this wait and this stop token. It keeps the guard, and
+  // returns BasicAcquireResult::error().
+  using Request = std::function<Error(Millis wait, const std::stop_token& stop)>;
 
-  bool prepare(Millis& wait, const std::stop_token&, const OnWait&);
-  bool acquire(Millis wait, const Request&, const std::stop_token&);
-  bool begin(const Guard&, const std::stop_token&, const OnWait&);
+  // Sends nothing. Throws std::invalid_argument as run_once() does.
+  OnceRun(const Client&, const LeaseKey& key, const OnceOptions&, const LeaseOptions&);
+  ~OnceRun();
+
+  // Fixes the period, and sleeps if it has not begun. Waits for the server for up to `wait`, and takes the time that
+  // this took off `wait`.
+  [[nodiscard]] bool prepare(Millis& wait, const std::stop_token& = {}, const OnWait& = {});
+  // Waits for the lease for up to `wait`, by calling `request` once on this thread.
+  //
+  // Meanwhile another thread reads the record every few seconds, and stops the request's token if the record shows
+  // that this caller has nothing left to run. So `request` must not use this object, not even result(). The token also
+  // stops when the token of this call does.
+  //
+  // Throws std::logic_error before prepare(), and std::system_error if no thread can be started.
+  [[nodiscard]] bool acquire(Millis wait, const Request& request, const std::stop_token& = {});
+  // Sleeps for what is left of OnceOptions::retry_delay, and records the start. Throws std::invalid_argument if the
+  // guard does not have the lease of `key`.
+  [[nodiscard]] bool begin(const Guard&, const std::stop_token& = {}, const OnWait& = {});
+  // A temporary releases its lease before the work begins.
+  bool begin(const Guard&&, const std::stop_token& = {}, const OnWait& = {}) = delete;
+  // Takes back the start of work that has not begun, so that it uses up no attempt. Returns false if the server has
+  // not confirmed that. It does nothing before begin() and after finish().
   bool cancel();
-  void finish(const Guard&, int exit_code, const std::stop_token&, const OnWait&);
+  // Records the result, where 0 means success. Call it before the release, or the next holder finds the run
+  // interrupted. If the server is away, the request is repeated for up to 30 s, within the ttl. A stop ends these
+  // retries, but the result is sent at least once. Throws std::logic_error unless begin() has returned true.
+  void finish(const Guard&, int exit_code, const std::stop_token& = {}, const OnWait& = {});
+  // Ends a run that was told to stop. Whatever the work has returned, it may have left something undone, so the run
+  // keeps no result and counts as interrupted. Sends nothing. Throws as finish() does.
   void interrupt();
-  const OnceResult& result() const noexcept { return result_; }
+
+  // What is known so far. After begin(), OnceResult::last_run is this run.
+  const OnceResult& result() const noexcept;
 
  private:
-  Result<detail::RecordReply> swap(const detail::RecordRequest&, const detail::Limits& retries, const OnWait& = {});
-  detail::Limits few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
-  // These return whether the period's next run may still start. If not, they have set the result.
-  bool read_record(const detail::Limits& retries, const OnWait& = {});
-  bool reread_record(const std::stop_token&);
-  bool watch_record(const std::stop_token& wait_has_ended);
-  bool on_record(detail::RecordReply);
-  bool await_retry_delay(const Guard&, const std::stop_token&, const OnWait&);
-  // These set the result, and return false.
-  bool conclude(OnceOutcome, std::string_view text, std::error_code = {});
-  bool skip(OnceOutcome);
-  bool not_acquired(const Error&);
-  bool not_started(const Error&);
-  // Reports the end of the run, and returns it. Throws std::logic_error if no run is in progress.
-  detail::StoredRun end_run(RunState, Event::Kind);
-  // Whether a run of this period has been seen.
-  bool has_started() const { return detail::next_attempt(period_, last_) > 1; }
-
-  const std::shared_ptr<detail::Core> core_;
-  const std::string key_, label_;
-  const OnceOptions options_;
-  const Millis op_timeout_;
-  detail::Period period_;
-  detail::RecordReply found_;              // by the latest read
-  std::optional<detail::StoredRun> last_;  // the run in that record, or the later one that the server has lost
-  bool may_still_run_{false};              // the server has forgotten a run, which learns that only within its ttl
-  std::optional<detail::StoredRun> own_;   // from begin() until the run ends or is cancelled
-  Deadline begun_{};
-  OnceResult result_;
+  struct State;
+  const std::unique_ptr<State> state_;
 };
 
-}  // namespace redlease::inline v0
+}  // namespace redlease::inline v0::detail

@@ -1,4 +1,4 @@
-#include "redlease/detail/lease/once_run.hpp"
+#include "redlease/detail/lease/once_run_state.hpp"
 
 #include <fmt/format.h>
 
@@ -12,8 +12,7 @@
 #include "redlease/detail/lease/guard_state.hpp"
 #include "redlease/detail/os/thread.hpp"
 
-namespace redlease::inline v0 {
-using namespace detail;
+namespace redlease::inline v0::detail {
 namespace {
 
 constexpr Millis max_finish_retries{30'000};
@@ -34,7 +33,7 @@ bool sleep_caller(Core& core, LeaseClock::duration time, const Limits& limits) {
 }
 
 Millis wait_left(Deadline deadline, Deadline now) {
-  return deadline == Deadline::max() ? Millis::max() : std::chrono::ceil<Millis>(time_left(deadline, now));
+  return deadline == Deadline::max() ? forever : std::chrono::ceil<Millis>(time_left(deadline, now));
 }
 
 }  // namespace
@@ -329,4 +328,4 @@ void OnceRun::finish(const Guard& guard, int exit_code, const std::stop_token& s
 void OnceRun::interrupt() { state_->interrupt(); }
 const OnceResult& OnceRun::result() const noexcept { return state_->result(); }
 
-}  // namespace redlease::inline v0
+}  // namespace redlease::inline v0::detail

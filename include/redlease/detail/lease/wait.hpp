@@ -59,6 +59,8 @@ class Wait {
   const std::stop_token stop_;
   const Deadline begun_, give_up_;
   Backend& backend_;
+  // The releases that the Client has queued before this call are among so many of the Dispatcher's operations.
+  const std::uint64_t queued_before_;
   OwnerToken token_;
   Doubt doubt_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now

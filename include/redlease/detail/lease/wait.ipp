@@ -24,6 +24,11 @@ LeaseClock::duration leave_timeout(LeaseClock::duration round_trip, bool stopped
                  : Millis(25) + 2 * round_trip;
 }
 
+std::uint64_t operations_submitted(const Core& core) noexcept {
+  const Services* const services = core.services.existing();
+  return services != nullptr ? services->dispatcher.submitted_count() : 0;
+}
+
 }  // namespace
 
 Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, const LeaseOptions& options,
@@ -35,6 +40,7 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
       begun_(now()),
       give_up_(deadline_after(begun_, limit)),
       backend_(context_.core->backend()),
+      queued_before_(operations_submitted(*context_.core)),
       token_(generate_token(share)) {
   if (may_wait()) context_.core->report({.kind = Event::Kind::wait_started, .key = context_.key.str()});
 }
@@ -90,13 +96,21 @@ Refusal Wait::take_refusal() {
   is_taken_ = true;
   if (in_doubt != nullptr)
     return {AcquireOutcome::unknown,
-            {{Errc::unknown_outcome, in_doubt->error.detail + ". It is withdrawn in the background"}}};
+            {{Errc::unknown_outcome, with_sentence(in_doubt->error.detail, "It is withdrawn in the background")}}};
   if (auto* const busy = std::get_if<Busy>(&latest_))
     return {AcquireOutcome::busy, {busy_error(*busy, context_, share_)}, std::move(*busy)};
   return {AcquireOutcome::unavailable, {std::get<Error>(std::move(latest_))}};
 }
 
 Task<Unit> Wait::run(const LeaseClock::duration& grace) {
+  // A guard of this name may have ended without waiting for its release. If this request overtook that release, the
+  // program would find its own lease busy.
+  Services* const services = context_.core->services.existing();
+  if (services != nullptr && services->dispatcher.may_have_releases(queued_before_)) {
+    const Limits behind_release{backend_.loop().cached_now() + context_.op_timeout / 2, stop_};
+    co_await services->dispatcher.await_release(context_.full_key(), queued_before_, behind_release);
+  }
+
   const AcquireRequest wanted{.key = context_.full_key(),
                               .token = token_.str(),
                               .ttl = std::max(context_.ttl, context_.min_hold),

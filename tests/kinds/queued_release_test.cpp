@@ -1,0 +1,79 @@
+// Guards with LeaseOptions::await_release = false.
+#include <optional>
+#include <stdexcept>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+const LeaseOptions not_awaited{.await_release = false};
+
+using QueuedRelease = EachStore;
+INSTANTIATE_TEST_SUITE_P(, QueuedRelease, all_stores, store_name);
+
+TEST_P(QueuedRelease, NextTryOfTheSameClientGoesBehindIt) {
+  testing_support::AsyncCaller caller(client);
+  for (int i = 0; i < 20; ++i) {
+    { const auto guard = client.acquire("job", not_awaited); }
+    { const auto guard = client.acquire(multi_lease("job", "log"), not_awaited); }
+    { const auto lease = client.acquire<Lease>("log"); }
+    { const auto guard = client.acquire("job", not_awaited); }
+    { const auto guard = caller.hold("job", {}); }
+  }
+  EXPECT_EQ(metrics->snapshot().busy, 0U);
+  EXPECT_FALSE(info("job").held);
+}
+
+TEST_P(QueuedRelease, WaiterOfAnotherClientIsServed) {
+  std::optional<LeaseGuard> guard = client.acquire("job", not_awaited);
+  std::jthread waiter = start([&] { EXPECT_NO_THROW((void)other.acquire("job", {.wait = 2s})); });
+  guard.reset();
+}
+
+class QueuedReleaseFarAway : public OneServer {
+ protected:
+  static constexpr Millis round_trip{100};
+
+  QueuedReleaseFarAway() {
+    servers.primary().host().latency = round_trip / 2;
+    (void)client.acquire("connects and loads the scripts");
+  }
+  bool is_on_the_server(const std::string& name) { return servers.primary().redis().find(name) != nullptr; }
+};
+
+TEST_F(QueuedReleaseFarAway, GuardCostsItsCallerOneRoundTrip) {
+  const Deadline begun = LeaseClock::now();
+  for (int i = 0; i < 10; ++i) const auto guard = client.acquire(fmt::format("order:{}", i), not_awaited);
+  EXPECT_LT(LeaseClock::now() - begun, 11 * round_trip);
+}
+
+TEST_F(QueuedReleaseFarAway, IsSentAtOnce) {
+  { const LeaseGuard guard{client, client.acquire<Lease>("job"), not_awaited}; }
+  EXPECT_TRUE(is_on_the_server("job"));
+  sleep_for(round_trip * 6 / 10);
+  EXPECT_FALSE(is_on_the_server("job"));
+}
+
+TEST_F(QueuedReleaseFarAway, ExplicitReleaseStillWaits) {
+  auto guard = client.acquire("job", not_awaited);
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+  EXPECT_FALSE(is_on_the_server("job"));
+}
+
+TEST_F(QueuedReleaseFarAway, EndOfTheClientWaitsForIt) {
+  {
+    const Client ending{url};
+    const auto guard = ending.acquire("job", not_awaited);
+  }
+  EXPECT_FALSE(is_on_the_server("job"));
+}
+
+TEST_F(QueuedReleaseFarAway, IsRefusedForALease) {
+  EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { (void)client.acquire<Lease>("job", not_awaited); }),
+                   "await_release"));
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test

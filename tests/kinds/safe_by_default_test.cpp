@@ -1,0 +1,170 @@
+// The shortest calls are the safe ones.
+#include <atomic>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <utility>
+
+#include "async/event_loop.hpp"
+#include "kinds/fixture.hpp"
+
+namespace redlease::kinds_test {
+namespace {
+
+using ShortestCall = EachStore;
+INSTANTIATE_TEST_SUITE_P(, ShortestCall, all_stores, store_name);
+
+TEST_P(ShortestCall, AcquireGivesAGuardThatIsRenewedOrThrows) {
+  auto lease = client.acquire("job", {.ttl = 1s});
+  sleep_for(5s);
+  EXPECT_TRUE(lease.held());
+  EXPECT_EQ(thrown_by([&] { (void)other.acquire("job", {.wait = 2s}); }).outcome(), AcquireOutcome::busy);
+  EXPECT_EQ(thrown_by([&] { (void)other.acquire<Lease>("job"); }).outcome(), AcquireOutcome::busy);
+}
+
+TEST_P(ShortestCall, TryAcquireGivesAGuardThatIsRenewed) {
+  auto lease = client.try_acquire("job", {.ttl = 1s});
+  ASSERT_TRUE(lease);
+  sleep_for(5s);
+  EXPECT_TRUE(lease->held());
+  EXPECT_TRUE(info("job").held);
+}
+
+TEST_P(ShortestCall, TryAcquireWaitsAndCanBeStopped) {
+  const Lease expiring = other.acquire<Lease>("job", {.ttl = 2s});
+  const auto waited = client.try_acquire("job", {.wait = 10s});
+  EXPECT_TRUE(waited) << waited.error().detail;
+
+  std::stop_source stop;
+  const auto stopper = start([&] {
+    sleep_for(1s);
+    stop.request_stop();
+  });
+  const auto stopped = other.try_acquire("job", {.wait = forever}, stop.get_token());
+  EXPECT_EQ(stopped.error().code, Errc::cancelled);
+}
+
+using WithoutTheLease = OneServer;
+
+TEST_F(WithoutTheLease, AcquireThrowsIfThereIsNoServer) {
+  servers.primary().kill();
+  EXPECT_EQ(thrown_by([&] { (void)client.acquire("job"); }).outcome(), AcquireOutcome::unavailable);
+}
+
+TEST_F(WithoutTheLease, TokensStopAtTheReleaseButOnLostIsNotCalled) {
+  std::atomic<bool> is_lost{false};
+  const LeaseOptions options{.on_lost = [&](LossCause) { is_lost = true; }};
+  const auto check = [&](auto guard) {
+    const std::stop_token earlier = guard.stop_token();
+    EXPECT_FALSE(earlier.stop_requested());
+    EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+    EXPECT_TRUE(earlier.stop_requested());
+    EXPECT_TRUE(guard.stop_token().stop_requested());
+    EXPECT_EQ(guard.loss(), std::nullopt);
+  };
+  check(client.acquire("job", options));
+  check(client.acquire(multi_lease("a", "b"), options));
+  sleep_for(1min);
+  EXPECT_FALSE(is_lost);
+}
+
+TEST_F(WithoutTheLease, FirstTokenAfterTheReleaseHasStopped) {
+  auto guard = client.acquire("job");
+  guard.release();
+  EXPECT_TRUE(guard.stop_token().stop_requested());
+}
+
+TEST_F(WithoutTheLease, TokenStopsWhenItsGuardEndsButNotWhenItMoves) {
+  std::optional<LeaseGuard> first = client.acquire("job");
+  const std::stop_token token = first->stop_token();
+  std::optional<LeaseGuard> second = std::exchange(first, std::nullopt);
+  EXPECT_FALSE(token.stop_requested());
+  second.reset();
+  EXPECT_TRUE(token.stop_requested());
+}
+
+TEST_F(WithoutTheLease, TokenStopsAtAnAsynchronousRelease) {
+  testing_support::AsyncCaller caller(client);
+  AsyncGuard guard = caller.hold("job", {});
+  const std::stop_token token = guard.stop_token();
+  EXPECT_EQ(caller.release(std::move(guard)), ReleaseOutcome::released);
+  EXPECT_TRUE(token.stop_requested());
+}
+
+TEST_F(WithoutTheLease, TokenStopsBeforeAnybodyElseCanHaveTheLease) {
+  auto guard = client.acquire("job");
+  bool was_still_held = false;
+  const std::stop_callback look(guard.stop_token(), [&] { was_still_held = info("job").held; });
+  EXPECT_EQ(guard.release(), ReleaseOutcome::released);
+  EXPECT_TRUE(was_still_held);
+}
+
+TEST_F(WithoutTheLease, StopCallbackMayDestroyTheGuardThatIsReleased) {
+  auto guard = std::make_unique<LeaseGuard>(client.acquire("job"));
+  const std::stop_callback destroy(guard->stop_token(), [&] { guard.reset(); });
+  EXPECT_EQ(guard->release(), ReleaseOutcome::not_held);  // the callback's release came first
+  EXPECT_FALSE(guard);
+  EXPECT_FALSE(info("job").held);
+}
+
+TEST_F(WithoutTheLease, StopCallbackOfTheOldLeaseDoesNotReleaseTheOneThatIsAssigned) {
+  auto guard = client.acquire("old");
+  const std::stop_callback release(guard.stop_token(), [&] { guard.release(); });
+  guard = client.acquire("new");
+  EXPECT_TRUE(guard.held());
+  EXPECT_FALSE(info("old").held);
+}
+
+using NaturalCall = OneServer;
+
+TEST_F(NaturalCall, GuardKeepsTheTtlOfTheLeaseThatItTakesOver) {
+  const LeaseGuard guard{client, client.acquire<Lease>("job", {.ttl = 3s})};
+  sleep_for(1min);
+  EXPECT_TRUE(guard.held());
+  EXPECT_LE(info("job").remaining, 3s);
+}
+
+TEST_F(NaturalCall, AsynchronousLabelOutlivesItsText) {
+  std::string text = "the order of a customer with a long name";
+  const AsyncOptions options{.label = text};
+  text.assign(text.size(), '?');
+  testing_support::AsyncCaller caller(client);
+  const AsyncGuard guard = caller.hold("job", options);
+  EXPECT_EQ(info("job").holders.at(0).label, "the order of a customer with a long name");
+  EXPECT_THROW((void)caller.acquire("other", {.label = std::string(257, 'x')}), std::invalid_argument);
+}
+
+TEST_F(NaturalCall, LeaseOptionsServeAnAsynchronousCallUnlessTheyHaveOnLost) {
+  LeaseOptions options{.ttl = 3s, .renew = false, .label = "nightly"};
+  testing_support::AsyncCaller caller(client);
+  const AsyncGuard guard = caller.hold("job", options);
+  EXPECT_EQ(info("job").holders.at(0).label, "nightly");
+  sleep_for(4s);
+  EXPECT_FALSE(guard.held());
+  options.on_lost = [](LossCause) {};
+  EXPECT_TRUE(says(thrown_by<std::invalid_argument>([&] { (void)caller.acquire("job", options); }), "stop_token()"));
+}
+
+TEST_F(NaturalCall, GuardHoldsAllNamesOfARange) {
+  const std::set<std::string> names{"b", "a"};
+  const MultiLeaseGuard guard{client, names};
+  EXPECT_TRUE(info("a").held && info("b").held);
+}
+
+TEST_F(NaturalCall, JobWaitsForever) {
+  const Lease expiring = other.acquire<Lease>("job", {.ttl = 2s});
+  const auto job = [](const LeaseGuard&, const RunRecord&) {};
+  EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, {.wait = forever}, job).outcome, OnceOutcome::succeeded);
+}
+
+TEST_F(NaturalCall, JobThatReturnsNothingHasSucceeded) {
+  int runs = 0;
+  const auto job = [&](const LeaseGuard&, const RunRecord&) { ++runs; };
+  EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, job).outcome, OnceOutcome::succeeded);
+  EXPECT_EQ(run_once(client, "job", {.period_id = "1"}, job).outcome, OnceOutcome::succeeded_earlier);
+  EXPECT_EQ(runs, 1);
+}
+
+}  // namespace
+}  // namespace redlease::kinds_test
