@@ -1,0 +1,14 @@
+# What the compilers say about right and wrong uses of the API. clang++ is tested too if it is installed.
+find_program(REDLEASE_CLANG clang++)
+set(compilers ${CMAKE_CXX_COMPILER})
+if(REDLEASE_CLANG AND NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  list(APPEND compilers ${REDLEASE_CLANG})
+endif()
+foreach(compiler IN LISTS compilers)
+  cmake_path(GET compiler FILENAME compiler_name)
+  foreach(source natural refused warned)
+    add_test(NAME Compile.${source}.${compiler_name} COMMAND ${CMAKE_COMMAND} -DCOMPILER=${compiler}
+      -DINCLUDE=${PROJECT_SOURCE_DIR}/include -DSOURCE=${CMAKE_CURRENT_SOURCE_DIR}/${source}.cpp
+      -P ${CMAKE_CURRENT_SOURCE_DIR}/check_diagnostics.cmake)
+  endforeach()
+endforeach()

@@ -1,0 +1,31 @@
+cmake_minimum_required(VERSION 3.25)
+# Compiles SOURCE, and compares what COMPILER says with the comments in it. A line that ends with "// error: TEXT" or
+# "// warning: TEXT" must get such a message, which matches the regular expression TEXT. No other line may get one.
+execute_process(COMMAND ${CMAKE_COMMAND} -E env LC_ALL=C
+  ${COMPILER} -std=c++20 -Wall -Wextra -fsyntax-only -I${INCLUDE} ${SOURCE} ERROR_VARIABLE output)
+if(output MATCHES "too many errors")
+  message(FATAL_ERROR "The compiler has stopped early. Split ${SOURCE}.")
+endif()
+
+# Semicolons and brackets would confuse CMake's lists.
+string(REGEX REPLACE "[][;]" " " messages "${output}")
+file(READ ${SOURCE} lines)
+string(REGEX REPLACE "[][;]" " " lines "${lines}")
+string(REPLACE "\n" ";" lines "${lines}")
+
+cmake_path(GET SOURCE FILENAME name)
+set(number 0)
+foreach(line IN LISTS lines)
+  math(EXPR number "${number} + 1")
+  if(NOT line MATCHES "// (error|warning): (.*)$")
+    continue()
+  endif()
+  set(on_this_line "${name}:${number}:[0-9]+: ${CMAKE_MATCH_1}: [^\n]*")
+  if(NOT messages MATCHES "${on_this_line}(${CMAKE_MATCH_2})")
+    message(FATAL_ERROR "Line ${number} did not get its message:\n${line}\n\n${output}")
+  endif()
+  string(REGEX REPLACE "${on_this_line}" "" messages "${messages}")
+endforeach()
+if(messages MATCHES "[^\n]*:[0-9]+: (fatal error|error|warning): [^\n]*")
+  message(FATAL_ERROR "This was not expected:\n${CMAKE_MATCH_0}\n\n${output}")
+endif()

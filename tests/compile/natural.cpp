@@ -1,0 +1,60 @@
+// What a newcomer would write compiles without a warning.
+#include <algorithm>
+#include <array>
+#include <concepts>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "redlease/async.hpp"
+#include "redlease/redlease.hpp"
+
+using namespace redlease;
+using namespace std::chrono_literals;
+
+void work();
+
+void acquires(const Client& client, const std::stop_token& stop) {
+  auto lease = client.acquire("job", {.wait = 5s});
+  static_assert(std::same_as<decltype(lease), LeaseGuard>);
+  work();
+  if (auto result = client.try_acquire("other", {.wait = 5s}, stop); result) work();
+  if (auto result = client.try_acquire("other")) result->ensure_held();
+  static_assert(std::same_as<decltype(client.try_acquire("job")), AcquireResult>);
+  static_assert(std::same_as<decltype(client.acquire<LeaseGuard>("job")), LeaseGuard>);
+  static_assert(std::same_as<decltype(client.acquire<Lease>("job")), Lease>);
+  static_assert(std::same_as<decltype(client.acquire<Guard>(shared_lease("job"))), Guard>);
+  static_assert(std::same_as<decltype(client.acquire(shared_lease("job"))), SharedLeaseGuard>);
+}
+
+void times(LeaseOptions& options, std::chrono::steady_clock::time_point deadline) {
+  const auto left = deadline - std::chrono::steady_clock::now();
+  options = {.wait = left};
+  options.wait = std::min(options.wait, left);
+  options.ttl = std::min(options.ttl, 500ms);
+  options.wait = forever;
+}
+
+void several_names(const Client& client, const std::set<std::string>& set, std::span<const std::string_view> span) {
+  const std::array<const char*, 2> array{"a", "b"};
+  const MultiLeaseGuard of_set{client, set};
+  const MultiLeaseGuard of_span{client, span, {.wait = 5s}};
+  const MultiLeaseGuard of_array{client, array, std::try_to_lock};
+  const MultiLeaseGuard of_temporary{client, std::vector<std::string>{"a", "b"}};
+  const MultiLeaseGuard of_list{client, {"a", "b"}};
+  const auto of_target = client.acquire(multi_lease(set));
+}
+
+void job_without_an_exit_code(const Client& client, const std::stop_token& stop) {
+  const auto job = [](const LeaseGuard&, const RunRecord&) { work(); };
+  (void)run_once(client, "job", {.period = 24h}, job);
+  (void)run_once(client, "job", {.period = 24h}, {.wait = 1min}, job, stop);
+}
+
+void asynchronous_options(const AsyncClient& leases, const LeaseOptions& shared, const std::string& id) {
+  const AsyncOptions converted = shared;
+  const AsyncOptions labelled{.label = "order " + id};
+  for (const AsyncOptions& options : {converted, labelled}) leases.try_acquire("job", options, [](AsyncResult) {});
+  leases.try_acquire("job", shared, [](AsyncResult) {});
+}
