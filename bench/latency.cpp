@@ -62,6 +62,22 @@ void lone_cycle(State& state) {
 }
 BENCHMARK(lone_cycle)->Iterations(20);
 
+// What a guard around a request adds to its caller's time, if the server is 1 ms away. Each cycle has a new name.
+void lone_delayed_cycle(State& state) {
+  const DelayedServer delayed;
+  const Client client(delayed.proxy.url());
+  Connection connection(delayed.proxy.port());
+  const Cycle plain = plain_lock(connection, "bench:plain");
+  std::size_t names = 0;
+  const auto guard_with = [&](const redlease::LeaseOptions& options) {
+    return [&, options](std::size_t) { const redlease::LeaseGuard guard(client, key_name(names++), options); };
+  };
+  measure_medians(state, {{"guard", guard_with({})},
+                          {"queued release", guard_with({.await_release = false})},
+                          {"plain lock", [&](std::size_t) { replay(connection, plain); }}});
+}
+BENCHMARK(lone_delayed_cycle)->Iterations(3);
+
 // Writes each request to all servers, and reads until `majority` have replied to it.
 class QuorumReplay {
  public:

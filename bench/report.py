@@ -28,6 +28,7 @@ def panel(heading, show, bars):
 
 
 cycle = {side: values("lone_cycle", side) for side in ("redlease", "guard", "no fence", "replay", "plain lock")}
+far = {side: values("lone_delayed_cycle", side) for side in ("guard", "queued release", "plain lock")}
 quorum = [{side: values(f"quorum_cycle/stopped:{n}", side) for side in ("redlease", "replay")} for n in range(3)]
 renewal = {side: values(f"renewal_{side}", "cpu_per_renewal") for side in ("redlease", "pipelined")}
 threads = {side: values(f"threads_{side}") for side in ("redlease", "replay")}
@@ -56,6 +57,8 @@ times = table(["time: lower is better", *columns], [
     compare("one cycle", duration, cycle["redlease"], "plain lock", cycle["plain lock"]),
     compare("one cycle", duration, cycle["redlease"], "replay", cycle["replay"]),
     compare("one cycle of a `LeaseGuard`", duration, cycle["guard"], "replay", cycle["replay"]),
+    compare("a guard, 1 ms delay", duration, far["guard"], "plain lock", far["plain lock"]),
+    compare("the same with `await_release = false`", duration, far["queued release"], "plain lock", far["plain lock"]),
     *(compare(f"one cycle, quorum of 5, {n} stopped", duration, sides["redlease"], "replay", sides["replay"])
       for n, sides in enumerate(quorum)),
     compare("CPU per renewal, 100,000 leases", duration, renewal["redlease"], "pipelined", renewal["pipelined"]),
