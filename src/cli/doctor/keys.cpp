@@ -68,6 +68,20 @@ std::string some_of(const std::vector<std::string>& keys) {
 
 constexpr std::string_view cut_short = "none in the keys checked; there are too many to check them all";
 
+// Only a forced break deletes a value that redlease has not written, so that advice comes with a warning.
+std::string removal_advice(const Context& context, const std::string& key, bool was_leased) {
+  const std::string name = key.substr(context.prefix().size());
+  const std::string show = context.command_line({"show"}, name);
+  if (was_leased) {
+    return fmt::format("inspect it with `{}`. If it is a lease, remove it with `{}`. Do the same for the others", show,
+                       context.command_line({"break", "--yes"}, name));
+  }
+  return fmt::format(
+      "inspect it with `{}`. It may be data, which belongs under another prefix. Only if you are sure that it is a "
+      "lock, delete it with `{}`. Do the same for the others",
+      show, context.command_line({"break", "--yes", "--force"}, name));
+}
+
 Verdict expiry(Exam& exam) {
   auto scanned = scan(exam);
   if (!scanned) return exam.unknown();
@@ -91,13 +105,10 @@ Verdict expiry(Exam& exam) {
     return ok(all ? fmt::format("none; {} under the prefix", counted(looked_at, "key"))
                   : fmt::format("none; {} checked (other keys only with --prefix)", counted(looked_at, "lease")));
   }
-  const std::string name = endless.front().substr(exam.context().prefix().size());
-  return warn(
-      fmt::format("{}: {}", endless.size(), some_of(endless)),
-      "a lease without an expiry stays held forever if its holder dies",
-      fmt::format("inspect it with `{}`. If it is a lease, remove it with `{}`. Do the same for the others. Keep other "
-                  "data under another prefix",
-                  exam.context().command_line({"show"}, name), exam.context().command_line({"break", "--yes"}, name)));
+  const bool was_leased = names.contains(helper_name(endless.front(), meta_suffix));
+  return warn(fmt::format("{}: {}", endless.size(), some_of(endless)),
+              "a lease without an expiry stays held forever if its holder dies",
+              removal_advice(exam.context(), endless.front(), was_leased));
 }
 
 Verdict fences(Exam& exam) {
