@@ -1,6 +1,5 @@
 #pragma once
 #include <concepts>
-#include <iterator>
 #include <mutex>
 #include <stop_token>
 #include <utility>

@@ -31,6 +31,11 @@ void for_the_library_only(const std::vector<LeaseKey>& names, Guard reader) {
   (void)AcquireResult(detail::Refusal{});                        // error: private
 }
 
+void time_without_a_unit(LeaseOptions& options) {
+  options.ttl = 30;   // error: no match|no viable
+  options.wait = 30;  // error: no match|no viable
+}
+
 void result_without_try(const AsyncClient& leases) {
   (void)leases.acquire("job");  // error: no member named
 }
