@@ -160,7 +160,7 @@ void Metrics::on_event(const Event& event) noexcept {
     case connected: tally.connected.add(); return tally.servers.add(event.server, true);
     case connect_failed: tally.connect_failed.add(); return tally.servers.add(event.server, false);
     case polling: return tally.polling.add();
-    case eviction_risk: return;      // a setting of the server, which its own exporter shows
+    case eviction_risk:              // a setting of the server, which its own exporter shows
     case tls_reload_failed: return;  // its reason matters, and only a log can show that
     case stalled:
       tally.stalls.add();
