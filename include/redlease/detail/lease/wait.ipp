@@ -203,7 +203,10 @@ LeaseClock::duration Wait::next_timeout(LeaseClock::duration grace) noexcept {
   const LeaseClock::duration whole = context_.op_timeout;
   const auto timeout = std::min(whole, deadline_after(give_up_, grace) - step_begun_);
   if (attempts_++ > 0) return timeout;
-  return std::max({timeout, whole - (step_begun_ - begun_), std::min(whole, leave_timeout({}, false))});
+  // The first request gets some time even if it is late. That is at most half, since a try may have spent the other
+  // half behind a queued release.
+  const LeaseClock::duration least = std::min(whole / 2, leave_timeout({}, false));
+  return std::max({timeout, whole - (step_begun_ - begun_), least});
 }
 
 // A request with this timeout and deadline has not got the lease. True: the wait is over.
