@@ -126,8 +126,7 @@ int hold(const Context& context, Guard& guard, StopOnSignal& signals, LastRenewa
     throw Failure(failure->exit, failure->code, fmt::format("{}; {}", failure->what(), work.cancel()));
   }
   // A job's result and the release share this time. A tool that has been told to stop does not wait for the server.
-  // At a terminal, Ctrl-C reaches only the command, so the tool learns of it from the way in which the command has
-  // ended.
+  // At a terminal, Ctrl-C reaches only the command, so the tool learns of it from how the command has ended.
   const bool is_interrupted = in_foreground && (command.killed_by() == SIGINT || command.killed_by() == SIGQUIT);
   const bool must_stop = supervisor.stop_signal() != 0 || is_interrupted;
   const Deadline give_up = must_stop ? LeaseClock::now() : end_of_retries(guard);

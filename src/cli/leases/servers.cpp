@@ -28,8 +28,8 @@ detail::ServerConfig server_config(const Context& context) {
 
 std::vector<std::unique_ptr<const Context>> all_servers(const Context& context) {
   if (!context.on_cluster()) return context.members();
-  const detail::ServerConfig seeds =
-      server_config(context);  // it loads the TLS files, so the timeout begins afterwards
+  // server_config() loads the TLS files, so the timeout must begin after it.
+  const detail::ServerConfig seeds = server_config(context);
   const auto primaries = detail::cluster_primaries(seeds, {deadline_in(context.timeout(cluster_timeout)), {}});
   if (!primaries.has_value()) throw failure(primaries.error());
   std::vector<std::unique_ptr<const Context>> nodes;

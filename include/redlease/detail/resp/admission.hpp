@@ -22,9 +22,9 @@ struct RequestTime {
 // thousand, and the server's work. A single reply does not tell them apart. A healthy server that is 100 ms away looks
 // just like a near one on which another client runs commands of 100 ms. So there are two predictions:
 //
-// - The cautious one takes the whole latency for work. By Little's law, a request then costs that latency divided by
-// the
-//   requests that were in flight. This never overloads a server, but alone it would refuse bursts on a long path.
+// - The cautious one takes the whole latency for work. By Little's law, a request then costs that latency divided
+//   by the requests that were in flight. This never overloads a server, but alone it would refuse bursts on a long
+//   path.
 // - The hopeful one takes the shortest latency that the connection has seen for the distance, and only the rest for
 //   work. It is wrong if the server has been slow ever since the connection was opened. So it is trusted only step by
 //   step, as in TCP's slow start, and it remembers what full pipelines have cost.
@@ -103,8 +103,8 @@ class LatencyModel {
   }
 
   LeaseClock::duration distance_{};
-  RoundTrip
-      round_trip_;  // with few requests in flight. Unlike the distance, it grows when other clients load the server
+  // The latency with few requests in flight. Unlike the distance, it grows when other clients load the server.
+  RoundTrip round_trip_;
   LeaseClock::duration latency_per_request_{}, work_per_request_{};  // by the latest reply
   LeaseClock::duration remembered_work_{};  // for each request, by the replies of full pipelines
   std::size_t max_depth_{min_window};
