@@ -53,7 +53,7 @@ bool used[32];
 #define MAY_RAISE(i) (holder[i] == id)
 #endif
 
-/* lua/quorum_acquire.lua */
+/* src/lua/quorum/acquire.lua */
 inline ask(i) {
   asked[i] = 1;
   if
@@ -68,7 +68,7 @@ inline ask(i) {
   :: else
   fi }
 
-/* lua/quorum_raise.lua */
+/* src/lua/quorum/raise.lua */
 inline raise(i) {
   if
   :: MAY_RAISE(i) ->

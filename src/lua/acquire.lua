@@ -1,80 +1,45 @@
--- Grants a lease or a share, or says who holds the name. A waiter takes its position in the queue, or leaves it.
+-- Takes a lease that nobody holds or waits for, and issues its fencing token.
 --
--- KEYS: lease, meta, queue, seen
--- ARGV: token, ttl in ms, not-after in server microseconds (0: none), fence floor, "host:pid label", retention in ms
---   of a waiter also: how ("q": queue, "p": the same, and probe PUBLISH, "l": leave), its entry in the queue,
---   its arrival in server microseconds (0: now), the entry's lifetime in ms, its channel ID ("-": none)
--- Replies: "fence[/slot] now"            granted, now or earlier. A text: an array costs the server 2 µs more
---   {0, remaining ms, holder[, usage]}   busy. Holder: see holder_of. Usage: see explain_busy
---   {0, remaining ms, holder, now, waiters ahead, arrival, subscription_state[, usage]}   busy, and queued
---   {-1, now} too late, and nothing was done; {-3} there is no higher fence
-local key, meta_key, queue_key, seen_key = keys[1], keys[2], keys[3], keys[4]
-local token, ttl, not_after, floor, who, retention = args[1], args[2], args[3], args[4], args[5], args[6]
+-- Redis runs one script at a time, so no other client can act between the first line and the last. A command that
+-- fails ends the script. The lease's key is written last, so after an error nothing has been granted.
+-- Each reply repeats request_id, which proves to the client that it answers this request and no other.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
+local meta_key = KEYS[2]   -- describes the last grant, and outlives it: "v1 FENCE TOKEN TIME HOLDER"
+local queue_key = KEYS[3]  -- exists while clients wait for the lease
+local token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
 
--- The common cases: nobody waits, there is room, and the fence is the clock's. See next_fence and write_meta.
-local is_exclusive, time = not string.find(token, '+', 1, true), call('TIME')
-if time[2] and floor == '0' and (is_exclusive and call('EXISTS', key, queue_key) or call('ZCARD', queue_key)) == 0 then
-  local seconds, micros = time[1] + 0, time[2] + 0
-  local now, clock = seconds * 1000000 + micros, seconds * 1048576 + micros
-  local fence = string.format('%d', clock)  -- too short on a server with 32 bits
-  if #fence == 16 and (not_after == '0' or now <= not_after + 0) then
-    local now_text = micros >= 100000 and time[1] .. time[2] or string.format('%d%06d', seconds, micros)
-    local meta, grant = 'v1 ' .. fence .. ' ' .. token .. ' ' .. now_text .. ' ' .. who, nil
-    local life = #ttl <= 7 and #retention <= 7 and '43200000' or string.format('%d', ttl + retention + 43200000)
-    if is_exclusive then
-      -- Fences of the same length compare as texts, and a later version of meta compares as higher.
-      local last = call('GET', meta_key)
-      if (not last or not last.err and last < 'v1 ' .. fence) and call('SET', meta_key, meta, 'PX', life).ok then
-        local taken = call('SET', key, token, 'NX', 'PX', ttl)
-        grant = taken and taken.ok and fence
-      end
-    else
-      -- import take_permit
-      grant = take_permit(token, ttl, clock, fence, meta, life, now_text .. ' ' .. who, (now - now % 1000) / 1000)
-    end
-    if grant then return request_id .. ' ' .. grant .. ' ' .. now_text end
-  end
-end
--- frame
--- import server_time, read_key, share_of
-local now, now_text = server_time(time[2] and time)
-if not_after ~= '0' and now > not_after + 0 then return {-1, now_text} end
+local MAX_TOKEN_SIZE = 256  -- a longer value is somebody's data, which the reply must not carry in full
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
 
-local permits, limit, kind = share_of(token)
-local request =
-  {token = token, floor = floor, who = who, permits = permits, limit = limit, kind = kind, remaining = ttl + 0, grant = false}
-local value, totals, share = read_key(token, not is_exclusive)
-if share or value == token then
-  -- import repeat_grant
-  local grant = repeat_grant(share, request, ttl, retention, now, now_text)
-  if grant then return grant .. ' ' .. now_text end
-  if value == token then return {0, 0, ''} end
+if redis.call('EXISTS', key, queue_key) > 0 then
+  local owner = redis.call('GET', key)
+  if not owner then return {'waiters', request_id} end  -- they come first, and queue/acquire.lua serves them
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.call('GET', meta_key) or ''
+  return {'held', remaining_ms, string.sub(owner, 1, MAX_TOKEN_SIZE + 1), meta, request_id}
 end
 
--- import open_lease, commit_grants
-local lease = (totals or not value) and open_lease(totals, token, share, retention, now, now_text)
-local waiters = lease and call('ZCARD', queue_key)
-local has_waiters = waiters ~= 0 and type(waiters) == 'number'
-if lease and not has_waiters and fits(lease, request) then
-  count_holder(lease, request.permits, request.limit, kind)
-  if commit_grants(lease, {request}, must) then return request.grant .. ' ' .. now_text end
-  -- import explain_refusal
-  return {0, explain_refusal()}
-end
+-- The client stops waiting for the reply at not_after_us. Nobody would use or release a lease that is granted later.
+local time = redis.call('TIME')
+local seconds, micros = tonumber(time[1]), tonumber(time[2])
+local now_us = seconds * 1000000 + micros
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
-local waiter = {token = token, how = args[7], entry = args[8], arrival = args[9], lifetime = args[10], channel_id = args[11]}
--- import leave_queue, queue_life, channel
-local remaining, holder, usage
-if lease then
-  -- import request_turn
-  remaining, holder, usage = request_turn(lease, request, waiter, has_waiters)
-  if not remaining then return request.grant .. ' ' .. now_text end
-else
-  -- import holder_of
-  remaining, holder = must('PTTL', key), holder_of(value)
-  if waiter.how == 'l' then leave_queue(token, waiter.entry) end
+-- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the server's
+-- clock, so fences go on growing after meta has expired, or after the server has lost its data.
+local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
+if not last_fence then return {'unknown_meta', request_id} end
+local clock_fence = seconds * FENCES_PER_SECOND + micros
+local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
+if fence > MAX_FENCE then return {'no_fence_left', request_id} end
+
+-- If the fence is ahead of the clock, meta must also last until the clock has caught up.
+if fence > clock_fence then
+  meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-if not waiter.how or waiter.how == 'l' then return {0, remaining, holder, usage} end
--- import join_queue
-local ahead, arrival = join_queue(waiter, retention, now, now_text)
-return {0, remaining, holder, now_text, ahead, arrival, subscription_state(waiter), usage}
+redis.call('SET', meta_key, string.format('v1 %.0f %s %.0f ', fence, token, now_us) .. holder_name, 'PX', meta_ttl_ms)
+
+-- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
+if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+return {'granted', fence, now_us, request_id}

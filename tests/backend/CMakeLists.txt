@@ -2,6 +2,7 @@ redlease_test(memory_backend_test memory_leave_test.cpp memory_queue_test.cpp me
 redlease_test(command_test command_test.cpp withdrawal_queue_test.cpp)
 redlease_test(redis_store_test redis_store_test.cpp)
 redlease_test(script_rules_test grant_rules_test.cpp script_rules_test.cpp share_rules_test.cpp)
+target_compile_definitions(script_rules_test PRIVATE REDLEASE_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 redlease_test(faults_test
   VIRTUAL_TIME
     ack_group_test.cpp acl_test.cpp cut_test.cpp memory_wait_test.cpp node_rules_test.cpp one_connection_test.cpp

@@ -20,20 +20,21 @@ class ReplicaAckRules : public ScriptedStore {
  protected:
   Renewal renew() { return acked.renew("key", "token", 20s, within(10s)); }
 
-  const std::string whole{":60000\r\n"};
+  const std::string whole{script_result({"touched", 60'000})};
+  const std::string one_replica{":1\r\n"}, time{script_result({"time", server_time})};
   ManualClock clock;
   BlockingStore acked{proxy.url(), {.acks = 1, .clock = &clock}};
 };
 
 // After a failover, the new primary may have the lease with less time left. It counts when the touch is answered.
 TEST_F(ReplicaAckRules, AckedRenewalFailsWithoutFullTtl) {
-  set_replies({one, ":19000\r\n", silence});
+  set_replies({renewed, script_result({"touched", 19'000}), silence});
   EXPECT_EQ(renew().error.code, Errc::too_few_acks);
 }
 
 // The server's clock runs faster than ours, by less than the 1 % that is allowed for.
 TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
-  set_replies({one, ":9920\r\n", one});
+  set_replies({renewed, script_result({"touched", 9'920}), one_replica, time});
   proxy.on_next({});
   proxy.on_next({.down = {.withhold = true}});  // the connection for WAIT
   auto renewal = std::async(std::launch::async, [&] { return renew(); });
@@ -45,21 +46,21 @@ TEST_F(ReplicaAckRules, AckedTtlCheckToleratesServerClockSlew) {
 
 // The release may still be on its way.
 TEST_F(ReplicaAckRules, AcquireIsNotRetriedWithReleasedToken) {
-  set_replies({granted, whole, closed, one});
+  set_replies({granted, whole, closed, released});
   EXPECT_EQ(error_of(acked.client().try_acquire<Lease>("key", limited(10s, 60s))).code, Errc::too_few_acks);
   EXPECT_EQ(scripts(), 3);
 }
 
 // A wait goes on then.
 TEST_F(ReplicaAckRules, AckedRenewalIsNotReadyIfNodeIsReplaced) {
-  set_replies({one, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
+  set_replies({renewed, whole, "-UNBLOCKED force unblock from blocking operation\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
-  set_replies({one, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
+  set_replies({renewed, "-MOVED 1 127.0.0.1:1\r\n", "-ERR WAIT cannot be used with replica instances.\r\n"});
   EXPECT_EQ(renew().error.code, Errc::not_ready);
 }
 
 TEST_F(ReplicaAckRules, RenewalIsUnknownIfAckConnectionBreaks) {
-  set_replies({one, whole, closed, one, whole, one});
+  set_replies({renewed, whole, closed, renewed, whole, one_replica, time});
   EXPECT_EQ(renew().outcome, RenewOutcome::unknown);
   EXPECT_EQ(renew().outcome, RenewOutcome::renewed);
 }

@@ -14,12 +14,15 @@
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/resp/resp.hpp"
+#include "support/script_result.hpp"
 
 namespace redlease {
 using namespace detail;
 namespace {
 
 using namespace std::chrono_literals;
+using testing_support::Element;
+using testing_support::script_result;
 
 // The same reply however the reply is split, and doubt wherever it breaks off.
 template <class Decode, class IsRight, class IsDoubt>
@@ -51,36 +54,44 @@ std::string frame_of(Encode encode, const Arguments&... arguments) {
 
 TEST(Commands, CommandsEncodeKeysAndArguments) {
   const std::string sha(Scripts::renew.sha());
-  EXPECT_EQ(frame_of(encode_renew, 9s, RenewRequest{"k", "t", 30s}, false),
+  EXPECT_EQ(frame_of(encode_renew, 9s, RenewRequest{"k", "t", 30s}),
             "*7 $7 EVALSHA $40 " + sha + " $1 1 $1 k $1 t $5 30000 $1 0 ");
   EXPECT_NE(
       frame_of(encode_adopt, 9s, RenewRequest{"k", "t", 30s}).find("$1 2 $1 k $15 k:{k}lease:meta $1 t $5 30000 "),
       std::string::npos);
-  EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release})
-                  .ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $1 0 "));
-  EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::withdraw, {}, "entry"})
-                  .ends_with("$1 t $4 9000 $0  $5 entry $1 0 "));
-  EXPECT_TRUE(frame_of(encode_release, 9s, ReleaseRequest{"k", "t", ReleaseKind::release, 5s})
-                  .ends_with("$1 t $4 9000 $0  $0  $4 5000 $1 0 "));
-  const FencingToken at_ten_seconds{10 << 20};
+  const auto release = [](const ReleaseRequest& request) {
+    return frame_of(encode_release, first_release_script(request), 9s, request);
+  };
   EXPECT_TRUE(
-      frame_of(encode_release, 9s, ReleaseRequest{.key = "k", .token = "t", .fence = at_ten_seconds, .held_for = 3s})
-          .ends_with("$1 t $4 9000 $5 22002 $1 0 "));
-  const ReleaseRequest unfenced{.key = "k", .token = "t", .fence = FencingToken{0}};
-  EXPECT_TRUE(frame_of(encode_release, 9s, unfenced).ends_with("lease:seen $1 t $1 0 "));
-  EXPECT_TRUE(frame_of(encode_release, 24h, unfenced).ends_with("$1 t $8 86400000 $1 0 "));
+      release({"k", "t", ReleaseKind::release}).ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $4 none $1 0 "));
+  EXPECT_TRUE(release({"k", "t", ReleaseKind::withdraw, {}, "entry"}).ends_with("$1 t $4 9000 $5 entry $4 none $1 0 "));
+  EXPECT_TRUE(release({"k", "t", ReleaseKind::release, 5s}).ends_with("$1 t $4 9000 $0  $4 5000 $1 0 "));
+  const FencingToken at_ten_seconds{10 << 20};
+  EXPECT_TRUE(release({.key = "k", .token = "t", .fence = at_ten_seconds, .held_for = 3s})
+                  .ends_with("lease:queue $1 t $5 22002 $1 0 "));
+  EXPECT_TRUE(
+      release({.key = "k", .token = "t", .fence = FencingToken{0}}).ends_with("lease:queue $1 t $4 keep $1 0 "));
   EXPECT_TRUE(frame_of(encode_fenced_set, "k", "v", FencingToken{7}).ends_with("$1 1 $1 k $1 7 $1 v $1 0 "));
 }
 
-TEST(MetaRefreshes, MetaIsRefreshedHourlyDespiteLateRenewals) {
+TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {
+  constexpr Millis retention = 10min;
   for (const Millis ttl : std::initializer_list<Millis>{7s, 30s, 59min, 24h}) {
+    const Deadline acquired{1h};
+    Deadline meta_expires = acquired + ttl + 2 * retention;
+    Deadline deadline = acquired + ttl;
     int refreshes = 0;
-    Millis last{0};
-    for (Millis uptime = ttl; uptime < 100h; uptime += ttl) {
-      if (refreshes_meta(ttl, uptime)) ++refreshes, last = uptime;
-      ASSERT_LE(uptime - last, 1h) << ttl.count();
+    for (Deadline now = acquired + ttl / 3; now < acquired + 100h; now += ttl / 3) {
+      RenewRequest request{"k", "t", ttl};
+      request.set_age(FencingToken{1}, acquired, deadline, now);
+      if (refreshes_meta(request, retention)) {
+        ++refreshes;
+        meta_expires = now + ttl + 2 * retention;
+      }
+      deadline = now + ttl;
+      ASSERT_GE(meta_expires, deadline + retention) << ttl.count();
     }
-    EXPECT_LE(refreshes, 100) << ttl.count();
+    EXPECT_LE(refreshes, 100h / (retention / 2)) << ttl.count();
   }
 }
 
@@ -90,38 +101,40 @@ TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
     const Granted* grant = std::get_if<Granted>(&a.outcome);
     return grant != nullptr && grant->fence == FencingToken{1700000000000001} && a.server_time == 1700000000000002;
   };
-  expect_reply(decode_acquire, "$33\r\n1700000000000001 1700000000000002\r\n", granted, doubt);
+  const auto acquire = [](Response& response) { return decode_acquire(response, "t"); };
+  constexpr std::int64_t now = 1'700'000'000'000'002;
+  expect_reply(acquire, script_result({"granted", now - 1, now}), granted, doubt);
   const auto busy = [](const AcquireReply& a) {
     const Busy* found = std::get_if<Busy>(&a.outcome);
     return found != nullptr && found->remaining == 1500ms && found->holder == "host:1 job" && !a.position;
   };
-  expect_reply(decode_acquire, "*3\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n", busy, doubt);
+  const Element held = Element::array({"held", 1'500, "an owner", "v1 7 an owner 1 host:1 job"});
+  expect_reply(acquire, held.bytes(), busy, doubt);
+  expect_reply(acquire, script_result({"busy", held}), busy, doubt);
   const auto queued = [](const AcquireReply& a) {
     return std::holds_alternative<Busy>(a.outcome) && a.position && a.position->ahead == 3 && a.position->subscribed &&
            a.arrival == 1700000000000000 && a.server_time == 1700000000000002;
   };
-  expect_reply(decode_acquire,
-               "*7\r\n:0\r\n:1500\r\n$11\r\n host:1 job\r\n$16\r\n1700000000000002\r\n:3\r\n"
-               "$16\r\n1700000000000000\r\n:1\r\n",
-               queued, doubt);
+  expect_reply(acquire, script_result({"queued", held, now, now - 2, 3, "reachable"}), queued, doubt);
   const auto too_late = [](const AcquireReply& a) {
     const Error* error = std::get_if<Error>(&a.outcome);
     return error != nullptr && error->code == Errc::timed_out && a.too_late && a.server_time == 1700000000000002;
   };
-  expect_reply(decode_acquire, "*2\r\n:-1\r\n$16\r\n1700000000000002\r\n", too_late, doubt);
+  expect_reply(acquire, script_result({"late", now}), too_late, doubt);
   const auto no_fence = [](const AcquireReply& a) { return std::holds_alternative<Error>(a.outcome) && !a.too_late; };
-  expect_reply(decode_acquire, "*1\r\n:-3\r\n", no_fence, doubt);
-  expect_reply(decode_acquire, "$4\r\nnope\r\n", doubt, doubt);
+  expect_reply(acquire, script_result({"no_fence_left"}), no_fence, doubt);
+  expect_reply(acquire, "$4\r\nnope\r\n", doubt, doubt);
 }
 
 TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
-      decode_renew, ":1\r\n", [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; }, doubt);
+      decode_renew, script_result({"renewed"}), [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; },
+      doubt);
   expect_reply(
-      decode_renew, ":0\r\n", [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
+      decode_renew, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
   expect_reply(
-      decode_renew, ":-1\r\n", [](const Renewal& r) { return r.cause == LossCause::taken; }, doubt);
+      decode_renew, script_result({"taken"}), [](const Renewal& r) { return r.cause == LossCause::taken; }, doubt);
   for (const std::string nonsense : {":2\r\n", ":-2\r\n", "+OK\r\n", "$-1\r\n", "*0\r\n", "*1\r\n:1\r\n"}) {
     expect_reply(decode_renew, nonsense, doubt, doubt);
   }
@@ -130,56 +143,62 @@ TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
 TEST(Commands, AdoptReturnsFence) {
   const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
-      decode_adopt, "*2\r\n:1\r\n$2\r\n17\r\n", [](const Renewal& r) { return r.fence == FencingToken{17}; }, doubt);
+      decode_adopt, script_result({"adopted", 17}), [](const Renewal& r) { return r.fence == FencingToken{17}; },
+      doubt);
   expect_reply(
-      decode_adopt, "*1\r\n:0\r\n", [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
+      decode_adopt, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
   expect_reply(
-      decode_adopt, "*1\r\n:-3\r\n",
+      decode_adopt, script_result({"no_fence_left"}),
       [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, doubt);
-  expect_reply(decode_adopt, "*2\r\n:1\r\n$1\r\n0\r\n", doubt, doubt);
+  expect_reply(decode_adopt, script_result({"adopted", 0}), doubt, doubt);
 }
 
 TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   const auto release = [](Response& response) { return decode_release(response, ReleaseKind::release); };
   const auto doubt = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
   expect_reply(
-      release, ":1\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
+      release, script_result({"released"}), [](const Released& r) { return r.outcome == ReleaseOutcome::released; },
+      doubt);
   expect_reply(
-      release, ":2\r\n", [](const Released& r) { return r.notify_failed; }, doubt);
+      release, script_result({"released_unannounced"}), [](const Released& r) { return r.notify_failed; }, doubt);
   expect_reply(
-      release, ":3\r\n", [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
+      release, script_result({"released_before"}), [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
   expect_reply(
-      release, ":-1\r\n", [](const Released& r) { return r.cause == LossCause::taken; }, doubt);
+      release, script_result({"taken"}), [](const Released& r) { return r.cause == LossCause::taken; }, doubt);
   const auto withdrawal = [](Response& response) { return decode_release(response, ReleaseKind::withdraw); };
   expect_reply(
-      withdrawal, ":3\r\n", [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
+      withdrawal, script_result({"released_before"}),
+      [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
   // A second sending that finds nothing does not tell what the first one did.
-  Response gone{.delivery = Delivery::replied, .resent = true};
-  gone.reply.kind = Reply::Kind::integer;
+  ReplyReader reader;
+  reader.feed(script_result({"gone"}));
+  ASSERT_EQ(reader.next(), ReplyReader::State::ready);
+  Response gone{.delivery = Delivery::replied, .resent = true, .reply = reader.reply()};
   EXPECT_TRUE(doubt(release(gone)));
 }
 
 TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
   const auto doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
-      decode_break, ":1\r\n", [](const Result<bool>& r) { return r.value(); }, doubt);
+      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, doubt);
   expect_reply(
-      decode_break, ":0\r\n", [](const Result<bool>& r) { return !r.value(); }, doubt);
+      decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, doubt);
   expect_reply(
-      decode_break, "*2\r\n:-4\r\n:300\r\n", [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; },
-      doubt);
+      decode_break, script_result({"wrong_size", 300}),
+      [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; }, doubt);
 }
 
 TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
   const auto doubt = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
-      decode_fenced_set, "*2\r\n:1\r\n$1\r\n7\r\n", [](const Result<Fenced>& r) { return r.value().accepted; }, doubt);
+      decode_fenced_set, script_result({"written", "7"}), [](const Result<Fenced>& r) { return r.value().accepted; },
+      doubt);
   expect_reply(
-      decode_fenced_set, "*2\r\n:0\r\n$1\r\n9\r\n",
+      decode_fenced_set, script_result({"stale", "9"}),
       [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, doubt);
   expect_reply(
-      decode_fenced_set, "*1\r\n:-4\r\n", [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; },
-      doubt);
+      decode_fenced_set, script_result({"not_a_fenced_value"}),
+      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, doubt);
 }
 
 // A read changes nothing, so no reply leaves it in doubt.
@@ -187,19 +206,20 @@ TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
   using Read = Result<std::optional<std::string>>;
   const auto failed = [](const Read& r) { return !r.has_value() && r.error().code != Errc::unknown_outcome; };
   expect_reply(
-      decode_fenced_get, "*2\r\n:1\r\n$1\r\nv\r\n", [](const Read& r) { return r.value() == "v"; }, failed);
+      decode_fenced_get, script_result({"found", "v"}), [](const Read& r) { return r.value() == "v"; }, failed);
   expect_reply(
-      decode_fenced_get, "*1\r\n:0\r\n", [](const Read& r) { return !r.value(); }, failed);
+      decode_fenced_get, script_result({"missing"}), [](const Read& r) { return !r.value(); }, failed);
   expect_reply(
-      decode_fenced_get, "*1\r\n:-4\r\n", [](const Read& r) { return r.error().code == Errc::not_a_lease; }, failed);
+      decode_fenced_get, script_result({"not_a_fenced_value"}),
+      [](const Read& r) { return r.error().code == Errc::not_a_lease; }, failed);
   expect_reply(decode_fenced_get, "+OK\r\n", failed, failed);
 }
 
 TEST(Commands, InspectReadsHolderAndWaiters) {
   const auto doubt = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
-  const std::string reply =
-      "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$7\r\n1000000\r\n$7\r\n5000000\r\n$10\r\n h:1 a job\r\n:1\r\n"
-      "*2\r\n$27\r\nv1 t 30000 60000 0 - h:2 me\r\n$7\r\n3000000\r\n";
+  const Element entries = Element::array({"v1 t 30000 60000 0 - h:2 me", "3000000"});
+  const std::string reply = script_result(
+      {"held", 5'000'000, 1'000, "owner", "v1 7 owner 1000000 h:1 a job", 1, entries, Element::array({})});
   expect_reply(
       decode_inspect, reply,
       [](const Result<LeaseInfo>& r) {
@@ -243,7 +263,7 @@ TEST(Commands, MissingScriptIsSentAsTextOnce) {
 TEST(Commands, AHandOverHasAPingInFrontAndOnlyOnce) {
   const auto hand_over = [](Encoder& out, bool after_noscript) {
     out.by_text = after_noscript;
-    encode_release(out, 9s, {"k", "t", ReleaseKind::hand_over});
+    encode_release(out, ScriptKind::queue, 9s, {"k", "t", ReleaseKind::hand_over});
     EXPECT_EQ(out.replies, after_noscript ? 1U : 2U);
   };
   EXPECT_TRUE(frame_of(hand_over, false).starts_with("*1 $4 PING "));

@@ -21,17 +21,24 @@ class GrantRules : public QueueTest {
  protected:
   std::vector<Path> paths(std::uint64_t floor) const {
     const std::string above = std::to_string(floor);
-    const std::vector<std::string> single{"t", "60000", "0", above, "host:1 ", retention};
-    const std::vector<std::string> quorum{"t", "60000", "0", above, "host:1 ", now, retention};
-    std::vector<Path> all{
-        {"acquire", Scripts::acquire, single},
-        {"acquire, repeated", Scripts::acquire, single, "t"},
-        {"acquire by another", Scripts::acquire, {"other", "60000", "0", "0", "host:2 ", retention}, "", true},
-        {"release", Scripts::release, {"old", retention}, "old", true},
-        {"break", Scripts::break_lease, {retention, "force"}, "old", true},
-        {"quorum_acquire", Scripts::quorum_acquire, quorum},
-        {"quorum_acquire, repeated", Scripts::quorum_acquire, quorum, "t"}};
-    if (floor == 0) all.push_back({"adopt", Scripts::adopt, {"t", "60000", retention}, "t"});
+    const Tokens uncontended{"t", "60000", "host:1 ", above, no_time_limit, "1260000"};
+    const Tokens quorum{"t", "60000", "host:1 ", above, no_time_limit, retention, now};
+    const auto one_try = [&](const std::string& token, const std::string& its_floor) {
+      return Tokens{token, "60000", "host:1 ", its_floor, no_time_limit, retention, "try", "", "0", "0", "-"};
+    };
+    std::vector<Path> all{{"acquire", Scripts::acquire, uncontended},
+                          {"queue/acquire", Scripts::queue_acquire, one_try("t", above)},
+                          {"queue/acquire, repeated", Scripts::queue_acquire, one_try("t", above), "t"},
+                          {"queue/acquire by another", Scripts::queue_acquire, one_try("other", "0"), "", true},
+                          {"queue/release", Scripts::queue_release, {"old", retention, "", "none"}, "old", true},
+                          {"shares/acquire", Scripts::shares_acquire, one_try("t", above)},
+                          {"shares/acquire, repeated", Scripts::shares_acquire, one_try("t", above), "t"},
+                          {"shares/acquire by another", Scripts::shares_acquire, one_try("other", "0"), "", true},
+                          {"shares/release", Scripts::shares_release, {"old", retention, ""}, "old", true},
+                          {"break", Scripts::break_lease, {"force", retention}, "old", true},
+                          {"quorum/acquire", Scripts::quorum_acquire, quorum},
+                          {"quorum/acquire, repeated", Scripts::quorum_acquire, quorum, "t"}};
+    if (floor == 0) all.push_back({"adopt", Scripts::exclusive_adopt, {"t", "60000", retention}, "t"});
     return all;
   }
 
@@ -41,9 +48,10 @@ class GrantRules : public QueueTest {
     if (last != 0) truth.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "60000"});
     if (!path.holder.empty()) truth.command({"SET", key, path.holder, "PX", "60000"});
     if (path.queued) plant("v1 t 60000 60000 " + std::to_string(floor) + " - host:1 ", now);
-    const std::string shim = "local redis = {pcall = function(command, ...) " + hook +
+    const std::string shim = "local function hooked(run) return function(command, ...) " + hook +
                              " if command == 'TIME' then return {'1800000000', '5'} end"
-                             " return redis.pcall(command, ...) end}\n";
+                             " return run(command, ...) end end"
+                             " local redis = {call = hooked(redis.call), pcall = hooked(redis.pcall)} ";
     std::vector<std::string> words{"EVAL", shim + std::string(path.script.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), path.arguments.begin(), path.arguments.end());
     return to_string(truth.run_script(words));
@@ -80,18 +88,17 @@ TEST_F(GrantRules, FenceAheadOfClockIsKeptLonger) {
   }
 }
 
-TEST_F(GrantRules, MetaOutlivesTtlAndRetentionBySixToTwelveHours) {
-  for (const long long ttl : {60'000, 9'999'999, 86'400'000}) {
-    for (const long long kept : {1'000, 9'999'999, 86'400'000}) {
-      run({"acquire", Scripts::acquire, {"t", std::to_string(ttl), "0", "0", "host:1 ", std::to_string(kept)}}, 0, 0);
-      const Millis spare(truth.pttl(meta) - ttl - kept);
-      EXPECT_TRUE(spare > 6h && spare <= 12h) << ttl << ", " << kept << ": " << spare.count();
-    }
+TEST_F(GrantRules, MetaOutlivesTheLeaseByTwoRetentions) {
+  for (const Path& path : paths(0)) {
+    run(path, 0, 0);
+    const Millis beyond_lease(truth.pttl(meta) - truth.pttl(key));
+    EXPECT_TRUE(beyond_lease > 19min && beyond_lease < 20min + 31s) << path.name << ": " << beyond_lease.count();
   }
 }
 
 TEST_F(GrantRules, RaisedFenceIsKeptLonger) {
-  run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days)}, "old"}, clock_fence, 0);
+  run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days), retention}, "old"}, clock_fence,
+      0);
   EXPECT_GT(Millis(truth.pttl(meta)), 240h + 10min);
   EXPECT_LT(Millis(truth.pttl(meta)), 264h);
 }
@@ -109,10 +116,9 @@ TEST_F(GrantRules, HighestFenceIsGrantedOnce) {
 
 TEST_F(GrantRules, NothingIsGrantedUnlessMetaAndKeyAreWritten) {
   for (const char* const which : {"KEYS[1]", "KEYS[2]"}) {
-    const std::string refuse =
-        std::string("if command == 'SET' and ... == ") + which + " then return {err = 'OOM'} end";
+    const std::string refuse = std::string("if command == 'SET' and ... == ") + which + " then error('OOM') end";
     const std::string reply = run(paths(0).front(), 0, 0, refuse);
-    EXPECT_TRUE(reply.starts_with("[-2, SET,")) << reply;
+    EXPECT_TRUE(reply.starts_with("(error)")) << reply;
     EXPECT_EQ(holder(), "");
   }
 }
@@ -123,13 +129,13 @@ TEST_F(GrantRules, KeyTakenDuringTheScriptIsNotOverwritten) {
   for (const Path& path : paths(0)) {
     if (!path.holder.empty()) continue;
     const std::string reply = run(path, 0, 0, rival);
-    EXPECT_TRUE(reply.starts_with("[0, ")) << path.name << ": " << reply;
+    EXPECT_TRUE(reply == "[raced]" || reply.starts_with("[busy, ")) << path.name << ": " << reply;
     EXPECT_EQ(holder(), "rival") << path.name;
     EXPECT_EQ(members().size(), path.queued ? 1U : 0U) << path.name;
   }
   EXPECT_EQ(
-      run({"repair", Scripts::quorum_renew, {"t", "60000", "7", now, "host:1 ", "0", "0", retention}}, 0, 0, rival),
-      "-1");
+      run({"repair", Scripts::quorum_renew, {"t", "60000", "host:1 ", "7", now, retention, "0", "none"}}, 0, 0, rival),
+      "[taken]");
   EXPECT_EQ(holder(), "rival");
 }
 

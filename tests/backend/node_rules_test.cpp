@@ -17,7 +17,7 @@ using namespace testing_support;
 class NodeAcquireRules : public ScriptedStore {};
 
 TEST_F(NodeAcquireRules, LateAcquireIsResentOnce) {
-  set_replies({"*2\r\n:-1\r\n" + bulk(server_time), granted});
+  set_replies({script_result({"late", server_time}), granted});
   EXPECT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   EXPECT_EQ(scripts(), 2);
 }
@@ -40,7 +40,7 @@ TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
   const Deadline clock_read_by = LeaseClock::now() - 150ms;
   const Limits limits = within(5s);
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, limits)));
-  const std::chrono::microseconds cutoff(std::stoll(server.commands().back().at(9)) - std::stoll(server_time));
+  const std::chrono::microseconds cutoff(std::stoll(server.commands().back().at(10)) - server_time);
   EXPECT_GE(cutoff, limits.deadline - clock_read_by);
 }
 
@@ -51,7 +51,7 @@ TEST(PendingRequestRules, PendingRequestCutoffAllowsForSlowServerClock) {
   const Deadline now = LeaseClock::now();
   connection.clock.on_sample(now, now, 1'000'000);
   Encoder encoder{output, connection};
-  EXPECT_EQ(std::string_view(encoder.not_after(now + 99'950ms)), "101000000");
+  EXPECT_EQ(encoder.not_after(now + 99'950ms), 101'000'000);
   EXPECT_EQ(encoder.refused_after, now + 101s);
 }
 
@@ -76,7 +76,7 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
 }
 
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
-  set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", one});
+  set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", renewed});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
@@ -85,7 +85,7 @@ TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
 class ForgottenScript : public ScriptedStore {
  protected:
   ForgottenScript() {
-    set_replies({one});
+    set_replies({renewed});
     renew_at_once(1);
   }
   void renew_at_once(std::size_t count) {
@@ -100,14 +100,15 @@ class ForgottenScript : public ScriptedStore {
 };
 
 TEST_F(ForgottenScript, TextInFlightServesALaterNoscript) {
-  set_replies({silence, noscript, noscript, one + one});
+  set_replies({silence, noscript, noscript, renewed + renewed});
   renew_at_once(2);
   EXPECT_EQ(server.commands().back().at(0), "EVALSHA");
 }
 
 // Behind a proxy, the text that another request has sent may have reached another server.
 TEST_F(ForgottenScript, SecondNoscriptIsAnsweredWithTheText) {
-  set_replies({silence, silence, noscript + noscript + noscript, silence, silence, one + noscript + noscript, one});
+  set_replies(
+      {silence, silence, noscript + noscript + noscript, silence, silence, renewed + noscript + noscript, renewed});
   renew_at_once(3);
   EXPECT_EQ(server.commands().back().at(0), "EVAL");
 }
@@ -147,7 +148,7 @@ TEST_F(InDoubtAcquireRules, InDoubtAcquireIsWithdrawnBehindItsRequest) {
 
 // The connection is closed, so the first withdrawal may overtake the acquire.
 TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
-  set_replies({closed, zero});
+  set_replies({closed, gone});
   const Deadline refused_after = deadline_in(300ms);
   try_without_reply();
   EXPECT_TRUE(eventually([&] { return scripts() == 2; }));
@@ -157,7 +158,7 @@ TEST_F(InDoubtAcquireRules, AcquireStaysInDoubtUntilServerWouldRefuseIt) {
 }
 
 TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
-  set_replies({one});
+  set_replies({released});
   proxy.withhold_requests();
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(500ms))));
   EXPECT_EQ(withdraw(within(500ms)), ReleaseOutcome::unknown);
@@ -165,7 +166,7 @@ TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
 }
 
 TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
-  set_replies({closed, granted, one});
+  set_replies({closed, granted, released});
   const Limits first = within(1h);
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(first)));
   ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
@@ -228,7 +229,8 @@ TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {
 }
 
 TEST_F(NodeWaiterRules, SubscriptionOfDestroyedQueuedWaiterIsNotReused) {
-  set_replies({"*7\r\n:0\r\n:1000\r\n" + bulk("") + bulk(server_time) + zero + bulk(server_time) + one});
+  set_replies({script_result(
+      {"queued", Element::array({"held", 1'000, "other", ""}), server_time, server_time, 0, "reachable"})});
   {
     BlockingWaiter gone(store, request);
     ASSERT_EQ(gone.subscribe(within(10s)), Subscribed::yes);

@@ -1,5 +1,8 @@
 // Rules of the scripts, each by itself: what the server answers, and what it has stored then.
+#include <fstream>
+
 #include "queue/queue_at_server.hpp"
+#include "support/all_scripts.hpp"
 
 namespace redlease {
 using namespace detail;
@@ -17,14 +20,32 @@ class ScriptRules : public QueueTest {
   std::string reply_of(const Script& of, std::vector<std::string> arguments) {
     return to_string(script(of, std::move(arguments)));
   }
-  // The same by a user who may not use this command.
+  // The same by a user who may not use this command. An error is returned as the library words it.
   std::string reply_without(const std::string& command, const Script& of, const std::vector<std::string>& arguments) {
-    truth.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "&*", "+@all", "-" + command});
+    truth.command({"ACL", "SETUSER", "limited", "reset", "on", "nopass", "~*", "+@all", "-" + command});
+    truth.command({"ACL", "SETUSER", "limited", "&*"});  // Redis 6.0 refuses this rule, and needs none
     RawClient limited(server.url());
     limited.auth("limited", "any");
     std::vector<std::string> words{"EVAL", std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
-    return to_string(limited.run_script(words));
+    const RawReply reply = limited.run_script(words);
+    const Response response = response_to(of, reply);
+    if (response.delivery == Delivery::not_executed) return response.error.detail;
+    return to_string(reply);
+  }
+
+  // The arguments of acquire.lua, and those of a single try by queue/acquire.lua.
+  static Tokens uncontended(const std::string& floor = "0", const std::string& not_after = no_time_limit) {
+    return {"t", "60000", "host:1 ", floor, not_after, "1260000"};
+  }
+  Tokens one_try(const std::string& ttl = "60000") const {
+    return {"t", ttl, "host:1 ", "0", no_time_limit, retention, "try", "", "0", "0", "-"};
+  }
+  std::string release_after(const std::string& token, const std::string& min_hold) {
+    return reply_of(Scripts::queue_release, {token, retention, "", min_hold});
+  }
+  std::string adopt(const std::string& token) {
+    return reply_of(Scripts::exclusive_adopt, {token, "120000", retention});
   }
 
   // Fences are the server's time in units of 2^-20 seconds.
@@ -32,8 +53,8 @@ class ScriptRules : public QueueTest {
     return static_cast<std::uint64_t>(micros / 1'000'000 * 1'048'576 + micros % 1'000'000);
   }
   std::uint64_t granted_above(std::uint64_t floor) {
-    const RawReply reply = script(Scripts::acquire, {"t", "60000", "0", std::to_string(floor), "host:1 ", retention});
-    return reply.kind == RawReply::Kind::text ? std::stoull(reply.text) : 0;
+    const RawReply reply = script(Scripts::acquire, uncontended(std::to_string(floor)));
+    return outcome_in(reply) == "granted" ? static_cast<std::uint64_t>(reply.elements.at(1).integer) : 0;
   }
 };
 
@@ -43,7 +64,7 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
   EXPECT_GE(first, clock);
   ASSERT_EQ(release("t"), ReleaseOutcome::released);
   const std::uint64_t later = fence_at(server_now());
-  EXPECT_GE(granted_above(1), later) << "with a floor, the script takes its general path";
+  EXPECT_GE(granted_above(1), later);
   ASSERT_EQ(release("t"), ReleaseOutcome::released);
   const std::uint64_t floor = first + (std::uint64_t{1} << 40);
   EXPECT_EQ(granted_above(floor), floor + 1);
@@ -53,35 +74,100 @@ TEST_F(ScriptRules, AFenceIsAboveTheLastOneTheFloorAndTheClock) {
 
 TEST_F(ScriptRules, AFenceThatCannotGrowIsNotGranted) {
   const std::string highest = std::to_string((std::uint64_t{1} << 53) - 2);
-  EXPECT_EQ(reply_of(Scripts::acquire, {"t", "60000", "0", highest, "host:1 ", retention}), "[-3]");
+  EXPECT_EQ(reply_of(Scripts::acquire, uncontended(highest)), "[no_fence_left]");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ALeaseIsGrantedOnlyOnceItsFenceIsStored) {
-  const std::string refused = reply_without("set", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
-  EXPECT_TRUE(refused.starts_with("[-2, SET,") && refused.ends_with(meta + "]")) << refused;
+  const std::string refused = reply_without("set", Scripts::acquire, uncontended());
+  EXPECT_TRUE(contains(refused, "refused SET of the helper key that ends with \"lease:meta\"")) << refused;
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, ARefusedGetIsNoFreeKey) {
-  const std::string refused = reply_without("get", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
-  EXPECT_TRUE(refused.starts_with("[-2, GET,") && refused.ends_with(key + "]")) << refused;
+  const std::string refused = reply_without("get", Scripts::acquire, uncontended());
+  EXPECT_TRUE(contains(refused, "refused GET")) << refused;
+  EXPECT_EQ(reply_without("get", Scripts::queue_acquire, one_try()), "[not_exclusive]");
+  const std::string at_last = reply_without("get", Scripts::shares_acquire, one_try());
+  EXPECT_TRUE(contains(at_last, "refused GET inside")) << at_last;
+  EXPECT_FALSE(truth.exists(key));
+}
+
+TEST_F(ScriptRules, UncontendedAcquireLeavesOtherCasesUntouched) {
+  EXPECT_EQ(outcome_in(script(Scripts::acquire, uncontended("0", seconds_ago(1)))), "late");
+  truth.command({"SET", meta, "v2 of a later release", "PX", "60000"});
+  EXPECT_EQ(reply_of(Scripts::acquire, uncontended()), "[unknown_meta]");
+  truth.del(meta);
+  plant(RawAcquire{.token = "w"}.member(), seconds_ago(0));
+  EXPECT_EQ(reply_of(Scripts::acquire, uncontended()), "[waiters]");
+  EXPECT_FALSE(truth.exists(key) || truth.exists(meta));
+}
+
+TEST_F(ScriptRules, BusyReplyCarriesNoLargeValue) {
+  truth.set(key, std::string(100'000, 'x'));
+  EXPECT_LT(reply_of(Scripts::acquire, uncontended()).size(), 1'000U);
+  EXPECT_LT(reply_of(Scripts::queue_acquire, one_try()).size(), 1'000U);
+}
+
+TEST_F(ScriptRules, UncontendedReleaseLeavesALeaseWithWaitersUntouched) {
+  hold();
+  plant(RawAcquire{.token = "w"}.member(), seconds_ago(0));
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", "keep"}), "[waiters]");
+  EXPECT_EQ(holder(), "holder");
+}
+
+// If the key were free for a moment, a caller without a fence could take it with SET NX.
+TEST_F(ScriptRules, ExclusiveScriptsLeaveAWaiterForASharePending) {
+  hold();
+  plant(RawAcquire{.token = "0123456789abcdef.0123456789abcdef0123456789abcdef+r"}.member(), seconds_ago(0));
+  EXPECT_EQ(release_after("holder", "none"), "[not_exclusive]");
+  EXPECT_EQ(holder(), "holder");
+  truth.del(key);
+  EXPECT_EQ(reply_of(Scripts::queue_acquire, one_try()), "[not_exclusive]");
+  EXPECT_EQ(members().size(), 1U);
+}
+
+TEST_F(ScriptRules, MetaIsExtendedButNeverShortenedOrCreated) {
+  const auto keep_for = [&](const std::string& ttl) {
+    truth.run_script({"EVAL", std::string(Scripts::keep_meta.source()), "1", meta, ttl});
+    return Millis(truth.pttl(meta));
+  };
+  EXPECT_EQ(keep_for("7200000"), Millis(-2));
+  hold();
+  EXPECT_GT(keep_for("7200000"), 1h);
+  EXPECT_GT(keep_for("1000"), 1h);
+}
+
+// The library names a refused command by the line at which the server says that the script has ended.
+TEST(ScriptTexts, NoLineHasTwoCallsThatCanEndTheScript) {
+  for (const Script& each : all_scripts) {
+    std::istringstream lines{std::string(each.source())};
+    for (std::string line; std::getline(lines, line);)
+      EXPECT_EQ(line.find("redis.call("), line.rfind("redis.call(")) << line;
+  }
+}
+
+TEST(ScriptTexts, TheThreeMainScriptsAreSentAsTheyAreInTheirFiles) {
+  const std::pair<std::string, Script> scripts[]{
+      {"acquire", Scripts::acquire}, {"renew", Scripts::renew}, {"release", Scripts::release}};
+  for (const auto& [name, sent] : scripts) {
+    std::ostringstream file;
+    file << std::ifstream(REDLEASE_SOURCE_DIR "/src/lua/" + name + ".lua").rdbuf();
+    EXPECT_EQ(file.str(), sent.source()) << name;
+  }
 }
 
 TEST_F(ScriptRules, AGrantThatIsRepeatedNeverShortens) {
   hold("t", 60s);
   truth.del(meta);  // so it gets a new fence
-  EXPECT_EQ(script(Scripts::acquire, {"t", "1000", "0", "0", "host:1 ", retention}).kind, RawReply::Kind::text);
+  EXPECT_EQ(outcome_in(script(Scripts::queue_acquire, one_try("1000"))), "granted");
   EXPECT_GT(truth.pttl(key), 30'000);
 }
 
 TEST_F(ScriptRules, WaiterIsNotQueuedIfQueueCannotExpire) {
   hold();
-  const RawAcquire w{.token = "w"};
-  const std::string refused = reply_without(
-      "pexpire", Scripts::acquire,
-      {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, w.subscription});
-  EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
+  const std::string refused = reply_without("pexpire", Scripts::queue_acquire, arguments_of({.token = "w"}));
+  EXPECT_TRUE(contains(refused, "refused PEXPIRE")) << refused;
   EXPECT_TRUE(members().empty());
 }
 
@@ -89,14 +175,14 @@ TEST_F(ScriptRules, AHolderOfAnotherLibraryHasNoName) {
   hold();
   ASSERT_EQ(release(), ReleaseOutcome::released);
   truth.command({"SET", key, "others", "PX", "60000"});  // a token as long as that of the last holder
-  const RawReply busy = script(Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
-  EXPECT_EQ(busy.elements.at(2).text, "");
+  EXPECT_EQ(busy_try().holder, "");
 }
 
 TEST_F(ScriptRules, ReleaseReportsFailedNotification) {
   hold();
   plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
-  EXPECT_EQ(reply_without("pubsub", Scripts::release, {"holder", retention}), "2");
+  EXPECT_EQ(reply_without("pubsub", Scripts::queue_release, {"holder", retention, "", "none"}),
+            "[released_unannounced]");
   EXPECT_EQ(holder(), "w");
 }
 
@@ -104,8 +190,10 @@ TEST_F(ScriptRules, UnannouncedTurnReportsItsReservationTime) {
   RawClient listener(server.url());
   listener.command({"SUBSCRIBE", "redlease:notify:channel"});
   plant(RawAcquire{.token = "w", .subscription = "channel", .life = "20000"}.member(), seconds_ago(0));
-  const std::string busy = reply_without("publish", Scripts::acquire, {"t", "60000", "0", "0", "host:1 ", retention});
-  EXPECT_TRUE(busy.starts_with("[0, 10000, ")) << busy;
+  const std::string busy = reply_without("publish", Scripts::queue_acquire, one_try());
+  constexpr std::string_view opening = "[busy, [held, ";
+  ASSERT_TRUE(busy.starts_with(opening)) << busy;
+  EXPECT_LE(std::stoi(busy.substr(opening.size())), 10'000);
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
@@ -113,8 +201,7 @@ TEST_F(ScriptRules, ReservingWaiterIsQueuedWithoutChannel) {
   hold();
   const RawAcquire subscribed{.token = "w", .subscription = "channel"};
   ask(subscribed);
-  script(Scripts::acquire,
-         {"w", "30000", "0", "0", "host:1 w", retention, "q", subscribed.member(), "0", subscribed.life, "-"});
+  ask({.token = "w", .subscription = "channel", .polls = true});
   EXPECT_EQ(members(), Tokens{RawAcquire{.token = "w"}.member()});
 }
 
@@ -130,9 +217,9 @@ TEST_F(ScriptRules, ServedWaitersHeartbeatIsRemoved) {
 
 TEST_F(ScriptRules, ARenewalNeverShortens) {
   hold("holder", 60s);
-  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000"}), "[renewed]");
   EXPECT_GT(truth.pttl(key), 30'000);
-  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000"}), "[renewed]");
   EXPECT_GT(truth.pttl(key), 90'000);
 }
 
@@ -141,84 +228,92 @@ TEST_F(ScriptRules, ARenewalAlwaysWrites) {
   hold("holder", 60s);
   const auto changes = [&] { return std::stoll(truth.info("rdb_changes_since_last_save")); };
   const auto before = changes();
-  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000", retention}), "1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "1000"}), "[renewed]");
   EXPECT_EQ(changes(), before + 1);
 }
 
 TEST_F(ScriptRules, ARefusedRenewalIsNoRenewal) {
   hold("holder", 60s);
-  const std::string refused = reply_without("pexpire", Scripts::renew, {"holder", "120000", retention});
-  EXPECT_TRUE(refused.starts_with("[-2, PEXPIRE,")) << refused;
+  const std::string refused = reply_without("pexpire", Scripts::renew, {"holder", "120000"});
+  EXPECT_TRUE(contains(refused, "refused PEXPIRE")) << refused;
 }
 
 TEST_F(ScriptRules, OnlyTheHolderRenews) {
-  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000", retention}), "0");
+  EXPECT_EQ(reply_of(Scripts::renew, {"holder", "120000"}), "[gone]");
   hold("holder", 60s);
-  EXPECT_EQ(reply_of(Scripts::renew, {"other", "120000", retention}), "-1");
+  EXPECT_EQ(reply_of(Scripts::renew, {"other", "120000"}), "[taken]");
   EXPECT_LE(truth.pttl(key), 60'000);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderAdopts) {
-  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(adopt("holder"), "[gone]");
   const std::string fence = std::to_string(hold("holder", 60s));
-  EXPECT_EQ(reply_of(Scripts::adopt, {"other", "120000", retention}), "[-1]");
+  EXPECT_EQ(adopt("other"), "[taken]");
   EXPECT_LE(truth.pttl(key), 60'000);
-  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[1, " + fence + "]");
+  EXPECT_EQ(adopt("holder"), "[adopted, " + fence + "]");
 }
 
 TEST_F(ScriptRules, AdoptIssuesNewFenceIfOldWasLost) {
   const std::uint64_t lost = hold();
   truth.del(meta);
-  ASSERT_TRUE(reply_of(Scripts::adopt, {"holder", "120000", retention}).starts_with("[1, "));
+  ASSERT_TRUE(adopt("holder").starts_with("[adopted, "));
   EXPECT_GT(fence(), lost);
 }
 
 TEST_F(ScriptRules, ReleasedLeaseCannotBeAdopted) {
   hold();
-  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "60000"}), "1");
+  ASSERT_EQ(release_after("holder", "60000"), "[released]");
   ASSERT_EQ(holder(), "holder") << "until its min_hold is over";
-  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
-  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "0"}), "3");
+  EXPECT_EQ(adopt("holder"), "[gone]");
+  EXPECT_EQ(release_after("holder", "0"), "[released_before]");
   EXPECT_EQ(holder(), "holder");
 }
 
 TEST_F(ScriptRules, OutOfMemoryServerRemembersReleasedToken) {
   hold();
   truth.config_set("maxmemory", "1");
-  const std::string released = reply_of(Scripts::release, {"holder", retention, "", "", "60000"});
+  const std::string released = release_after("holder", "60000");
   truth.config_set("maxmemory", "0");
-  EXPECT_EQ(released, "1");
-  EXPECT_EQ(reply_of(Scripts::adopt, {"holder", "120000", retention}), "[0]");
+  EXPECT_EQ(released, "[released]");
+  EXPECT_EQ(adopt("holder"), "[gone]");
 }
 
 TEST_F(ScriptRules, AMinHoldCountsFromTheGrant) {
   const std::string fence = std::to_string(hold());
   truth.command({"SET", meta, "v1 " + fence + " holder " + seconds_ago(40) + " host:0 first", "KEEPTTL"});
-  ASSERT_EQ(reply_of(Scripts::release, {"holder", retention, "", "", "60000"}), "1");
+  ASSERT_EQ(release_after("holder", "60000"), "[released]");
   EXPECT_EQ(holder(), "holder");
   EXPECT_LE(truth.pttl(key), 20'000);
 }
 
 TEST_F(ScriptRules, TouchingChangesNothing) {
   hold("holder", 60s);
-  const auto touch = [&](const std::string& token) {
-    return truth.run_script({"EVAL", std::string(lua::touch_script), "1", key, token}).integer;
-  };
-  EXPECT_EQ(touch("other"), -2);
-  EXPECT_GT(touch("holder"), 30'000);
+  const auto touch = [&](const std::string& token) { return script(Scripts::exclusive_touch, {token}); };
+  EXPECT_EQ(outcome_in(touch("other")), "not_held");
+  EXPECT_GT(touch("holder").elements.at(1).integer, 30'000);
   EXPECT_GT(truth.pttl(key), 30'000);
   truth.command({"PERSIST", key});
-  EXPECT_EQ(touch("holder"), -1);
+  EXPECT_EQ(touch("holder").elements.at(1).integer, -1);
   EXPECT_EQ(truth.pttl(key), -1);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderReleases) {
-  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention}), "0");
-  hold();
-  EXPECT_EQ(reply_of(Scripts::release, {"other", retention}), "-1");
-  EXPECT_EQ(holder(), "holder");
-  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention}), "1");
-  EXPECT_FALSE(truth.exists(key));
+  const std::pair<Script, Tokens> scripts[]{{Scripts::release, {"keep"}},
+                                            {Scripts::queue_release, {retention, "", "none"}},
+                                            {Scripts::shares_release, {retention, ""}}};
+  for (const auto& each : scripts) {
+    const auto release_by = [&](const std::string& token) {
+      Tokens arguments = each.second;
+      arguments.insert(arguments.begin(), token);
+      return reply_of(each.first, arguments);
+    };
+    EXPECT_EQ(release_by("holder"), "[gone]");
+    hold();
+    EXPECT_EQ(release_by("other"), "[taken]");
+    EXPECT_EQ(holder(), "holder");
+    EXPECT_EQ(release_by("holder"), "[released]");
+    EXPECT_FALSE(truth.exists(key));
+  }
 }
 
 TEST_F(ScriptRules, ReleaseOfAForeignTokenKeepsAFenceThatIsAhead) {
@@ -232,97 +327,103 @@ TEST_F(ScriptRules, ReleaseOfAForeignTokenKeepsAFenceThatIsAhead) {
 TEST_F(ScriptRules, ReleaseLetsMetaExpireWhenTheHolderSays) {
   hold();
   const std::string in_a_minute = std::to_string(server_now() / 1'000 + 60'000);
-  EXPECT_EQ(reply_of(Scripts::release, {"other", retention, in_a_minute}), "-1");
-  EXPECT_EQ(reply_of(Scripts::release, {"holder", retention, in_a_minute}), "1");
+  EXPECT_EQ(reply_of(Scripts::release, {"other", in_a_minute}), "[taken]");
+  EXPECT_EQ(reply_of(Scripts::release, {"holder", in_a_minute}), "[released]");
   EXPECT_TRUE(truth.pttl(meta) > 30'000 && truth.pttl(meta) <= 60'000) << truth.pttl(meta);
 }
 
 TEST_F(ScriptRules, OnlyTheHolderFrees) {
-  EXPECT_EQ(reply_of(Scripts::free, {"holder"}), "0");
+  EXPECT_EQ(reply_of(Scripts::exclusive_free, {"holder"}), "[gone]");
   hold();
-  EXPECT_EQ(reply_of(Scripts::free, {"other"}), "-1");
+  EXPECT_EQ(reply_of(Scripts::exclusive_free, {"other"}), "[taken]");
   EXPECT_EQ(holder(), "holder");
-  EXPECT_EQ(reply_of(Scripts::free, {"holder"}), "1");
+  EXPECT_EQ(reply_of(Scripts::exclusive_free, {"holder"}), "[released]");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(ScriptRules, BreakLeavesNonLeaseKey) {
   truth.set(key, std::string(300, 'x'));
-  EXPECT_EQ(reply_of(Scripts::break_lease, {retention, "force"}), "[-4, 300]");
+  EXPECT_EQ(reply_of(Scripts::break_lease, {"force", retention}), "[wrong_size, 300]");
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_F(ScriptRules, BreakReportsFailedNotification) {
+TEST_F(ScriptRules, BreakSucceedsIfTheNextWaiterCannotBeNotified) {
   hold();
   plant(RawAcquire{.token = "w", .subscription = "channel"}.member(), seconds_ago(0));
-  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {retention, "force"}), "2");
+  EXPECT_EQ(reply_without("pubsub", Scripts::break_lease, {"force", retention}), "[broken]");
+  EXPECT_EQ(holder(), "w");
 }
 
 TEST_F(ScriptRules, AFencedValueIsReplacedOnlyByANewerFence) {
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new"}), "[1, 7]");
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old"}), "[0, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"7", "new"}), "[written, 7]");
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"6", "old"}), "[stale, 7]");
   EXPECT_EQ(truth.command({"HGET", key, "value"}).text, "new");
   truth.command({"HDEL", key, "fence"});
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "a hash of somebody else";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "a hash of somebody else";
   truth.command({"HSET", key, "fence", "high"});
-  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[-4]") << "and this is no number";
+  EXPECT_EQ(reply_of(Scripts::fenced_set, {"8", "newer"}), "[not_a_fenced_value]") << "and this is no number";
 }
 
 // The scripts of a quorum, at one of its servers.
 class QuorumScripts : public ScriptRules {
  protected:
-  std::string acquire(const std::string& token, const std::string& not_after = "0", const std::string& time = "0") {
-    return reply_of(Scripts::quorum_acquire, {token, "60000", not_after, "0", "host:1 ", time, retention});
+  std::string acquire(const std::string& token, const std::string& not_after = no_time_limit,
+                      const std::string& time = "0") {
+    return reply_of(Scripts::quorum_acquire, {token, "60000", "host:1 ", "0", not_after, retention, time});
   }
   std::string renew(const std::string& token, std::uint64_t fence, int seconds_left = 10) {
-    return reply_of(Scripts::quorum_renew, {token, "60000", std::to_string(fence), seconds_ago(-seconds_left),
-                                            "host:1 ", "0", "0", retention});
+    return reply_of(Scripts::quorum_renew, {token, "60000", "host:1 ", std::to_string(fence),
+                                            seconds_ago(-seconds_left), retention, "0", "none"});
+  }
+  std::string release_here(const std::string& token, const std::string& order = "in_order",
+                           const std::string& waiters = "silent") {
+    return reply_of(Scripts::quorum_release, {token, retention, order, waiters, "none"});
   }
 };
 
 TEST_F(QuorumScripts, LateAcquireIsNotGranted) {
-  EXPECT_TRUE(acquire("t", seconds_ago(1)).starts_with("[-1, "));
+  EXPECT_TRUE(acquire("t", seconds_ago(1)).starts_with("[late, "));
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(QuorumScripts, ReleasedTokenIsNotGranted) {
-  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "1", "0", retention}), "0");
-  EXPECT_EQ(acquire("t"), "[0, 0, , ]");
+  EXPECT_EQ(release_here("t", "may_overtake"), "[gone]");
+  EXPECT_EQ(acquire("t"), "[busy, [free]]");
   EXPECT_FALSE(truth.exists(key));
 }
 
 TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
   const std::int64_t time = server_now() + 5'000;  // this server's clock is behind the others
-  EXPECT_TRUE(acquire("t", "0", std::to_string(time)).starts_with("[1, "));
+  EXPECT_TRUE(acquire("t", no_time_limit, std::to_string(time)).starts_with("[granted, "));
   EXPECT_EQ(fence(), fence_at(time));
-  EXPECT_TRUE(acquire("t").starts_with("[1, "));
+  EXPECT_TRUE(acquire("t").starts_with("[granted, "));
   EXPECT_EQ(fence(), fence_at(time)) << "the same lease";
-  EXPECT_TRUE(acquire("other").starts_with("[0, "));
+  EXPECT_TRUE(acquire("other").starts_with("[busy, "));
   truth.del(key);
   truth.del(meta);
-  EXPECT_TRUE(acquire("t", "0", seconds_ago(-60)).starts_with("[1, "));
+  EXPECT_TRUE(acquire("t", no_time_limit, seconds_ago(-60)).starts_with("[granted, "));
   EXPECT_LT(fence(), fence_at(server_now())) << "a time that is far ahead is not used";
 }
 
 TEST_F(QuorumScripts, FenceIsRaisedOnlyForHolderAndNeverLowered) {
   const auto raise = [&](const std::string& token, std::uint64_t to) {
-    return reply_of(Scripts::quorum_raise, {token, std::to_string(to)});
+    return reply_of(Scripts::quorum_raise, {token, std::to_string(to), retention});
   };
-  EXPECT_EQ(raise("t", 7), "[0]");
+  EXPECT_EQ(raise("t", 7), "[gone]");
   acquire("t");
   const std::uint64_t first = fence();
-  EXPECT_EQ(raise("other", first + 5), "[-1]");
+  EXPECT_EQ(raise("other", first + 5), "[taken]");
   EXPECT_EQ(fence(), first);
-  EXPECT_EQ(raise("t", first + 5), "[1, " + std::to_string(first + 5) + "]");
-  EXPECT_EQ(raise("t", first), "[1, " + std::to_string(first + 5) + "]");
+  EXPECT_EQ(raise("t", first + 5), "[stored, " + std::to_string(first + 5) + "]");
+  EXPECT_EQ(raise("t", first), "[stored, " + std::to_string(first + 5) + "]");
   EXPECT_EQ(fence(), first + 5);
 }
 
 TEST_F(QuorumScripts, OnlyHolderReleases) {
   acquire("t");
-  EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "-1");
+  EXPECT_EQ(release_here("other"), "[taken]");
   EXPECT_EQ(holder(), "t");
-  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "0", "0", retention}), "1");
+  EXPECT_EQ(release_here("t"), "[released]");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -330,26 +431,26 @@ TEST_F(QuorumScripts, NotificationCarriesWaiterCount) {
   acquire("t");
   RawClient waiter(server.url());
   waiter.command({"SUBSCRIBE", "redlease:notify:free:" + key});
-  EXPECT_EQ(reply_of(Scripts::quorum_release, {"t", "0", "1", retention}), "2");
+  EXPECT_EQ(release_here("t", "in_order", "announce"), "[released_to_waiters]");
   EXPECT_EQ(to_string(waiter.receive()), "[message, redlease:notify:free:" + key + ", 1]");
 }
 
 TEST_F(QuorumScripts, RenewalRestoresLostLeaseWithItsFence) {
   const std::uint64_t fence_elsewhere = fence_at(server_now());
-  EXPECT_EQ(renew("t", fence_elsewhere), "2");
+  EXPECT_EQ(renew("t", fence_elsewhere), "[restored]");
   EXPECT_EQ(holder(), "t");
   EXPECT_EQ(fence(), fence_elsewhere);
-  EXPECT_EQ(renew("t", fence_elsewhere), "1");
-  EXPECT_EQ(renew("other", fence_elsewhere), "-1");
+  EXPECT_EQ(renew("t", fence_elsewhere), "[renewed]");
+  EXPECT_EQ(renew("other", fence_elsewhere), "[taken]");
 }
 
 TEST_F(QuorumScripts, RenewalDoesNotRestorePossiblyEndedLease) {
-  EXPECT_EQ(renew("t", 0), "0") << "without a fence";
-  EXPECT_TRUE(renew("t", 7, -1).starts_with("[0, ")) << "too late";
+  EXPECT_EQ(renew("t", 0), "[gone]") << "without a fence";
+  EXPECT_TRUE(renew("t", 7, -1).starts_with("[late, ")) << "too late";
   acquire("t");
   const std::uint64_t first = fence();
-  EXPECT_EQ(reply_of(Scripts::quorum_break, {retention}), "1");
-  EXPECT_EQ(renew("t", first), "0") << "broken";
+  EXPECT_EQ(reply_of(Scripts::quorum_break, {"all", retention}), "[broken]");
+  EXPECT_EQ(renew("t", first), "[gone]") << "broken";
   acquire("other");
   truth.del(key);
   const std::string since = std::to_string(fence());
@@ -360,9 +461,9 @@ TEST_F(QuorumScripts, RenewalDoesNotRestorePossiblyEndedLease) {
 TEST_F(QuorumScripts, RenewalRestoresLeaseAfterGrantKnownToCaller) {
   acquire("other");
   const std::uint64_t known = fence();
-  EXPECT_EQ(reply_of(Scripts::quorum_release, {"other", "0", "0", retention}), "1");
+  EXPECT_EQ(release_here("other"), "[released]");
   EXPECT_TRUE(renew("t", 7).ends_with(", " + std::to_string(known) + "]"));
-  EXPECT_EQ(renew("t", known), "2");
+  EXPECT_EQ(renew("t", known), "[restored]");
   EXPECT_EQ(holder(), "t");
   EXPECT_EQ(fence(), known) << "no fence is lowered";
 }

@@ -8,6 +8,7 @@
 
 #include "lease/promise_support.hpp"
 #include "support/blocking_store.hpp"
+#include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease::testing_support {
@@ -55,8 +56,10 @@ class ScriptedStore : public ::testing::Test {
     return next;
   }
 
-  const std::string silence, closed{hang_up}, server_time{"1700000000000000"}, granted{bulk("7 " + server_time)};
-  const std::string zero{":0\r\n"}, one{":1\r\n"};
+  static constexpr std::int64_t server_time = 1'700'000'000'000'000;
+  const std::string silence, closed{hang_up}, granted{script_result({"granted", 7, server_time})};
+  const std::string renewed{script_result({"renewed"})}, released{script_result({"released"})};
+  const std::string gone{script_result({"gone"})};
   const AcquireRequest request{request_for("key")};
   std::mutex mutex;
   std::vector<std::string> scripted{silence}, pushed;

@@ -1,6 +1,7 @@
 // Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
 // text.
 #include "lease/promise_support.hpp"
+#include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -10,7 +11,7 @@ using namespace testing_support;
 using Command = ScriptedServer::Command;
 
 const std::string time_reply = "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
-const std::string granted_reply = "$20\r\n123 1700000000000000\r\n";  // to an acquire
+const std::string granted_reply = script_result({"granted", 123, 1'700'000'000'000'000});
 
 // Answers the handshake, and `reply` to whatever script it is asked for.
 ScriptedServer::Script answering(std::string reply) {
@@ -125,7 +126,14 @@ TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
                                           "*1\r\n*1\r\n*1\r\n:1\r\n",
                                           "*2\r\n:0\r\n:5\r\n",
                                           "*1\r\n:-1\r\n",
-                                          "*1\r\n:0\r\n"};
+                                          "*1\r\n:0\r\n",
+                                          script_result({"granted"}),
+                                          script_result({"granted", 0, 17}),
+                                          script_result({"granted", "7", "17"}),
+                                          script_result({"granted", 7, 17, "x"}),
+                                          script_result({"granted", 7, 17, -1}),
+                                          script_result({"busy", Element::array({"held"})}),
+                                          script_result({"renewed"})};
   for (const std::string& reply : nonsense) {
     const ScriptedServer server(answering(reply));
     Client client(server.url());
@@ -135,8 +143,8 @@ TEST(ServerReplies, UnexpectedScriptReplyIsNeverSuccess) {
 }
 
 TEST(ServerReplies, RenewAndReleaseRejectMalformedReplies) {
-  for (const std::string reply :
-       {"+OK\r\n", "$2\r\nhi\r\n", "*0\r\n", "$-1\r\n", ":7\r\n", "*1\r\n:1\r\n", ":-7\r\n"}) {
+  for (const std::string reply : {"+OK\r\n", "$2\r\nhi\r\n", "*0\r\n", "$-1\r\n", ":7\r\n", "*1\r\n:1\r\n", ":-7\r\n",
+                                  "*1\r\n$7\r\ngranted\r\n"}) {
     int scripts = 0;
     const ScriptedServer server([&](const Command& command) -> std::string {
       if (command[0] == "TIME") return time_reply;

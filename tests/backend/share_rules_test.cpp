@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "queue/queue_at_server.hpp"
+#include "redlease/detail/backend/redis/script_choice.hpp"
 #include "redlease/detail/base/share.hpp"
 
 namespace redlease::testing_support {
@@ -21,28 +22,66 @@ class ShareRules : public QueueTest {
 
   RawReply run(const Script& of, const Tokens& arguments) {
     const std::string shim = fmt::format(
-        "local function run(command, ...) if command == 'TIME' then return {{'{}', '0'}} end"
-        " if command == '{}' then return {{err = 'NOPERM'}} end return redis.pcall(command, ...) end"
-        " local redis = {{call = run, pcall = run}}\n",
+        "local function hooked(run) return function(command, ...)"
+        " if command == 'TIME' then return {{'{}', '0'}} end"
+        " if command == '{}' then return run('NO_SUCH_COMMAND') end return run(command, ...) end end"
+        " local redis = {{call = hooked(redis.call), pcall = hooked(redis.pcall)}} ",
         seconds, denied);
     Tokens words{"EVAL", shim + std::string(of.source()), "4", key, meta, queue, seen};
     words.insert(words.end(), arguments.begin(), arguments.end());
     return truth.run_script(words);
   }
-  RawReply acquire(const std::string& who, const std::string& ttl = "600000", const std::string& label = "") {
-    return run(Scripts::acquire, {who, ttl, "0", "0", "host:1 " + label, retention});
+  // A single try. As the library does, a share tries the uncontended script first.
+  AcquireReply acquire(const std::string& who, const std::string& ttl = "600000", const std::string& label = "") {
+    Tokens arguments{who, ttl, "host:1 " + label, "0", no_time_limit, retention};
+    if (is_share_token(who)) {
+      const RawReply reply = run(Scripts::shares_acquire_uncontended, arguments);
+      if (outcome_in(reply) != "contended") return decoded(reply, who);
+    }
+    arguments.insert(arguments.end(), {"try", "", "0", "0", "-"});
+    return decoded(run(Scripts::shares_acquire, arguments), who);
+  }
+  static AcquireReply decoded(const RawReply& reply, const std::string& who) {
+    Response response = response_to(Scripts::shares_acquire, reply);
+    return decode_acquire(response, who);
+  }
+  static Busy busy_in(const AcquireReply& reply) { return std::get<Busy>(reply.outcome); }
+  static std::string explained(const AcquireReply& reply) {
+    const Busy busy = busy_in(reply);
+    return fmt::format("{} ms, by '{}': {} {} hold {} of {}", busy.remaining.value_or(Millis(-1)).count(), busy.holder,
+                       busy.shares, busy.kind == Share::Kind::reader ? "readers" : "holders", busy.permits_held,
+                       busy.limit);
   }
   // "fence[/slot]"; empty if it is busy.
   std::string grant(const std::string& who, const std::string& ttl = "600000") {
-    return word(acquire(who, ttl).text, 0);
+    const AcquireReply reply = acquire(who, ttl);
+    const Granted* const granted = std::get_if<Granted>(&reply.outcome);
+    if (granted == nullptr) return "";
+    const std::string fence = std::to_string(to_integer(granted->fence));
+    return has_slot(share_of(who)) ? fmt::format("{}/{}", fence, granted->slot) : fence;
   }
-  RawReply wait(const std::string& who, const std::string& how = "q", const std::string& arrival = "0") {
-    return run(Scripts::acquire,
-               {who, "600000", "0", "0", "host:1 ", retention, how, entry_of(who), arrival, "400000", "shares"});
+  AcquireReply wait(const std::string& who, const std::string& how = "join", const std::string& arrival = "0") {
+    return decoded(run(Scripts::shares_acquire, {who, "600000", "host:1 ", "0", no_time_limit, retention, how,
+                                                 entry_of(who), arrival, "400000", "shares"}),
+                   who);
   }
-  long long leave(const std::string& who) { return run(Scripts::release, {who, retention, "", entry_of(who)}).integer; }
-  long long renew(const std::string& who, const std::string& ttl) { return run(Scripts::renew, {who, ttl}).integer; }
-  long long remaining(const std::string& who) { return run(Scripts::touch, {who}).integer; }
+  std::string leave(const std::string& who) {
+    return outcome_in(run(Scripts::shares_release, {who, retention, entry_of(who)}));
+  }
+  std::string release_uncontended(const std::string& who) {
+    return outcome_in(run(Scripts::shares_release_uncontended, {who, retention}));
+  }
+  std::string renew(const std::string& who, const std::string& ttl) {
+    return outcome_in(run(Scripts::shares_renew, {who, ttl}));
+  }
+  std::string break_lease(const std::string& target) {
+    return outcome_in(run(Scripts::break_lease, {target, retention}));
+  }
+  // Returns -2 if the token holds no share.
+  long long remaining(const std::string& who) {
+    const RawReply reply = run(Scripts::shares_touch, {who});
+    return outcome_in(reply) == "touched" ? reply.elements.at(1).integer : -2;
+  }
   bool holds(const std::string& who) { return remaining(who) > 0; }
 
   // Waiters that arrive at the same time are ordered by these numbers.
@@ -56,8 +95,8 @@ TEST_F(ShareRules, PermitsFitIntoTheLowestLimit) {
   ASSERT_NE(grant(token(1, "+2/9"), "300000"), "");
   EXPECT_EQ(grant(token(2, "+1/2")), "") << "its own limit";
   acquire(token(3, "+1/4"), "600000", "strict");
-  EXPECT_EQ(to_string(acquire(token(4, "+2/9"))), "[0, 300000,  host:1 strict, [2, 3, 4, semaphore]]");
-  EXPECT_EQ(acquire(writer).elements.at(1).integer, 600'000);
+  EXPECT_EQ(explained(acquire(token(4, "+2/9"))), "300000 ms, by 'host:1 strict': 2 holders hold 3 of 4");
+  EXPECT_EQ(busy_in(acquire(writer)).remaining, 600s);
   EXPECT_NE(grant(token(5, "+1/9")), "");
 }
 
@@ -65,7 +104,7 @@ TEST_F(ShareRules, ReleaseReturnsItsPermits) {
   const std::string leaving = token(1, "+2/3");
   ASSERT_NE(grant(leaving), "");
   ASSERT_NE(grant(token(2, "+1/3")), "");
-  ASSERT_EQ(leave(leaving), 1);
+  ASSERT_EQ(leave(leaving), "released");
   EXPECT_NE(grant(token(3, "+2/3")), "");
 }
 
@@ -79,8 +118,7 @@ TEST_F(ShareRules, LimitRisesWhenItsLastHolderLeaves) {
   for (int i = 4; i <= 7; ++i) EXPECT_EQ(grant(token(i, "+1/4")).empty(), i == 7) << i;
 }
 
-// Each grant has a later time, as the shortcut needs.
-TEST_F(ShareRules, ShortcutKeepsTheRulesOfAdmission) {
+TEST_F(ShareRules, UncontendedScriptKeepsTheRulesOfAdmission) {
   const auto later_grant = [&](int number, std::string_view suffix, const std::string& ttl = "600000") {
     ++seconds;
     return grant(token(number, suffix), ttl);
@@ -103,7 +141,7 @@ TEST_F(ShareRules, ShortcutKeepsTheRulesOfAdmission) {
 
 TEST_F(ShareRules, ReadersAndASemaphoreExcludeEachOther) {
   grant(reader);
-  EXPECT_EQ(to_string(acquire(token(5, "+1/9"))), "[0, 600000,  host:1 , [1, 1, 1000000, reader]]");
+  EXPECT_EQ(explained(acquire(token(5, "+1/9"))), "600000 ms, by 'host:1': 1 readers hold 1 of 1000000");
   wait(token(5, "+1/9"));
   leave(reader);
   EXPECT_TRUE(holds(token(5, "+1/9")));
@@ -117,7 +155,6 @@ TEST_F(ShareRules, SlotIsTheLowestFreeOneAcrossBlocks) {
   EXPECT_TRUE(grant(token(299, "+1/1000")).ends_with("/299"));
   for (const int i : {200, 127, 128}) leave(token(i, "+1/1000"));
   for (const int slot : {127, 128, 200, 300}) {
-    seconds += slot % 2;  // with and without the shortcut
     EXPECT_TRUE(grant(token(1'000 + slot, "+1/1000")).ends_with(fmt::format("/{}", slot))) << slot;
   }
 }
@@ -156,7 +193,7 @@ TEST_F(ShareRules, RenewalWritesNeitherLabelNorOtherHolders) {
   grant(second);
   acquire(reader, "600000", std::string(256, 'x'));
   Monitor monitor(server.url());
-  ASSERT_EQ(renew(reader, "900000"), 1);
+  ASSERT_EQ(renew(reader, "900000"), "renewed");
   std::size_t written = 0;
   for (const MonitorLine& line : monitor.lines()) {
     if (line.name() != "HSET" && line.name() != "PEXPIRE") continue;
@@ -168,7 +205,7 @@ TEST_F(ShareRules, RenewalWritesNeitherLabelNorOtherHolders) {
 TEST_F(ShareRules, SweepOfManyHoldersWaitsALittle) {
   for (int i = 0; i < 32; ++i) grant(token(100 + i, "+1/32"), i == 0 ? "999" : "600000");
   ++seconds;
-  EXPECT_EQ(to_string(acquire(token(1, "+1/32"))), "[0, 1,  , [32, 32, 32, semaphore]]");
+  EXPECT_EQ(explained(acquire(token(1, "+1/32"))), "1 ms, by '': 32 holders hold 32 of 32");
   ++seconds;
   EXPECT_TRUE(grant(token(1, "+1/32")).ends_with("/0"));
 }
@@ -181,7 +218,7 @@ TEST_F(ShareRules, GrantKeepsItsFenceAndSlotWhileOthersComeAndGo) {
   truth.del(meta);
   EXPECT_EQ(grant(token(3, "+1/3")), fmt::format("{}/0", std::stoull(kept) + 1));
   EXPECT_EQ(grant(token(2, "+1/3")), kept);
-  EXPECT_EQ(run(Scripts::adopt, {token(2, "+1/3"), "1", retention}).elements.at(1).text + "/1", kept);
+  EXPECT_EQ(run(Scripts::shares_renew, {token(2, "+1/3"), "1"}).elements.at(1).text, kept);
 }
 
 TEST_F(ShareRules, EachShareExpiresOnItsOwn) {
@@ -192,9 +229,9 @@ TEST_F(ShareRules, EachShareExpiresOnItsOwn) {
   seconds += 100;
   EXPECT_EQ(grant(token(3, "+1/2")), "") << "its last millisecond";
   seconds += 1;
-  EXPECT_EQ(renew(brief, "600000"), 0);
+  EXPECT_EQ(renew(brief, "600000"), "gone");
   EXPECT_NE(grant(token(3, "+1/2")), "");
-  EXPECT_EQ(leave(brief), 0);
+  EXPECT_EQ(leave(brief), "gone");
   EXPECT_EQ(remaining(lasting), 499'000);
 }
 
@@ -203,9 +240,9 @@ TEST_F(ShareRules, ExpiredShareIsNeitherReleasedNorCountedTwice) {
   grant(second, "1000");
   grant(third, "1000");
   seconds += 2;
-  EXPECT_EQ(leave(second), 0);
+  EXPECT_EQ(leave(second), "gone");
   grant(third, "1000");
-  EXPECT_EQ(acquire(writer).elements.at(3).elements.at(0).integer, 2);
+  EXPECT_EQ(busy_in(acquire(writer)).shares, 2U);
 }
 
 TEST_F(ShareRules, SweepLetsTheKeyEndWithItsLastShare) {
@@ -243,9 +280,10 @@ TEST_F(ShareRules, KeyOutlivesEachLiveShareAfterASweep) {
 TEST_F(ShareRules, KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified) {
   ASSERT_NE(grant(writer), "");
   const std::string brief_entry = "v1 " + reader + " 30000 400000 0 shares host:1 ";
-  run(Scripts::acquire, {reader, "30000", "0", "0", "host:1 ", retention, "q", brief_entry, "0", "400000", "shares"});
+  run(Scripts::shares_acquire,
+      {reader, "30000", "host:1 ", "0", no_time_limit, retention, "join", brief_entry, "0", "400000", "shares"});
   denied = "PUBLISH";
-  ASSERT_EQ(leave(writer), 2);
+  ASSERT_EQ(leave(writer), "released_unannounced");
   ASSERT_EQ(remaining(reader), 200'000) << "half of the waiter's lifetime";
   EXPECT_GT(truth.pttl(key), 170'000);
 }
@@ -253,10 +291,10 @@ TEST_F(ShareRules, KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified) {
 TEST_F(ShareRules, RenewalExtendsOnlyItsShareAndNeverShortens) {
   grant(reader);
   grant(second);
-  EXPECT_EQ(renew(reader, "900000"), 1);
+  EXPECT_EQ(renew(reader, "900000"), "renewed");
   EXPECT_GT(truth.pttl(key), 600'000);
   truth.command({"PERSIST", key});
-  EXPECT_EQ(renew(second, "1000"), 1);
+  EXPECT_EQ(renew(second, "1000"), "renewed");
   EXPECT_GT(truth.pttl(key), 600'000);
   EXPECT_EQ(remaining(reader), 900'000);
   EXPECT_EQ(remaining(second), 600'000);
@@ -266,8 +304,8 @@ TEST_F(ShareRules, FullServerRenewsAndFreesButGrantsNothing) {
   grant(reader);
   grant(second);
   truth.config_set("maxmemory", "1");
-  EXPECT_EQ(renew(reader, "900000"), 1);
-  EXPECT_EQ(run(Scripts::free, {reader}).integer, 1);
+  EXPECT_EQ(renew(reader, "900000"), "renewed");
+  EXPECT_EQ(outcome_in(run(Scripts::shares_free, {reader})), "released");
   EXPECT_EQ(grant(third), "");
   truth.config_set("maxmemory", "0");
   EXPECT_FALSE(holds(reader));
@@ -276,7 +314,7 @@ TEST_F(ShareRules, FullServerRenewsAndFreesButGrantsNothing) {
 
 TEST_F(ShareRules, ReadersWaitBehindAWriterAndEnterTogether) {
   grant(reader);
-  for (const std::string& each : {writer, second, third}) EXPECT_EQ(wait(each).elements.at(1).integer, 600'000);
+  for (const std::string& each : {writer, second, third}) EXPECT_EQ(busy_in(wait(each)).remaining, 600s);
   EXPECT_EQ(grant(token(5, "+r")), "");
   leave(reader);
   EXPECT_EQ(holder(), writer);
@@ -294,7 +332,7 @@ TEST_F(ShareRules, WaitersBehindALeavingHeadEnterAtOnce) {
   EXPECT_TRUE(holds(second));
   wait(writer);
   wait(third);
-  wait(writer, "l");
+  wait(writer, "leave");
   EXPECT_TRUE(holds(third));
 }
 
@@ -303,7 +341,7 @@ TEST_F(ShareRules, BlockedHeadKeepsItsHeartbeatUntilItIsDead) {
   const std::string arrival = micros();
   wait(writer);
   seconds += 500;
-  wait(writer, "q", arrival);
+  wait(writer, "join", arrival);
   for (int i = 0; i < 2; ++i) EXPECT_EQ(grant(second), "");
   seconds += 500;
   EXPECT_NE(grant(second), "");
@@ -314,7 +352,7 @@ TEST_F(ShareRules, WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes) {
   const std::string arrival = micros();
   ++seconds;
   wait(writer);
-  wait(second, "q", arrival);
+  wait(second, "join", arrival);
   EXPECT_TRUE(holds(second));
 }
 
@@ -338,15 +376,30 @@ TEST_F(ShareRules, RefusedPublishShortensOnlyTheNewShare) {
 }
 
 TEST_F(ShareRules, MetaOutlivesAllHoldersAndThenExpiresWithTheRetention) {
-  grant(reader, "86400000");
-  grant(second);
-  // Without an entry in the queue, as a holder sends it.
-  const auto release = [&](const std::string& who) { return run(Scripts::release, {who, retention, ""}).integer; };
-  EXPECT_EQ(release(second), 1);
-  EXPECT_GT(Millis(truth.pttl(meta)), 24h);
-  EXPECT_EQ(release(reader), 1);
-  EXPECT_FALSE(truth.exists(key));
-  EXPECT_LT(Millis(truth.pttl(meta)), 11min);
+  for (const bool is_uncontended : {true, false}) {
+    const auto release = [&](const std::string& who) { return is_uncontended ? release_uncontended(who) : leave(who); };
+    grant(reader, "86400000");
+    grant(second);
+    EXPECT_EQ(release(second), "released");
+    EXPECT_GT(Millis(truth.pttl(meta)), 24h);
+    EXPECT_EQ(release(reader), "released");
+    EXPECT_FALSE(truth.exists(key));
+    EXPECT_LT(Millis(truth.pttl(meta)), 11min);
+  }
+}
+
+TEST_F(ShareRules, UncontendedReleaseLeavesAShareWithWaitersUntouched) {
+  grant(reader);
+  wait(writer);
+  EXPECT_EQ(release_uncontended(reader), "waiters");
+  EXPECT_TRUE(holds(reader));
+}
+
+TEST_F(ShareRules, TotalsCanBeReadWithRedisCli) {
+  grant(token(1, "+2/9"));
+  EXPECT_EQ(
+      truth.command({"HGET", key, "redlease:shares:1"}).text,
+      "semaphore holders=1 permits=2 limit=9 at_limit=1 sweep_ms=1800000600000 fence=1887436800000000 full_blocks=");
 }
 
 TEST_F(ShareRules, BreakEndsOneHolderOrAll) {
@@ -354,24 +407,24 @@ TEST_F(ShareRules, BreakEndsOneHolderOrAll) {
   grant(second);
   grant(third);
   wait(writer);
-  EXPECT_EQ(run(Scripts::break_lease, {retention, broken}).integer, 1);
+  EXPECT_EQ(break_lease(broken), "broken");
   EXPECT_TRUE(!holds(reader) && holds(second));
-  EXPECT_EQ(run(Scripts::break_lease, {retention}).integer, 1);
-  EXPECT_EQ(run(Scripts::break_lease, {retention, broken}).integer, 0);
+  EXPECT_EQ(break_lease("all"), "broken");
+  EXPECT_EQ(break_lease(broken), "not_held");
   EXPECT_EQ(holder(), writer);
 }
 
 TEST_F(ShareRules, FenceIsNoToken) {
   const std::string granted = grant(reader);
-  EXPECT_EQ(leave(granted), -1);
-  EXPECT_EQ(renew(granted, "600000"), -1);
+  EXPECT_EQ(leave(granted), "taken");
+  EXPECT_EQ(renew(granted, "600000"), "taken");
   EXPECT_TRUE(holds(reader));
 }
 
 TEST_F(ShareRules, BreakDeletesAKeyThatHasOutlivedItsShares) {
   grant(reader);
   seconds += 601;
-  EXPECT_EQ(run(Scripts::break_lease, {retention}).integer, 0);
+  EXPECT_EQ(break_lease("all"), "not_held");
   EXPECT_FALSE(truth.exists(key));
 }
 
@@ -393,7 +446,7 @@ TEST_F(ShareRules, NothingElsePassesForAShare) {
   acquire(reader, "600000", "\n" + third + " 9000000000000 1 1 forged");
   EXPECT_FALSE(holds(third));
   truth.set(key, third + "junk");
-  EXPECT_EQ(to_string(acquire(second)), "[0, -1, ]");
+  EXPECT_TRUE(busy_in(acquire(second)).may_be_data);
 }
 
 // Redisson's locks are hashes, and those of symfony/lock sorted sets. A later format of ours has other totals.
@@ -405,11 +458,11 @@ TEST_F(ShareRules, OtherHashesAndSortedSetsAreBusyAndLeftAlone) {
     truth.command({"PEXPIRE", key, "60000"});
     const std::string before = truth.command({"DUMP", key}).text;
     for (const std::string& each : {reader, writer, token(1, "+1/2")}) {
-      EXPECT_EQ(acquire(each).elements.at(0).integer, 0) << make[2];
-      EXPECT_EQ(renew(each, "600000"), -1);
-      EXPECT_EQ(leave(each), -1);
+      EXPECT_TRUE(std::holds_alternative<Busy>(acquire(each).outcome)) << make[2];
+      EXPECT_EQ(renew(each, "600000"), "taken");
+      EXPECT_EQ(leave(each), "taken");
     }
-    EXPECT_EQ(run(Scripts::break_lease, {retention}).elements.at(0).integer, -2);
+    EXPECT_TRUE(contains(break_lease("all"), "WRONGTYPE"));
     EXPECT_EQ(truth.command({"DUMP", key}).text, before);
     truth.del(key);
   }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "fuzz/fuzz.hpp"
+#include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 
 using namespace redlease;
@@ -26,7 +27,7 @@ void read_a_strangers(const std::string& text, std::string_view token, std::stri
   check(grant.fence <= FencingToken{std::uint64_t{1} << 53}, "no fence is higher than the scripts count", text);
   check(!GrantMessage::is_for(text, token) || text.starts_with(token), "a message begins with its token", text);
   check(text.ends_with(QueueEntry::holder(text)) || text.ends_with(' '), "an entry ends with its holder", text);
-  (void)HolderText(text);
+  check(!read_owner(token, text).granted_us || text.find(token) != text.npos, "meta names its token", text);
 }
 
 }  // namespace
@@ -56,6 +57,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
   std::string entry = "what was there before";
   QueueEntry::write(entry, token, request, Millis(number), channel_id);
   check(QueueEntry::holder(entry) == who, "an entry has its holder", entry);
-  check(HolderText(" " + std::string(RequesterText(request))).who == who, "a holder can be read", who);
+  const std::string meta = "v1 7 " + token + " " + figure + " " + std::string(RequesterText(request));
+  check(read_owner(token, meta).holder_name == who, "a holder can be read", meta);
   return 0;
 }

@@ -114,7 +114,7 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
     interpret_error(response);
     return response;
   };
-  const AcquireReply acquired = decode_acquire(make_response());
+  const AcquireReply acquired = decode_acquire(make_response(), token);
   check_acquisition(acquired.outcome, sent, error_reply);
   // The server's time decides until when it executes the next request.
   ServerClock clock;

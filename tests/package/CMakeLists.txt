@@ -34,7 +34,6 @@ set_tests_properties(package.FetchContent.static PROPERTIES DEPENDS package.add_
 redlease_script_test(source source)
 redlease_script_test(headers headers)
 redlease_script_test(hiredis hiredis)
-redlease_script_test(minify_lua minify_lua)
 redlease_script_test(layering layering)
 redlease_script_test(io_rules io_rules)
 redlease_script_test(umbrella_cost umbrella)

@@ -154,27 +154,29 @@ class MemoryModel {
     return "queued, behind " + std::to_string(position.ahead) + ", busy for " + ms(position.remaining);
   }
 
-  void add_acquire(StillServer& server, const Asker& asker, const WaiterWords* waiter) {
-    encode_acquire(server.script(), default_retention, request_of(asker), StillServer::deadline, waiter);
+  // All requests are sent before any reply is read, so each goes to a script that can deal with all that it may find.
+  ScriptKind script_kind() const { return has_shares_ ? ScriptKind::shares : ScriptKind::queue; }
+  void add_acquire(StillServer& server, const Asker& asker, const QueueRequest& queue) {
+    encode_acquire(server.script(), script_kind(), default_retention, request_of(asker), StillServer::deadline, queue);
   }
 
   Compared acquire(StillServer& server, Asker& asker) {
-    add_acquire(server, asker, nullptr);
+    add_acquire(server, asker, {});
     return {asker.label + " tries", explained(store_.acquire(request_of(asker), ample())),
-            [](StillServer& at) { return explained(decode_acquire(at.response()).outcome); }};
+            [token = asker.token](StillServer& at) { return explained(decode_acquire(at.response(), token).outcome); }};
   }
 
   Compared ask(StillServer& server, Asker& asker, QueueMode how) {
     if (asker.served) begin(asker);
     const WaitReply reply = asker.waits->request(how, lifetime, ample());
     QueueEntry::write(asker.entry, asker.token, request_of(asker), lifetime, "all");
-    const WaiterWords waiter{how == QueueMode::last ? "l" : "q", asker.entry, asker.arrival, lifetime, "all"};
-    add_acquire(server, asker, &waiter);
+    const auto action = how == QueueMode::last ? QueueRequest::Action::leave : QueueRequest::Action::join;
+    add_acquire(server, asker, {action, asker.entry, asker.arrival, lifetime, "all"});
     asker.served = !reply.position;
     if (!asker.served && asker.arrival == 0) asker.arrival = now_;
     return {asker.label + (how == QueueMode::last ? " asks for the last time" : " asks for a place"), text_of(reply),
-            [](StillServer& at) {
-              const AcquireReply real = decode_acquire(at.response());
+            [token = asker.token](StillServer& at) {
+              const AcquireReply real = decode_acquire(at.response(), token);
               return real.position ? text_of(*real.position) : text_of(real.outcome);
             }};
   }
@@ -186,15 +188,29 @@ class MemoryModel {
   Compared release(StillServer& server, Asker& asker) {
     std::optional<Millis> min_hold;
     if (asker.min_hold > Millis(0)) min_hold = asker.min_hold;
-    encode_release(server.script(), default_retention,
-                   {names[asker.name], asker.token, ReleaseKind::release, min_hold, asker.entry});
+    const std::string token = asker.token, entry = asker.entry;
     const std::string_view name = names[asker.name];
     const Released reply = asker.arrival != 0 && !min_hold ? asker.waits->leave(ample())
                            : min_hold                      ? store_.release_after(name, asker.token, *min_hold, ample())
                                                            : store_.release(name, asker.token, ample());
     begin(asker);
+
+    // Only the queue's script knows min_hold. It leaves the rest to that of the shares, unless the key remains.
+    const Result<LeaseInfo> info = store_.inspect(name, ample());
+    const bool remains = info.has_value() && info.value().released;
+    const bool sends_both = has_shares_ && min_hold && !remains;
+    const ReleaseRequest request{name, token, ReleaseKind::release, min_hold, entry};
+    encode_release(server.script(), min_hold ? ScriptKind::queue : script_kind(), default_retention, request);
+    if (sends_both) encode_release(server.script(), ScriptKind::shares, default_retention, request);
+    const auto answered = [sends_both](StillServer& at) {
+      Response first = at.response();
+      if (!sends_both) return text_of(decode_release(first, ReleaseKind::release));
+      Response& second = at.response();
+      return text_of(
+          decode_release(next_release_script(ScriptKind::queue, first) ? second : first, ReleaseKind::release));
+    };
     return {asker.label + " releases" + (min_hold ? ", with a min_hold of " + ms(min_hold) : ""), text_of(reply),
-            [](StillServer& at) { return text_of(decode_release(at.response(), ReleaseKind::release)); }};
+            answered};
   }
 
   // A renewal does not look at other shares, so the server may call a name taken whose shares have all expired.
@@ -205,11 +221,12 @@ class MemoryModel {
   }
   // A lease with a min_hold is renewed by adopt, which knows what was released.
   Compared renew(StillServer& server, Asker& asker, bool adopts) {
-    adopts = adopts || asker.min_hold > Millis(0);
+    // A share is adopted by a renewal, with a script in front that only extends meta.
+    adopts = (adopts || asker.min_hold > Millis(0)) && asker.share.kind == Share::Kind::exclusive;
     const std::string_view name = names[asker.name];
     const bool vague = has_shares_ && asker.share.kind == Share::Kind::exclusive;
     if (adopts) encode_adopt(server.script(), default_retention, {name, asker.token, asker.ttl});
-    if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl}, true);
+    if (!adopts) encode_renew(server.script(), default_retention, {name, asker.token, asker.ttl});
     const Renewal reply = adopts ? store_.adopt(name, asker.token, asker.ttl, ample())
                                  : store_.renew(name, asker.token, asker.ttl, ample());
     return {asker.label + (adopts ? " adopts" : " renews"), text_of(reply, vague), [adopts, vague](StillServer& at) {

@@ -97,10 +97,9 @@ TEST_F(MinHoldQueue, BreakHandsOverAtOnce) {
 TEST_F(MinHoldQueue, LateRequestNeitherEnqueuesNorExtendsLease) {
   hold();
   EXPECT_EQ(release_after(minimum).outcome, ReleaseOutcome::released);
-  for (const std::string how : {"q", "l"}) {
+  for (const std::string how : {"join", "leave"}) {
     const RawReply reply = ask({.token = "holder", .how = how});
-    ASSERT_EQ(reply.elements.size(), 3U) << to_string(reply);
-    EXPECT_EQ(reply.elements[0].integer, 0);
+    EXPECT_EQ(outcome_in(reply), "busy") << to_string(reply);
   }
   EXPECT_LE(truth.pttl(key), minimum.count());
   EXPECT_TRUE(members().empty());

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lease/promise_support.hpp"
+#include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/base/key_names.hpp"
 #include "support/blocking_waiter.hpp"
@@ -83,14 +84,54 @@ class TestWaiter {
   bool subscribed_{false};
 };
 
-// One run of the acquire script, for what a waiter leaves to the clock.
+// The argument not_after_us of a request that is never too late.
+inline const std::string no_time_limit{"9000000000000000"};
+
+inline Reply to_reply(const RawReply& raw) {
+  constexpr std::pair<RawReply::Kind, Reply::Kind> kinds[]{{RawReply::Kind::text, Reply::Kind::text},
+                                                           {RawReply::Kind::integer, Reply::Kind::integer},
+                                                           {RawReply::Kind::error, Reply::Kind::error},
+                                                           {RawReply::Kind::array, Reply::Kind::array}};
+  Reply reply{.integer = raw.integer, .text = raw.text, .items = {}, .elements = raw.elements.size()};
+  for (const auto& [from, to] : kinds) {
+    if (raw.kind == from) reply.kind = to;
+  }
+  for (const RawReply& element : raw.elements) reply.items.push_back(to_reply(element));
+  return reply;
+}
+
+// What the library makes of a script's reply.
+inline Response response_to(const Script& script, const RawReply& raw) {
+  Response response{.delivery = Delivery::replied, .reply = to_reply(raw), .script_source = script.source()};
+  interpret_error(response);
+  return response;
+}
+
+// The word with which a script's result begins, or the text of its error.
+inline std::string outcome_in(const RawReply& reply) {
+  return reply.elements.empty() ? reply.text : reply.elements.front().text;
+}
+
+// The values of a reply "queued". Any other reply is std::runtime_error.
+struct RawPlace {
+  explicit RawPlace(const RawReply& reply) {
+    if (outcome_in(reply) != "queued") throw std::runtime_error("the reply was " + to_string(reply));
+    arrival = std::to_string(reply.elements.at(3).integer);
+    ahead = reply.elements.at(4).integer;
+  }
+  std::string arrival;
+  long long ahead;
+};
+
+// One run of queue/acquire.lua, for what a waiter leaves to the clock.
 struct RawAcquire {
   std::string token;
   std::string arrival{"0"};
   std::string subscription{"-"};
-  std::string not_after{"0"};
+  std::string not_after{no_time_limit};
   std::string life{std::to_string(lifetime.count())};
-  std::string how{"q"};
+  std::string how{"join"};
+  bool polls{false};  // its entry names a subscription, but it has lost that
 
   std::string member() const { return "v1 " + token + " 30000 " + life + " 0 " + subscription + " host:1 " + token; }
 };
@@ -125,10 +166,20 @@ class QueueTest : public ::testing::Test {
     argv.insert(argv.end(), arguments.begin(), arguments.end());
     return truth.run_script(argv);
   }
-  RawReply ask(const RawAcquire& ask) {
-    return script(Scripts::acquire, {ask.token, "30000", ask.not_after, "0", "host:1 " + ask.token, retention, ask.how,
-                                     ask.member(), ask.arrival, ask.life, ask.subscription});
+  std::vector<std::string> arguments_of(const RawAcquire& ask) const {
+    return {ask.token,
+            "30000",
+            "host:1 " + ask.token,
+            "0",
+            ask.not_after,
+            retention,
+            ask.how,
+            ask.member(),
+            ask.arrival,
+            ask.life,
+            ask.polls ? "-" : ask.subscription};
   }
+  RawReply ask(const RawAcquire& ask) { return script(Scripts::queue_acquire, arguments_of(ask)); }
 
   std::int64_t server_now() {
     const RawReply time = truth.command({"TIME"});

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "queue_at_server.hpp"
+#include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -115,8 +116,8 @@ TEST_F(QueueCost, InspectToleratesMalformedEntries) {
 TEST(QueueInspect, InspectParsesArrivalsInExponentNotation) {
   const ScriptedServer server([](const ScriptedServer::Command& command) -> std::string {
     if (command.at(0) != "EVALSHA") return "+OK\r\n";
-    return "*8\r\n:1\r\n:1000\r\n$1\r\n7\r\n$0\r\n\r\n$16\r\n1760000005000000\r\n$0\r\n\r\n:1\r\n"
-           "*2\r\n$26\r\nv1 t 30000 60000 0 - h:1 l\r\n$8\r\n1.76e+15\r\n";
+    const Element entries = Element::array({"v1 t 30000 60000 0 - h:1 l", "1.76e+15"});
+    return script_result({"held", 1'760'000'005'000'000, 1'000, "other", "", 1, entries, Element::array({})});
   });
   BlockingStore store(server.url());
   const auto info = store.inspect("k", ample());

@@ -128,20 +128,20 @@ TEST_F(QueueRequestFaults, PollingWaiterStaysAliveWhenServerIsOutOfMemory) {
 TEST_F(QueueRequestFaults, RequestReadTooLateNeitherGrantsNorEnqueues) {
   const std::string late = seconds_ago(1);
   const RawReply free = ask({.token = "w", .not_after = late});
-  EXPECT_EQ(free.elements.at(0).integer, -1);
+  EXPECT_EQ(outcome_in(free), "late");
   EXPECT_FALSE(truth.exists(key));
   EXPECT_FALSE(truth.exists(meta));
   hold();
   const RawReply busy = ask({.token = "w", .not_after = late});
-  EXPECT_EQ(busy.elements.at(0).integer, -1);
+  EXPECT_EQ(outcome_in(busy), "late");
   EXPECT_FALSE(truth.exists(queue));
   TestWaiter a(store, key, "a");
   a.enqueue();
   truth.del(key);
-  EXPECT_EQ(ask({.token = "w", .not_after = late}).elements.at(0).integer, -1);
+  EXPECT_EQ(outcome_in(ask({.token = "w", .not_after = late})), "late");
   EXPECT_FALSE(truth.exists(key));
   EXPECT_EQ(members().size(), 1U);
-  EXPECT_EQ(ask({.token = "w", .not_after = std::to_string(server_now() + 60'000'000)}).elements.at(0).integer, 0);
+  EXPECT_EQ(outcome_in(ask({.token = "w", .not_after = std::to_string(server_now() + 60'000'000)})), "queued");
 }
 
 TEST_F(QueueRequestFaults, QueueSurvivesScriptFlushAtAnyMoment) {

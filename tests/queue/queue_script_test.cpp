@@ -61,13 +61,11 @@ TEST_F(QueueOrder, WaiterRegainsPositionAfterLosingSubscriptionInItsTurn) {
 TEST_F(QueueOrder, RepeatedFirstRequestFindsOriginalArrival) {
   hold();
   const RawReply first = ask({.token = "w"});
-  ASSERT_EQ(first.elements.size(), 7U) << to_string(first);
   const RawReply other = ask({.token = "x"});
   const RawReply again = ask({.token = "w"});
-  ASSERT_EQ(again.elements.size(), 7U) << to_string(again);
-  EXPECT_EQ(again.elements[5].text, first.elements[5].text);
-  EXPECT_EQ(other.elements.at(4).integer, 1);
-  EXPECT_EQ(again.elements[4].integer, 0);
+  EXPECT_EQ(RawPlace(again).arrival, RawPlace(first).arrival);
+  EXPECT_EQ(RawPlace(other).ahead, 1);
+  EXPECT_EQ(RawPlace(again).ahead, 0);
   EXPECT_EQ(truth.command({"ZCARD", queue}).integer, 2);
 }
 
@@ -76,11 +74,9 @@ TEST_F(QueueOrder, RepeatedFirstRequestKeepsPositionWithoutSubscription) {
   const RawAcquire w{.token = "w", .subscription = "channel"};
   const RawReply first = ask(w);
   ask({.token = "x"});
-  const RawReply again = script(
-      Scripts::acquire, {w.token, "30000", "0", "0", "host:1 w", retention, w.how, w.member(), w.arrival, w.life, "-"});
-  ASSERT_EQ(again.elements.size(), 7U) << to_string(again);
-  EXPECT_EQ(again.elements[4].integer, 0);
-  EXPECT_EQ(again.elements[5].text, first.elements.at(5).text);
+  const RawReply again = ask({.token = "w", .subscription = "channel", .polls = true});
+  EXPECT_EQ(RawPlace(again).ahead, 0);
+  EXPECT_EQ(RawPlace(again).arrival, RawPlace(first).arrival);
 }
 
 TEST_F(QueueOrder, ArrivalInExponentNotationIsReturnedInDigits) {
@@ -88,8 +84,7 @@ TEST_F(QueueOrder, ArrivalInExponentNotationIsReturnedInDigits) {
   const RawAcquire w{.token = "w"};
   plant(w.member(), "100000000000000000");
   const RawReply again = ask(w);
-  ASSERT_EQ(again.elements.size(), 7U) << to_string(again);
-  EXPECT_EQ(again.elements[5].text, "100000000000000000");
+  EXPECT_EQ(RawPlace(again).arrival, "100000000000000000");
 }
 
 TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
@@ -98,10 +93,9 @@ TEST_F(QueueOrder, ArrivalWithTrailingZerosRoundTrips) {
   for (const std::string round : {"1700000000000000", "1760000000000000", "1760000000100000"}) {
     const RawAcquire w{.token = "w" + round, .arrival = round};
     const RawReply reply = ask(w);
-    ASSERT_EQ(reply.elements.size(), 7U) << to_string(reply);
-    EXPECT_EQ(reply.elements[5].text, round);
+    EXPECT_EQ(RawPlace(reply).arrival, round);
     const RawReply first_again = ask({.token = w.token});
-    EXPECT_EQ(first_again.elements.at(5).text, round);
+    EXPECT_EQ(RawPlace(first_again).arrival, round);
   }
   const Tokens in_order{"w1700000000000000", "w1760000000000000", "w1760000000100000"};
   EXPECT_EQ(queued_tokens(), in_order);

@@ -12,22 +12,15 @@ Reply parsed(std::string_view bytes) {
   return reader.reply();
 }
 
-TEST(RequestId, IsRemovedFromEachKindOfResult) {
-  Reply integer = parsed("$5\r\n42:-1\r\n"), text = parsed("$6\r\n42 a b\r\n"),
-        array = parsed("*2\r\n:0\r\n$2\r\n42\r\n");
-  ASSERT_TRUE(strip_request_id(integer, 42) && strip_request_id(text, 42) && strip_request_id(array, 42));
-  EXPECT_EQ(integer.kind, Reply::Kind::integer);
-  EXPECT_EQ(integer.integer, -1);
-  EXPECT_EQ(text.text, "a b");
-  EXPECT_EQ(array.elements, 1U);
-  Reply one = parsed("$2\r\n42\r\n");
-  ASSERT_TRUE(strip_request_id(one, 42));
-  EXPECT_EQ(one.integer, 1);
+TEST(RequestId, IsRemovedFromAResult) {
+  Reply result = parsed("*2\r\n$4\r\ngone\r\n$2\r\n42\r\n");
+  ASSERT_TRUE(strip_request_id(result, 42));
+  EXPECT_EQ(result.elements, 1U);
 }
 
 TEST(RequestId, ReplyToAnotherRequestIsNoticed) {
   for (const char* const bytes :
-       {"$4\r\n41:1\r\n", "$5\r\n421:1\r\n", "$4\r\n41 a\r\n", "$2\r\n41\r\n", "$4\r\n42:x\r\n", "$4\r\n42x1\r\n",
+       {"$2\r\n42\r\n", "*1\r\n$3\r\n421\r\n", "*1\r\n$3\r\n42x\r\n", "*2\r\n$2\r\n42\r\n:0\r\n",
         "*2\r\n:0\r\n$2\r\n41\r\n", "*0\r\n", ":42\r\n", "+42:1\r\n", "$-1\r\n",
         "-ERR unknown command 'next', with args beginning with: 'job'\r\n", "-ERR unknown command `next`\r\n"}) {
     Reply reply = parsed(bytes);

@@ -86,3 +86,32 @@ TEST(ServerErrors, ArgumentsThatAServerRepeatsAreCutOff) {
   EXPECT_EQ(quotable("ERR unknown command 'AUTH', with args beginning with: 'secret' "), "ERR unknown command 'AUTH'");
   EXPECT_EQ(quotable("OOM no"), "OOM no");
 }
+
+TEST(ScriptRefusals, ReasonAndLineAreFoundInTheWordingOfEachServer) {
+  const std::string acl = "The user executing the script can't run this command or subcommand";
+  const std::string redis_6 = "ERR Error running script (call to f_0a1b): @user_script:12: ";
+  const std::string later_acl = "ERR ACL failure in script: User u has no permissions to run the 'get' command";
+  const std::pair<std::string, std::string> cases[]{
+      {redis_6 + "WRONGTYPE Operation against a key", "WRONGTYPE Operation against a key"},
+      {redis_6 + "@user_script: 12: -OOM command not allowed", "OOM command not allowed"},
+      {redis_6 + "@user_script: 12: " + acl, acl},
+      {"ERR " + acl + " script: 0a1b, on @user_script:12.", "ERR " + acl},
+      {later_acl + " script: 0a1b, on @user_script:12.", later_acl},
+      {"READONLY You can't write script: on @user_script:12.", "READONLY You can't write"}};
+  for (const auto& [text, reason] : cases) {
+    const Reply reply{.kind = Reply::Kind::error, .text = text, .items = {}};
+    const std::optional<ScriptRefusal> refusal = script_refusal_in(reply);
+    ASSERT_TRUE(refusal) << text;
+    EXPECT_EQ(refusal->reason, reason);
+    EXPECT_EQ(refusal->line, 12U) << text;
+  }
+}
+
+TEST(ScriptRefusals, ErrorOfLuaItselfProvesNothing) {
+  for (const char* const text :
+       {"ERR user_script:12: attempt to compare nil with number script: 0a1b, on @user_script:12.",
+        "ERR Error running script (call to f_0a1b): @user_script:12: user_script:12: attempt to index a nil value",
+        "ERR something broke", "OOM command not allowed", "user_script", " on @user_script:"}) {
+    EXPECT_FALSE(script_refusal_in({.kind = Reply::Kind::error, .text = text, .items = {}})) << text;
+  }
+}

@@ -7,11 +7,33 @@ namespace redlease::inline v0 {
 
 inline constexpr std::array all_scripts = [] {
   using detail::Scripts;
-  return std::array{Scripts::acquire,      Scripts::renew,          Scripts::adopt,          Scripts::release,
-                    Scripts::free,         Scripts::inspect,        Scripts::break_lease,    Scripts::fenced_set,
-                    Scripts::touch,        Scripts::time,           Scripts::quorum_acquire, Scripts::quorum_raise,
-                    Scripts::quorum_renew, Scripts::quorum_release, Scripts::quorum_break,   Scripts::record,
-                    Scripts::fenced_get};
+  return std::array{Scripts::acquire,
+                    Scripts::renew,
+                    Scripts::release,
+                    Scripts::queue_acquire,
+                    Scripts::queue_release,
+                    Scripts::shares_acquire,
+                    Scripts::shares_renew,
+                    Scripts::shares_release,
+                    Scripts::shares_free,
+                    Scripts::shares_touch,
+                    Scripts::exclusive_adopt,
+                    Scripts::exclusive_free,
+                    Scripts::exclusive_touch,
+                    Scripts::quorum_acquire,
+                    Scripts::quorum_raise,
+                    Scripts::quorum_renew,
+                    Scripts::quorum_release,
+                    Scripts::quorum_break,
+                    Scripts::break_lease,
+                    Scripts::inspect,
+                    Scripts::keep_meta,
+                    Scripts::record,
+                    Scripts::time,
+                    Scripts::fenced_get,
+                    Scripts::fenced_set,
+                    Scripts::shares_acquire_uncontended,
+                    Scripts::shares_release_uncontended};
 }();
 
 }  // namespace redlease::inline v0

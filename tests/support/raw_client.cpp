@@ -17,10 +17,6 @@ RawReply RawClient::run_script(std::vector<std::string> argv) {
   RawReply reply = command(argv);
   if (reply.kind == RawReply::Kind::array && reply.elements.back().text == "7") {
     reply.elements.pop_back();
-  } else if (reply.text == "7" || reply.text.starts_with("7:")) {
-    reply = {RawReply::Kind::integer, reply.text == "7" ? 1 : std::stoll(reply.text.substr(2)), {}, {}};
-  } else if (reply.text.starts_with("7 ")) {
-    reply.text.erase(0, 2);
   } else if (reply.kind != RawReply::Kind::error) {
     throw std::runtime_error("the reply lacks its request ID: " + to_string(reply));
   }

@@ -30,12 +30,9 @@ bool has_request_id(const ScriptedServer::Command& command) {
   return command[0] == "EVALSHA" || (command[0] == "EVAL" && command[1].find("request_id") != std::string::npos);
 }
 
-// As src/lua/lib/frame.lua does.
+// A script repeats the ID as the last element of its result.
 void add_request_id(RawReply& reply, const std::string& id) {
   if (reply.kind == RawReply::Kind::array) reply.elements.push_back({RawReply::Kind::text, 0, id, {}});
-  if (reply.kind == RawReply::Kind::text) reply.text.insert(0, id + " ");
-  if (reply.kind == RawReply::Kind::integer)
-    reply = {RawReply::Kind::text, 0, id + ":" + std::to_string(reply.integer), {}};
 }
 
 // `ids`: of the commands that have no reply yet; empty for one that is no script. Bytes that are not whole replies stay

@@ -1,22 +1,56 @@
--- import server_time, expire_meta, totals, admit
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
 
--- Admits waiters in place of the token, and deletes the key if nobody holds it then. `shares`: the lease with the holders
--- that stay; nil if it was exclusive. Returns 1, or 2 if a waiter could not be notified.
-local function hand_over(token, retention, shares)
-  local lease = shares
-  if not shares then
-    -- Without the time nobody is admitted, but the key is freed.
-    local ok, now, now_text = pcall(server_time)
-    lease = make_lease('string', retention, ok and now, now_text)
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
   end
-  local notify_failed = lease.now and admit(lease, token, false)
-  if lease.holders == 0 then
-    if lease.type then must('DEL', key) end
-    expire_meta(not shares and token or nil, 0, retention)
-  elseif lease.at_limit == 0 then
-    -- The lowest limit ends with the next sweep, which a waiter's request must start.
-    -- import hint_waiters
-    hint_waiters()
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
   end
-  return notify_failed and 2 or 1
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
 end

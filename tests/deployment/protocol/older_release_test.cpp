@@ -35,39 +35,54 @@ class OldClient {
       : raw_(server.url()), token_("0123456789abcdef.0123456789abcdef0123456789abcdef" + share) {}
 
   // Each returns the fence if the lease is granted.
-  std::optional<std::uint64_t> try_acquire() { return fence_in(acquire({})); }
-  std::optional<std::uint64_t> wait_in_queue() {
-    return fence_in(acquire({"q", "v1 " + token_ + " 60000 60000 0 - old:1 label", "0", "60000", "-"}));
+  std::optional<std::uint64_t> try_acquire() {
+    if (is_share()) return fence_in(ask("try"));
+    const RawReply reply =
+        run(lua_0_1_0::acquire_script, keys_, {token_, "60000", "old:1 label", "0", never, "1260000"});
+    return fence_in(word_of(reply) == "waiters" ? ask("try") : reply);
   }
+  std::optional<std::uint64_t> wait_in_queue() { return fence_in(ask("join")); }
   std::optional<std::uint64_t> try_acquire_in_quorum() {
-    const RawReply reply = run(lua_0_1_0::quorum_acquire_script, {"job", meta_},
-                               {token_, "60000", "0", "0", "old:1 label", "0", "600000"});
-    return reply.elements.at(0).integer == 1 ? fence_in(reply.elements.at(1)) : std::nullopt;
+    return fence_in(run(lua_0_1_0::quorum_acquire_script, {"job", meta_},
+                        {token_, "60000", "old:1 label", "0", never, "600000", "0"}));
   }
 
-  bool renew() { return run(lua_0_1_0::renew_script, {"job"}, {token_, "60000"}).integer == 1; }
-  bool release() { return run(lua_0_1_0::release_script, keys_, {token_, "600000", ""}).integer == 1; }
+  bool renew() { return word_of(run(lua_0_1_0::renew_script, {"job"}, {token_, "60000"})) == "renewed"; }
+  bool release() {
+    if (is_share()) return word_of(run(lua_0_1_0::shares_release_script, keys_, {token_, "600000", ""})) == "released";
+    RawReply reply = run(lua_0_1_0::release_script, keys_, {token_, "keep"});
+    if (word_of(reply) == "waiters")
+      reply = run(lua_0_1_0::queue_release_script, keys_, {token_, "600000", "", "none"});
+    return word_of(reply) == "released";
+  }
   bool release_in_quorum() {
-    return run(lua_0_1_0::quorum_release_script, {"job", meta_}, {token_, "0", "0", "600000", ""}).integer == 1;
+    return word_of(run(lua_0_1_0::quorum_release_script, {"job", meta_},
+                       {token_, "600000", "in_order", "silent", "none"})) == "released";
   }
   bool fenced_set(const std::string& fence, const std::string& value) {
-    return run(lua_0_1_0::fenced_set_script, {"stock"}, {fence, value}).elements.at(0).integer == 1;
+    return word_of(run(lua_0_1_0::fenced_set_script, {"stock"}, {fence, value})) == "written";
   }
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
-    run(lua_0_1_0::record_script, {"job", "job:{job}lease:once"},
+    run(lua_0_1_0::common_record_script, {"job", "job:{job}lease:once"},
         {"", "v1 " + token_ + " " + id + " - 1 17 1800000000000 0 5 previous= old:1 label", "600000", ""});
   }
 
  private:
-  static std::optional<std::uint64_t> fence_in(const RawReply& reply) {
-    if (reply.kind != RawReply::Kind::text) return std::nullopt;
-    return std::stoull(reply.text);
+  static constexpr const char* never = "9000000000000000";  // the time after which a request is too late
+
+  static std::string word_of(const RawReply& reply) {
+    return reply.elements.empty() ? reply.text : reply.elements[0].text;
   }
-  RawReply acquire(const Words& as_waiter) {
-    Words arguments{token_, "60000", "0", "0", "old:1 label", "600000"};
-    arguments.insert(arguments.end(), as_waiter.begin(), as_waiter.end());
-    return run(lua_0_1_0::acquire_script, keys_, arguments);
+  static std::optional<std::uint64_t> fence_in(const RawReply& reply) {
+    if (word_of(reply) != "granted") return std::nullopt;
+    return static_cast<std::uint64_t>(reply.elements.at(1).integer);
+  }
+  bool is_share() const { return token_.find('+') != std::string::npos; }
+  RawReply ask(const std::string& action) {
+    const std::string entry = "v1 " + token_ + " 60000 60000 0 - old:1 label";
+    return run(is_share() ? lua_0_1_0::shares_acquire_script : lua_0_1_0::queue_acquire_script, keys_,
+               {token_, "60000", "old:1 label", "0", never, "600000", action, entry, "0", "60000", "-"});
   }
   RawReply run(std::string_view script, const Words& keys, const Words& arguments) {
     Words command{"EVAL", std::string(script), std::to_string(keys.size())};

@@ -31,9 +31,23 @@ void print_line(const Line& line) {
 std::string readable(std::string_view word) {
   using S = detail::Scripts;
   static constexpr std::pair<detail::Script, std::string_view> scripts[]{
-      {S::acquire, "acquire"},    {S::renew, "renew"},        {S::adopt, "adopt"},
-      {S::release, "release"},    {S::touch, "touch"},        {S::quorum_acquire, "acquire"},
-      {S::quorum_raise, "raise"}, {S::quorum_renew, "renew"}, {S::quorum_release, "release"}};
+      {S::acquire, "acquire"},
+      {S::renew, "renew"},
+      {S::release, "release"},
+      {S::queue_acquire, "queue/acquire"},
+      {S::queue_release, "queue/release"},
+      {S::shares_acquire, "shares/acquire"},
+      {S::shares_release, "shares/release"},
+      {S::shares_renew, "shares/renew"},
+      {S::shares_acquire_uncontended, "shares/acquire_uncontended"},
+      {S::shares_release_uncontended, "shares/release_uncontended"},
+      {S::exclusive_adopt, "adopt"},
+      {S::exclusive_touch, "touch"},
+      {S::keep_meta, "keep_meta"},
+      {S::quorum_acquire, "acquire"},
+      {S::quorum_raise, "raise"},
+      {S::quorum_renew, "renew"},
+      {S::quorum_release, "release"}};
   for (const auto& [script, name] : scripts) {
     if (word == script.sha() || word == script.source()) return std::string(name);
   }

@@ -9,7 +9,6 @@
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/base/key_names.hpp"
-#include "redlease/detail/base/number.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 #include "standalone.hpp"
 #include "support/all_scripts.hpp"
@@ -20,26 +19,19 @@ namespace {
 using namespace detail;
 using namespace testing_support;
 
-// A script returns an integer as "ID:INTEGER", or 1 as "ID". The ID is left out, so that equal replies are counted
-// together.
-std::string describe_text(std::string_view text) {
-  const std::size_t colon = text.find(':');
-  if (colon == text.npos || !number_in<std::uint64_t>(text.substr(0, colon))) return fmt::format("'{}'", text);
-  return std::string(text.substr(colon + 1));
-}
-
 // The wording of errors differs between versions, so only their meaning to the library is compared.
 std::string describe(const Reply& reply) {
   switch (reply.kind) {
     case Reply::Kind::nil: return "nil";
     case Reply::Kind::integer: return std::to_string(reply.integer);
-    case Reply::Kind::text: return describe_text(reply.text);
+    case Reply::Kind::text: return fmt::format("'{}'", reply.text);
     case Reply::Kind::status: return reply.text;
-    case Reply::Kind::error: return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
+    case Reply::Kind::error:
+      if (const std::optional<ScriptRefusal> refusal = script_refusal_in(reply))
+        return fmt::format("refused, in line {}: {}", refusal->line,
+                           static_cast<int>(classify_refusal(refusal->reason)));
+      return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
     case Reply::Kind::array: break;
-  }
-  if (has_shape(reply, "itttt") && reply.items[0].integer == -2) {
-    return fmt::format("refused, {} {}", reply.items[1].text, static_cast<int>(classify_refusal(reply.items[2].text)));
   }
   std::string text = "[";
   for (std::size_t i = 0; i < reply.elements; ++i) text += (i > 0 ? ", " : "") + describe(reply.items[i]);
@@ -114,7 +106,7 @@ class RedisModel {
       if value and value.err then
         value = {}
         local fields = redis.call('HGETALL', key)
-        for k = 1, #fields, 2 do value[#value + 1] = fields[k] .. '=' .. string.gsub(fields[k + 1], '%z', '.') end
+        for k = 1, #fields, 2 do value[#value + 1] = fields[k] .. '=' .. fields[k + 1] end
         table.sort(value)
       end
       all[i] = {redis.call('PTTL', key), value}
@@ -157,12 +149,16 @@ class RedisModel {
     std::string entry;
     QueueEntry::write(entry, token, request, lifetime, channel);
     if (dice.chance(5)) request.floor = fence;
-    const WaiterWords waiter{pick(dice, {"q", "q", "p", "l"}), entry, flag ? 0 : beginning, lifetime,
-                             dice.chance(80) ? std::string_view(channel) : "-"};
+    using Action = QueueRequest::Action;
+    const QueueRequest queue{
+        pick(dice, {Action::try_once, Action::join, Action::join, Action::join_and_probe, Action::leave}), entry,
+        flag ? 0 : beginning, lifetime, dice.chance(80) ? std::string_view(channel) : "-"};
+    ScriptKind kind = pick(dice, {ScriptKind::uncontended, ScriptKind::queue, ScriptKind::queue, ScriptKind::shares});
+    if (is_share_token(token)) kind = dice.chance(25) ? ScriptKind::uncontended_share : ScriptKind::shares;
 
     if (seed_ % 4 == 1) {
       switch (dice.one_of(6)) {
-        case 0: return encode_quorum_raise(out_, key, token, fence);
+        case 0: return encode_quorum_raise(out_, retention, key, token, fence);
         case 1: return encode_quorum_renew(out_, retention, {key, token, ttl, flag}, {}, {fence, deadline}, deadline);
         case 2:
           return encode_quorum_release(
@@ -174,8 +170,8 @@ class RedisModel {
       }
     }
     switch (dice.one_of(20)) {
-      case 0: return encode_renew(out_, retention, {key, token, ttl}, flag);
-      case 1: return encode_adopt(out_, retention, {key, token, ttl});
+      case 0: return encode_renew(out_, retention, {key, token, ttl});
+      case 1: return out_.script(Scripts::exclusive_adopt, 2, {key, names_.meta(), channel, "50", "100"});
       case 2: return encode_break(out_, retention, key, flag ? BreakMode::force : BreakMode::leases_only);
       case 3:
         return seed_ % 4 == 2 ? encode_break(out_, retention, key, BreakMode::leases_only, fence)
@@ -184,12 +180,14 @@ class RedisModel {
         const std::string_view resource = seed_ % 4 == 0 ? key : "resource";
         return flag ? encode_fenced_set(out_, resource, token, fence) : encode_fenced_get(out_, resource);
       }
-      case 5: return out_.script(pick(dice, {Scripts::free, Scripts::time}), 1, {key, token});
-      case 6: return out_.script(Scripts::touch, 1, {seed_ % 4 == 0 ? "missing" : key, token});
-      case 7: return encode_release(out_, retention, {.key = key, .token = token, .fence = fence});
+      case 5:
+        if (flag) return out_.script(Scripts::keep_meta, 1, {names_.meta(), "250"});
+        return out_.script(is_share_token(token) ? Scripts::shares_free : Scripts::exclusive_free, 1, {key, token});
+      case 6: return encode_touch(out_, seed_ % 4 == 0 ? "missing" : key, token);
+      case 7: return encode_release(out_, kind, retention, {.key = key, .token = token, .fence = fence});
       case 8:
-      case 9: return encode_release(out_, retention, {key, token, ReleaseKind::release, min_hold, entry});
-      default: return encode_acquire(out_, retention, request, deadline, dice.chance(80) ? &waiter : nullptr);
+      case 9: return encode_release(out_, kind, retention, {key, token, ReleaseKind::release, min_hold, entry});
+      default: return encode_acquire(out_, kind, retention, request, deadline, queue);
     }
   }
 
@@ -222,7 +220,8 @@ class RedisModel {
 };
 
 TEST(ServerConformance, SimulatedServerMatchesRealOneOnRandomRequests) {
-  AgainstServer<RedisModel>().run(600, {"-1", "1", "2", "[-1", "[0", "[1", "OK", "error", "nil", "refused"});
+  AgainstServer<RedisModel>().run(600, {"['busy'", "['gone'", "['granted'", "['late'", "['queued'", "['released'",
+                                        "['taken'", "OK", "error", "nil", "refused"});
 }
 
 }  // namespace

@@ -12,11 +12,13 @@ namespace redlease::sim {
 namespace {
 
 constexpr const char* prelude = R"lua(
-local pcall, pack, unpack = ...
-redis, struct = {pcall = pcall}, {pack = pack, unpack = unpack}
+local pcall = ...
+redis = {pcall = pcall}
 function redis.call(...)
   local reply = pcall(...)
-  if type(reply) == 'table' and reply.err then error(reply) end
+  if type(reply) == 'table' and reply.err then
+    error({err = reply.err .. ' script: on @user_script:' .. debug.getinfo(2, 'l').currentline .. '.'})
+  end
   return reply
 end
 KEYS, ARGV, io, os, package, require = {}, {}
@@ -35,31 +37,6 @@ std::string sha1(std::string_view text) {
   return hex;
 }
 
-// The library `struct`, for a format of "<" and then doubles (d) and strings that end with a zero byte (s).
-int pack(lua_State* lua) {
-  std::string bytes;
-  for (int index = 2; const char type : std::string_view(lua_tostring(lua, 1) + 1)) {
-    const double number = type == 'd' ? lua_tonumber(lua, index) : 0;
-    if (type == 'd') bytes.append(reinterpret_cast<const char*>(&number), sizeof number);
-    if (type == 's') bytes.append(lua_tostring(lua, index)).push_back('\0');
-    ++index;
-  }
-  lua_pushlstring(lua, bytes.data(), bytes.size());
-  return 1;
-}
-
-int unpack(lua_State* lua) {
-  const std::string_view format = lua_tostring(lua, 1) + 1;
-  const char* next = lua_tostring(lua, 2);
-  for (const char type : format) {
-    double number = 0;
-    if (type == 'd') std::memcpy(&number, next, sizeof number);
-    type == 'd' ? lua_pushnumber(lua, number) : lua_pushstring(lua, next);
-    next += type == 'd' ? sizeof number : std::strlen(next) + 1;
-  }
-  return static_cast<int>(format.size());
-}
-
 class Interpreter {
  public:
   struct Compiled {
@@ -71,9 +48,7 @@ class Interpreter {
     luaL_openlibs(lua_);
     luaL_loadstring(lua_, prelude);
     lua_pushcfunction(lua_, [](lua_State*) { return instance.call_command(); });
-    lua_pushcfunction(lua_, pack);
-    lua_pushcfunction(lua_, unpack);
-    lua_call(lua_, 3, 0);
+    lua_call(lua_, 1, 0);
   }
   ~Interpreter() { lua_close(lua_); }
 

@@ -40,8 +40,12 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
 }
 
 Task<Released> Backend::leave(Waiter& waiter, const Limits& limits) {
-  const ReleaseRequest withdrawal{waiter.request.key,       waiter.request.token, ReleaseKind::withdraw, {},
-                                  waiter.doubt.queue_entry, &waiter.doubt};
+  const ReleaseRequest withdrawal{.key = waiter.request.key,
+                                  .token = waiter.request.token,
+                                  .kind = ReleaseKind::withdraw,
+                                  .queue_entry = waiter.doubt.queue_entry,
+                                  .doubt = &waiter.doubt,
+                                  .among_shares = waiter.among_shares};
   Released left = co_await release(withdrawal, limits);
   waiter.in_queue = !nothing_left(left.outcome);
   waiter.mailbox.reset();

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "redlease/detail/base/backoff.hpp"
 #include "redlease/detail/base/function_ref.hpp"
 #include "redlease/error.hpp"
 #include "redlease/lease_info.hpp"
@@ -68,6 +69,17 @@ struct RenewRequest {
   Deadline late_until{Deadline::min()};
   // If set, a quorum passes its result here first, and goes on until the slower servers have replied.
   FunctionRef<void(const Renewal&)> on_majority{};
+  // The time since the grant, now and at the latest confirmed renewal. A server's backend decides from these when to
+  // extend the helper key meta. They stay 0 for a lease without a fence, which has no meta.
+  LeaseClock::duration held_for{};
+  LeaseClock::duration confirmed_after{};
+
+  // Sets those two. `deadline` is the lease's current one, and so shows when the latest confirmed renewal was sent.
+  void set_age(FencingToken fence, Deadline acquired, Deadline deadline, Deadline now) noexcept {
+    if (fence == FencingToken{}) return;
+    held_for = time_left(now, acquired);
+    confirmed_after = time_left(deadline - ttl, acquired);
+  }
 };
 
 enum class ReleaseKind : std::uint8_t {
@@ -90,6 +102,7 @@ struct ReleaseRequest {
   // What the holder knows of an exclusive lease that it has acquired itself. The server then need not look it up.
   std::optional<FencingToken> fence{};  // of Granted
   Millis held_for{};
+  bool among_shares{false};  // see Waiter
 };
 
 struct Released {

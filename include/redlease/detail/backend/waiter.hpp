@@ -56,6 +56,7 @@ struct Waiter {
   bool in_queue{false};
   bool has_turn{false};       // a message has said so, and the next request fetches the grant
   bool queue_refused{false};  // this user may not use the queue, or its key has another type
+  bool among_shares{false};   // it wants a share, or it has found others that hold or want one
   std::unique_ptr<Mailbox> mailbox;
 };
 

@@ -33,7 +33,14 @@ class RenewOperation final : public Dispatcher::Operation {
       : backend_(backend),
         key_(request.key),
         token_(request.token),
-        request_{key_, token_, request.ttl, request.adopt, request.late_until},
+        request_{key_,
+                 token_,
+                 request.ttl,
+                 request.adopt,
+                 request.late_until,
+                 {},
+                 request.held_for,
+                 request.confirmed_after},
         limits_(std::move(limits)),
         result_(std::move(result)) {}
 
@@ -120,8 +127,9 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
     on_renewal(entry, in_flight.number, renewal);
   };
   // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
-  const RenewRequest request{
-      entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left, on_result};
+  RenewRequest request{entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left,
+                       on_result};
+  request.set_age(entry.fence, entry.acquired, entry.plan.deadline(), now);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
   const Renewal& renewal = co_await renewing.in_place();

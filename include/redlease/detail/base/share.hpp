@@ -21,7 +21,7 @@ inline OwnerToken generate_token(const Share& share) {
 }
 
 // Only a token with the form that generate_token gives it has a share, so no other library's token passes for one.
-// lua/lib/share_of.lua has the same rules.
+// src/lua/lib/totals.lua has the same rules.
 inline Share share_of(std::string_view token) noexcept {
   constexpr std::size_t dot = 16, plus = 49;
   if (token.size() <= plus || token[plus] != '+' || token.find('.') != dot) return {};

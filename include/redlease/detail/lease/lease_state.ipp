@@ -103,8 +103,9 @@ RenewOutcome LeaseState::renew() noexcept {
 
   const std::uint32_t number = plan.sent(begun);
   // With a min_hold the key outlives its release, and this renewal may be executed after that.
-  const RenewRequest request{context.full_key(), token.str(), context.ttl,
-                             fenced && (adopted || context.min_hold > Millis(0))};
+  RenewRequest request{context.full_key(), token.str(), context.ttl,
+                       fenced && (adopted || context.min_hold > Millis(0))};
+  if (!adopted) request.set_age(fence, acquired, deadline, begun);
   const Limits limits{deadline_in(plan.next().at - begun), {}};
   Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, limits); });
   const Deadline answered = now();

@@ -14,7 +14,7 @@ inline constexpr std::size_t max_nodes = 15;
 
 constexpr std::size_t majority_of(std::size_t nodes) noexcept { return nodes / 2 + 1; }
 
-/// The fence that stands for this time, in microseconds since the epoch. See lua/lib/next_fence.lua.
+/// The fence that stands for this time, in microseconds since the epoch. See src/lua/lib/meta.lua.
 constexpr std::uint64_t fence_of_time(std::int64_t micros) noexcept {
   const auto time = static_cast<std::uint64_t>(micros);
   return (time / 1'000'000 << 20) + time % 1'000'000;

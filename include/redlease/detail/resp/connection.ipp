@@ -132,6 +132,7 @@ void Connection::send(Request& request) noexcept {
   request.sequence_ = completed_ + in_flight_.size() - 1;
   request.response_.connection = state_.id;
   request.response_.sent_at = loop().cached_now();
+  request.response_.script_source = encoder.script_source;
   request.response_.refused_after = encoder.refused_after;
   if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.on_long_idle();
   if (was_idle) progress_at_ = loop().cached_now();

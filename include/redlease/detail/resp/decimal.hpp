@@ -53,8 +53,18 @@ inline std::int64_t to_number(std::string_view digits) noexcept {
   return std::clamp<std::int64_t>(value, 0, largest_number);
 }
 
-// The same for the whole part of a score, which a server may write with an exponent. from_chars of a double is missing
-// from the libc++ of many systems, and strtod depends on the locale.
+// The same for a time that a script returns as an integer.
+constexpr std::int64_t to_server_time(std::int64_t micros) noexcept {
+  return std::clamp<std::int64_t>(micros, 0, largest_number);
+}
+
+// Returns a fence that a script returns as an integer, or 0 if the number cannot be a fence.
+constexpr FencingToken to_fence(std::int64_t number) noexcept {
+  return number > 0 && number <= largest_number ? static_cast<FencingToken>(number) : FencingToken{};
+}
+
+// Like to_number, for the whole part of a score, which a server may write with an exponent. from_chars of a double is
+// missing from the libc++ of many systems, and strtod depends on the locale.
 inline std::int64_t score_to_number(std::string_view text) noexcept {
   if (text == "inf") return largest_number;
   std::string_view mantissa = text.substr(0, text.find_first_not_of("0123456789."));

@@ -31,13 +31,10 @@ struct ConnectionState {
 struct REDLEASE_EXPORT Encoder {
   void command(std::initializer_list<std::string_view> words);
   // EVALSHA, or EVAL if the server may lack the script. The first `keys` words, at most nine, are keys.
-  void script(const Script&, std::size_t keys, std::span<const std::string_view> words,
-              std::span<const std::string_view> more_words = {});
-  void script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
-    script(which, keys, std::span(words.begin(), words.size()));
-  }
-  // The server time after which a script must refuse this request; 0 if it is unknown. Sets `refused_after`.
-  Decimal not_after(Deadline deadline) noexcept;
+  void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
+  // Returns the server's time, in microseconds, after which a script must refuse this request. Returns nothing if the
+  // server's clock is unknown. Sets `refused_after`.
+  std::optional<std::int64_t> not_after(Deadline deadline) noexcept;
 
   std::string& output;
   ConnectionState& connection;
@@ -50,6 +47,7 @@ struct REDLEASE_EXPORT Encoder {
   std::uint32_t replies{0};
   bool ends_shard_channel{false};           // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
   std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
+  std::string_view script_source{};         // of the last script
   Deadline refused_after{Deadline::min()};  // see Doubt
   std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection
 };

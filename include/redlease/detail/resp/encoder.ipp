@@ -9,8 +9,7 @@ void Encoder::command(std::initializer_list<std::string_view> words) {
   ++replies;
 }
 
-void Encoder::script(const Script& which, std::size_t keys, std::span<const std::string_view> words,
-                     std::span<const std::string_view> more_words) {
+void Encoder::script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
   if (asking) command({"ASKING"});
   const std::string_view count = std::string_view("0123456789").substr(keys, 1);
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
@@ -22,19 +21,20 @@ void Encoder::script(const Script& which, std::size_t keys, std::span<const std:
   const std::uint64_t id = connection.next_command + replies;
   const Decimal id_text(static_cast<std::int64_t>(id));
   const std::string_view last = id_text;
-  append_command_parts(output, {head, words, more_words, {&last, 1}});
+  append_command_parts(output, {head, words, {&last, 1}});
   connection.script_ids.push_back(id);
   ++replies;
   scripts |= which.bit();
+  script_source = which.source();
   connection.missing_scripts &= ~texts;
   connection.cached_scripts |= texts;
 }
 
-Decimal Encoder::not_after(Deadline deadline) noexcept {
+std::optional<std::int64_t> Encoder::not_after(Deadline deadline) noexcept {
   constexpr Millis clock_tolerance{50};
   const Deadline end = deadline_after(deadline, clock_tolerance);
   refused_after = deadline_after(end, connection.clock.error(end));
-  return Decimal(connection.clock.upper_bound(end).value_or(0));
+  return connection.clock.upper_bound(end);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -26,8 +26,9 @@ struct Response {
   Reply reply{};       // to the request's last command
   Error error{};       // unless has_reply()
 
-  std::string_view server{};    // for messages
-  std::uint64_t connection{0};  // its id; 0: the request never reached one
+  std::string_view server{};         // for messages
+  std::string_view script_source{};  // of the request's last script, whose errors name only a line
+  std::uint64_t connection{0};       // its id; 0: the request never reached one
   Deadline sent_at{}, received_at{Deadline::max()};
   Deadline counted_from{};                  // before it was sent, by the clock of leases
   Deadline refused_after{Deadline::min()};  // see Doubt

@@ -1,9 +1,12 @@
 #pragma once
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "redlease/detail/base/error_table.hpp"
+#include "redlease/detail/resp/resp.hpp"
 #include "redlease/error.hpp"
 
 namespace redlease::inline v0::detail {
@@ -28,9 +31,18 @@ std::string_view quotable(std::string_view error_text) noexcept;
 // "ERR unknown command" and "ERR max number of clients", which prove that nothing was executed.
 REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 
-// As classify, for a command that a script called and whose error the script caught. Older servers put a position and a
-// dash in front of the first word. A refusal by ACL has no first word of its own there, and neither has a renamed
-// command.
+// A command that a script called was refused, and that has ended the script.
+struct ScriptRefusal {
+  std::string_view reason;  // the command's error, without the position
+  std::size_t line{0};      // of the script, from 1 on; 0: the server does not say
+};
+
+// Returns nothing for any other reply. That includes an error of Lua itself, which proves nothing about what the script
+// has done.
+std::optional<ScriptRefusal> script_refusal_in(const Reply&) noexcept;
+
+// As classify, for the reason of such a refusal. Older servers put a position and a dash in front of its first word. A
+// refusal by ACL has no first word of its own inside a script, and neither has a renamed command.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
 // False if the error names another command than EVAL or EVALSHA, as the reply to a stray line of text does.

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "redlease/detail/base/number.hpp"
+
 namespace redlease::inline v0::detail {
 
 namespace {
@@ -97,7 +99,45 @@ bool refused_by_cluster(std::string_view text) noexcept {
   return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
 }
 
+// The wording of Redis up to 7.0, and that of later servers.
+bool refused_by_acl(std::string_view text) noexcept {
+  return text.find("The user executing the script can't") != text.npos || text.find("ACL failure") != text.npos;
+}
+
+// Removes ":12" from the start of the text, and returns the number.
+std::size_t take_line_number(std::string_view& text) noexcept {
+  take_char(text, ':');
+  return static_cast<std::size_t>(take_digits(text).value_or(0));
+}
+
+// Separates an error inside a script from its position. Servers write that in one of two ways:
+//   Redis 7 and Valkey   "REASON script: SHA, on @user_script:12."
+//   Redis 6              "ERR Error running script (call to f_SHA): @user_script:12: REASON"
+std::optional<ScriptRefusal> split_position(std::string_view text) noexcept {
+  constexpr std::string_view script_name = "user_script";
+  if (const std::size_t on = text.rfind(" on @user_script:"); on != text.npos) {
+    std::string_view position = text.substr(text.find(':', on));
+    return ScriptRefusal{text.substr(0, text.rfind(" script:", on)), take_line_number(position)};
+  }
+  const std::size_t name = text.find(script_name);
+  if (name == text.npos) return std::nullopt;
+  text.remove_prefix(name + script_name.size());
+  const std::size_t line = take_line_number(text);
+  if (text.starts_with(": ")) text.remove_prefix(2);
+  return ScriptRefusal{bare(text), line};
+}
+
 }  // namespace
+
+std::optional<ScriptRefusal> script_refusal_in(const Reply& reply) noexcept {
+  if (!reply.is_error()) return std::nullopt;
+  const std::optional<ScriptRefusal> refusal = split_position(reply.text);
+  if (!refusal) return std::nullopt;
+  const std::string_view reason = refusal->reason;
+  const bool is_known =
+      find(reason) != nullptr || refused_by_acl(reason) || unknown_inside(reason) || refused_by_cluster(reason);
+  return is_known ? refusal : std::nullopt;
+}
 
 std::string_view quotable(std::string_view error_text) noexcept {
   return error_text.substr(0, error_text.find(", with args"));

@@ -17,7 +17,7 @@ namespace {
 // How many waiters are notified that the lease ends earlier. More than one, since the first may leave before that.
 constexpr std::size_t hinted_waiters = 3;
 
-// From so many shares on, a busy reply names no holder: see lua/lib/explain_busy.lua.
+// From so many shares on, a busy reply names no holder: see src/lua/lib/grant_share.lua.
 constexpr std::size_t many_shares = 16;
 
 constexpr auto highest_fence = static_cast<std::uint64_t>(highest_fencing_token);

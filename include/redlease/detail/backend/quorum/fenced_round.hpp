@@ -7,7 +7,7 @@
 namespace redlease::inline v0::detail {
 
 // A request that ends with one fence at a majority. AcquireRound decides, and servers with lower fences are raised by
-// lua/quorum_raise.lua.
+// src/lua/quorum/raise.lua.
 struct FencedRound {
   FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Limits& limits)
       : votes(servers.size(), servers.loop.cached_now()),

@@ -8,19 +8,11 @@
 #include "redlease/detail/backend/quorum/quorum_commands.hpp"
 
 namespace redlease::inline v0::detail {
-namespace {
-
-bool is_raise_reply(const Reply& reply) noexcept {
-  return (has_shape(reply, "it") && reply.items[0].integer == 1) ||
-         (has_shape(reply, "i") && (reply.items[0].integer == 0 || reply.items[0].integer == -1));
-}
-
-}  // namespace
 
 Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended) {
   std::array<FencingToken, max_nodes> raised_to{};
   const auto encode_raise = [&](Encoder& out, std::size_t server) {
-    encode_quorum_raise(out, key_, token_, raised_to[server]);
+    encode_quorum_raise(out, servers_[server].config().retention, key_, token_, raised_to[server]);
   };
   requests.send_all(encode);
   while (!votes.decided(Deadline::min()) || requests.has_result()) {
@@ -47,10 +39,14 @@ Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Resu
 }
 
 void FencedRound::on_raised(FanOut::Result& result) {
-  if (!understood(result, is_raise_reply)) return on_failure(result.index, failure_of(result), true);
-  const auto& items = result.reply.items;
-  if (items[0].integer == 1) return votes.on_raised(result.index, static_cast<FencingToken>(to_number(items[1].text)));
-  on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)}, false);
+  if (std::int64_t fence = 0; matches(result.reply, "stored", fence)) {
+    votes.on_raised(result.index, to_fence(fence));
+  } else if (matches(result.reply, "gone") || matches(result.reply, "taken")) {
+    on_failure(result.index, {Errc::lost, fmt::format("{} lost it again at once", result.server)}, false);
+  } else {
+    reject_reply(result);
+    on_failure(result.index, failure_of(result), true);
+  }
 }
 
 void FencedRound::on_failure(std::size_t server, Error error, bool maybe_executed) {

@@ -12,6 +12,7 @@
 
 #include "redlease/detail/backend/quorum/main_holder.hpp"
 #include "redlease/detail/backend/quorum/quorum_backend.hpp"
+#include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 
 namespace redlease::inline v0::detail {
@@ -20,19 +21,11 @@ namespace {
 // While several clients contend for a free lease and none gets a majority, the attempt is repeated. A client that is
 // found as the main holder this many times in a row has the lease: we cannot reach its other servers.
 constexpr int holds_after = 6;
-// The tolerance of lua/quorum_acquire.lua.
+// The tolerance of src/lua/quorum/acquire.lua.
 constexpr std::int64_t max_ahead_micros = 10'000;
 
-// Reads the fence, if the lease was granted.
-bool is_grant_reply(const Reply& reply, std::int64_t& fence) noexcept {
-  const long long code = reply.elements > 0 ? reply.items[0].integer : 0;
-  return (code == 1 && has_shape(reply, "ittt") && (fence = to_number(reply.items[1].text)) > 0) ||
-         (code == 0 && has_shape(reply, "iitt")) || (code == -1 && has_shape(reply, "it")) ||
-         (code == -3 && has_shape(reply, "i"));
-}
-
-// One attempt at all servers: lua/quorum_acquire.lua. It does not use Command::expires: the majority would decide while
-// a distant server's time is being read, so that server would never get a lease.
+// One attempt at all servers: src/lua/quorum/acquire.lua. It does not use Command::expires: the majority would decide
+// while a distant server's time is being read, so that server would never get a lease.
 class AcquireAttempt {
  public:
   AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
@@ -97,27 +90,35 @@ class AcquireAttempt {
  private:
   // False: it came too late by the server's clock, and was not executed.
   bool on_result(FanOut::Result& result) {
+    const Reply& reply = result.reply;
     std::int64_t fence = 0;
-    if (!understood(result, [&fence](const Reply& reply) { return is_grant_reply(reply, fence); })) {
-      round.on_failure(result.index, failure_of(result), result.delivery == Delivery::in_doubt);
-      return true;
+    std::int64_t now_us = 0;
+    std::int64_t fence_time_us = 0;
+    if (matches(reply, "late", now_us)) {
+      result.node->on_server_time(result, to_server_time(now_us));
+      return false;
     }
-    const auto& items = result.reply.items;
-    switch (items[0].integer) {
-      case 1: on_granted(result, static_cast<FencingToken>(fence)); break;
-      case 0:
-        busy_[result.index] = busy_of(result.reply);
-        round.votes.on_busy(result.index, std::hash<std::string_view>{}(items[3].text), result.received_at);
-        break;
-      case -1: result.node->on_server_time(result, to_number(items[1].text)); return false;
-      default: round.on_failure(result.index, no_higher_fence(result.server), false);
+    if (matches(reply, "granted", fence, now_us, fence_time_us) && to_fence(fence) != FencingToken{}) {
+      on_granted(result, to_fence(fence), to_server_time(now_us), to_server_time(fence_time_us));
+    } else if (std::optional<BusyState> state = busy_state_in(reply)) {
+      busy_[result.index] = std::move(state->busy);
+      round.votes.on_busy(result.index, std::hash<std::string_view>{}(state->value), result.received_at);
+    } else if (matches(reply, "no_fence_left")) {
+      round.on_failure(result.index, no_higher_fence(result.server), false);
+    } else {
+      reject_reply(result);
+      round.on_failure(result.index, failure_of(result), result.delivery == Delivery::in_doubt);
     }
     return true;
   }
 
-  void on_granted(const FanOut::Result& result, FencingToken fence) {
-    const std::int64_t server_time = to_number(result.reply.items[2].text),
-                       fence_time = to_number(result.reply.items[3].text);
+  std::optional<BusyState> busy_state_in(const Reply& reply) const {
+    const Reply* state = nullptr;
+    if (!matches(reply, "busy", state)) return std::nullopt;
+    return read_busy_state(*state, request_.token);
+  }
+
+  void on_granted(const FanOut::Result& result, FencingToken fence, std::int64_t server_time, std::int64_t fence_time) {
     const Deadline now = result.received_at;
     const bool accepted = fence_time > 0 && fence_time == proposed_time_;
     if (Connection* const connection = result.node->commands.find(result.connection)) {

@@ -12,15 +12,16 @@ namespace redlease::inline v0::detail {
 void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
                            std::int64_t proposed_time) {
   const HelperNames names(request.key);
+  const Decimal not_after(out.not_after(deadline).value_or(largest_number));
   out.script(Scripts::quorum_acquire, 2,
-             {request.key, names.meta(), request.token, Decimal(request.ttl), out.not_after(deadline),
-              Decimal(request.floor.value_or(FencingToken{})), RequesterText(request), Decimal(proposed_time),
-              Decimal(retention)});
+             {request.key, names.meta(), request.token, Decimal(request.ttl), RequesterText(request),
+              Decimal(request.floor.value_or(FencingToken{})), not_after, Decimal(retention), Decimal(proposed_time)});
 }
 
-void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {
+void encode_quorum_raise(Encoder& out, Millis retention, std::string_view key, std::string_view token,
+                         FencingToken fence) {
   const HelperNames names(key);
-  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence)});
+  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence), Decimal(retention)});
 }
 
 void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,
@@ -30,9 +31,11 @@ void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& req
   const Millis ttl =
       request.adopt ? std::max(request.ttl, std::chrono::floor<Millis>(time_left(grant.until, now))) : request.ttl;
   const Millis age = std::chrono::floor<Millis>(time_left(now, grant.granted_at));
+  // Without the server's clock, nothing is restored. The reply then tells that clock.
+  const Decimal not_after(out.not_after(repair.until).value_or(0));
   out.script(Scripts::quorum_renew, 2,
-             {request.key, names.meta(), request.token, Decimal(ttl), Decimal(repair.fence),
-              out.not_after(repair.until), grant.who, Decimal(age), request.adopt ? "1" : "0", Decimal(retention)});
+             {request.key, names.meta(), request.token, Decimal(ttl), grant.who, Decimal(repair.fence), not_after,
+              Decimal(retention), Decimal(age), request.adopt ? "min_hold" : "none"});
 }
 
 void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& release) {
@@ -40,14 +43,14 @@ void encode_quorum_release(Encoder& out, Millis retention, const QuorumRelease& 
   const bool may_overtake = out.connection.opened_at > release.ordered_since;
   const Decimal min_hold(release.min_hold.value_or(Millis(0)));
   out.script(Scripts::quorum_release, 2,
-             {release.key, names.meta(), release.token, may_overtake ? "1" : "0", release.notifies ? "1" : "0",
-              Decimal(retention), release.min_hold ? std::string_view(min_hold) : ""});
+             {release.key, names.meta(), release.token, Decimal(retention), may_overtake ? "may_overtake" : "in_order",
+              release.notifies ? "announce" : "silent", release.min_hold ? std::string_view(min_hold) : "none"});
 }
 
 void encode_quorum_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode) {
   const HelperNames names(key);
-  const std::string_view force = mode == BreakMode::force ? "force" : "";
-  out.script(Scripts::quorum_break, 2, {key, names.meta(), Decimal(retention), force});
+  const std::string_view target = mode == BreakMode::force ? "force" : "all";
+  out.script(Scripts::quorum_break, 2, {key, names.meta(), target, Decimal(retention)});
 }
 
 }  // namespace redlease::inline v0::detail

@@ -82,8 +82,7 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
   bool taken = false, has_waiters = false;
   std::size_t forgotten = 0;
   const auto judge = [&](FanOut::Result& result, Error& why) {
-    constexpr long long announced = 2;
-    has_waiters = has_waiters || result.reply.integer == announced;
+    has_waiters = has_waiters || matches(result.reply, "released_to_waiters");
     Released released = release->on_result(result, request.kind);
     why = std::move(released.error);
     // It has granted nothing since it started, so nobody else got the lease there. But one server must have had it.

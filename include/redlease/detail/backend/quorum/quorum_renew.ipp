@@ -24,22 +24,22 @@ Renewal not_renewed_by(const Ballot& ballot, bool taken, Error error) {
           .error = undecided(ballot, std::move(error))};
 }
 
-// Reads the replies of lua/quorum_renew.lua.
+// Reads the replies of src/lua/quorum/renew.lua.
 struct RenewalJudge {
   Ballot::Vote vote(FanOut::Result& result, Error& why) {
-    constexpr long long repaired = 2;
     const Reply& reply = result.reply;
     std::optional<Error> quarantined = servers.nodes.quarantined(result.index, servers.loop.cached_now());
     // A repaired lease counts from the next renewal on: until now another client may have had it there. In quarantine
     // it counts at once, since the server has granted nothing since it started.
-    if (reply.kind == Reply::Kind::integer && reply.integer == repaired)
-      return quarantined ? Ballot::Vote::yes : Ballot::Vote::no;
+    if (matches(reply, "restored")) return quarantined ? Ballot::Vote::yes : Ballot::Vote::no;
 
     Renewal renewal{RenewOutcome::lost};
-    if ((has_shape(reply, "it") || has_shape(reply, "itt")) && reply.items[0].integer == 0) {
+    std::int64_t now_us = 0;
+    std::int64_t other_fence = 0;
+    if (matches(reply, "late", now_us) || matches(reply, "granted_since", now_us, other_fence)) {
       // It was not repaired. If that is because the server's clock was set forward, the next renewal will be in time.
-      result.node->on_server_time(result, to_number(reply.items[1].text));
-      if (reply.elements == 3) granted_since[result.index] = static_cast<FencingToken>(to_number(reply.items[2].text));
+      result.node->on_server_time(result, to_server_time(now_us));
+      granted_since[result.index] = to_fence(other_fence);
     } else {
       renewal = decode_renew(result);
     }
@@ -148,7 +148,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
   co_return std::move(renewal);
 }
 
-// Renews a lease of another Client and learns its fence: lua/adopt.lua at each server.
+// Renews a lease of another Client and learns its fence: src/lua/exclusive/adopt.lua at each server.
 Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Limits& limits) {
   const Deadline counted_from = servers_[0].lease_time();
   FencedRound round(servers_, {.key = request.key, .priority = Link::Priority::renewal}, request.token, limits);

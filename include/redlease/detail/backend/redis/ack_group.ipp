@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "redlease/detail/backend/redis/commands.hpp"
 #include "redlease/detail/backend/redis/script_reply.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
@@ -98,10 +99,10 @@ Task<void> AckGroup::commit(Link& link) {
   std::uint32_t wait_reply = 0;
   // WAIT and WAITAOF count only what their own connection has written, so each lease's expiry is written again.
   const auto encode = [&](Encoder& out) {
-    out.connection.missing_scripts |= Scripts::touch.bit();
+    out.connection.missing_scripts |= Scripts::exclusive_touch.bit() | Scripts::shares_touch.bit();
     untouched.for_each([&](Member& member) {
       out.asking = member.lease.asking;
-      out.script(Scripts::touch, 1, {member.lease.key, member.lease.token});
+      encode_touch(out, member.lease.key, member.lease.token);
       member.reply = out.replies;
       member.touched_at = clock_.now();
     });
@@ -140,7 +141,7 @@ Task<void> AckGroup::commit(Link& link) {
 void AckGroup::on_touched(Member& member, const Reply& reply) const {
   const std::string& server = dialer_.server();
   if (const std::string_view text = error_text_of(reply); !text.empty()) {
-    Error error{reply.is_error() ? classify(text).code : classify_refusal(text),
+    Error error{script_refusal_in(reply) ? classify_refusal(text) : classify(text).code,
                 fmt::format("{} answered {}", server, text)};
     // The slot has moved since the grant, maybe that of the lease whose touch had the script's text.
     const std::string_view word = reply.first_word();
@@ -149,11 +150,13 @@ void AckGroup::on_touched(Member& member, const Reply& reply) const {
     return member.finish(advised(std::move(error), text));
   }
   // The connection may lead to another server than the one that granted the lease, after a failover or a restart.
-  if (!has_its_ttl(reply.integer, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
+  std::int64_t remaining_ms = 0;
+  if (!matches(reply, "touched", remaining_ms) ||
+      !has_its_ttl(remaining_ms, member.lease.ttl, clock_.now() - member.lease.counted_from)) {
     return member.finish(Error{Errc::too_few_acks,
                                fmt::format("{} no longer has it as it was granted, perhaps after a failover", server)});
   }
-  member.lease.counted_from = proven_start(member.lease, reply.integer, member.touched_at);
+  member.lease.counted_from = proven_start(member.lease, remaining_ms, member.touched_at);
 }
 
 }  // namespace redlease::inline v0::detail

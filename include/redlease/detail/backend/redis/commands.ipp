@@ -1,11 +1,10 @@
 #include "redlease/detail/backend/redis/commands.hpp"
 
-#include <array>
 #include <cstddef>
 #include <optional>
-#include <span>
 #include <string>
 
+#include "redlease/detail/backend/redis/meta_refresh.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -13,34 +12,70 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// A grant gives meta hours to spare, which cover this: see lua/lib/write_meta.lua.
-constexpr Millis max_spared_retention{9'999'999};
-
 // More shares than this need a connection whose ReplyReader has raised limits.
-constexpr std::string_view shares_in_a_small_reply = "256", any_number_of_shares = "0";
+constexpr std::int64_t shares_in_a_small_reply = 256;
 
-// The server's millisecond at which meta may expire. A fence is no earlier than the server's time at its grant: see
-// lua/lib/next_fence.lua. So this time, rounded up, is safe even if the server's clock has jumped since.
+// Meta must outlive its lease by the retention. It gets a second one, so that few renewals need to extend it.
+Millis meta_ttl(Millis lease_ttl, Millis retention) noexcept { return lease_ttl + 2 * retention; }
+
+// The server's millisecond at which meta may expire after a release. A fence is no earlier than the server's time at
+// its grant: see src/lua/acquire.lua. So this time, rounded up, is safe even if the server's clock has jumped since.
 Millis meta_expiry(FencingToken fence, Millis held_for, Millis retention) noexcept {
   constexpr std::uint64_t per_second = std::uint64_t{1} << 20;
   const std::uint64_t number = to_integer(fence);
   return Millis(number / per_second * 1'000 + number % per_second / 1'000 + 2) + held_for + retention;
 }
 
+std::string_view word_for(QueueRequest::Action action) noexcept {
+  switch (action) {
+    case QueueRequest::Action::join: return "join";
+    case QueueRequest::Action::join_and_probe: return "join_and_probe";
+    case QueueRequest::Action::leave: return "leave";
+    case QueueRequest::Action::try_once: break;
+  }
+  return "try";
+}
+
+// Nobody reads its reply, so it cannot be sent again after NOSCRIPT. The renewal behind it cannot afford that either.
+void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
+  out.must_run = true;
+  out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});
+}
+
+void encode_uncontended_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
+  const HelperNames names(request.key);
+  const FencingToken fence = request.fence.value_or(FencingToken{});
+  const Decimal expiry(meta_expiry(fence, request.held_for, retention));
+  // A lease without a fence has not written meta, which may still protect the fence of an earlier lease.
+  const std::string_view meta_expiry_ms = fence == FencingToken{} ? "keep" : std::string_view(expiry);
+  out.script(Scripts::release, 3, {request.key, names.meta(), names.queue(), request.token, meta_expiry_ms});
+}
+
 }  // namespace
 
-void encode_acquire(Encoder& out, Millis retention, const AcquireRequest& request, Deadline deadline,
-                    const WaiterWords* waiter) {
+void encode_acquire(Encoder& out, ScriptKind kind, Millis retention, const AcquireRequest& request, Deadline deadline,
+                    const QueueRequest& queue) {
   const HelperNames names(request.key);
-  const Decimal ttl(request.ttl), not_after = out.not_after(deadline), floor(request.floor.value_or(FencingToken{}));
-  const Decimal keep(retention);
-  const RequesterText who(request);
-  const std::array<std::string_view, 10> words{request.key, names.meta(), names.queue(), names.seen(), request.token,
-                                               ttl,         not_after,    floor,         who,          keep};
-  if (waiter == nullptr) return out.script(Scripts::acquire, 4, words);
-  const Decimal arrival(waiter->arrival), lifetime(waiter->lifetime);
-  const std::array<std::string_view, 5> more{waiter->how, waiter->queue_entry, arrival, lifetime, waiter->channel};
-  out.script(Scripts::acquire, 4, words, more);
+  const Decimal ttl(request.ttl);
+  const RequesterText holder_name(request);
+  const Decimal fence_floor(request.floor.value_or(FencingToken{}));
+  const Decimal not_after(out.not_after(deadline).value_or(largest_number));
+  if (kind == ScriptKind::uncontended) {
+    out.script(Scripts::acquire, 3,
+               {request.key, names.meta(), names.queue(), request.token, ttl, holder_name, fence_floor, not_after,
+                Decimal(meta_ttl(request.ttl, retention))});
+    return;
+  }
+  if (kind == ScriptKind::uncontended_share) {
+    out.script(Scripts::shares_acquire_uncontended, 3,
+               {request.key, names.meta(), names.queue(), request.token, ttl, holder_name, fence_floor, not_after,
+                Decimal(retention)});
+    return;
+  }
+  out.script(kind == ScriptKind::queue ? Scripts::queue_acquire : Scripts::shares_acquire, 4,
+             {request.key, names.meta(), names.queue(), names.seen(), request.token, ttl, holder_name, fence_floor,
+              not_after, Decimal(retention), word_for(queue.action), queue.entry, Decimal(queue.arrival),
+              Decimal(queue.lifetime), queue.channel_id});
 }
 
 // The value is read back because the reply "OK" could answer any request, while only this one can have stored its
@@ -56,60 +91,76 @@ void encode_plain_acquire(Encoder& out, const AcquireRequest& request) {
   out.refused_after = Deadline::max();
 }
 
-void encode_renew(Encoder& out, Millis retention, const RenewRequest& request, bool refresh_meta) {
+void encode_renew(Encoder& out, Millis retention, const RenewRequest& request) {
   out.must_run = true;  // after a restart, the lease may expire during the round trip that NOSCRIPT would cost
-  if (!refresh_meta || out.single_key)
-    return out.script(Scripts::renew, 1, {request.key, request.token, Decimal(request.ttl)});
-  const HelperNames names(request.key);
-  out.script(Scripts::renew, 2, {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
+  if (refreshes_meta(request, retention)) encode_keep_meta(out, retention, request);
+  const Script& script = is_share_token(request.token) ? Scripts::shares_renew : Scripts::renew;
+  out.script(script, 1, {request.key, request.token, Decimal(request.ttl)});
 }
 
 void encode_adopt(Encoder& out, Millis retention, const RenewRequest& request) {
+  // A share has its fence with it, so each of its renewals tells the fence.
+  if (is_share_token(request.token)) {
+    encode_keep_meta(out, retention, request);
+    out.script(Scripts::shares_renew, 1, {request.key, request.token, Decimal(request.ttl)});
+    return;
+  }
   const HelperNames names(request.key);
-  out.script(Scripts::adopt, 2, {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
+  out.script(Scripts::exclusive_adopt, 2,
+             {request.key, names.meta(), request.token, Decimal(request.ttl), Decimal(retention)});
 }
 
-void encode_release(Encoder& out, Millis retention, const ReleaseRequest& request) {
+void encode_release(Encoder& out, ScriptKind kind, Millis retention, const ReleaseRequest& request) {
   if (request.kind == ReleaseKind::withdraw) out.must_run = true;  // the process may end before the reply
-  // This ignores the queue. The first waiter finds the lease free with its next request.
-  if (out.single_key) return out.script(Scripts::free, 1, {request.key, request.token});
+  if (out.single_key) {
+    const Script& script = is_share_token(request.token) ? Scripts::shares_free : Scripts::exclusive_free;
+    out.script(script, 1, {request.key, request.token});
+    return;
+  }
+  if (kind == ScriptKind::uncontended) {
+    encode_uncontended_release(out, retention, request);
+    return;
+  }
+
   // A server replies to the client whose script it ran before it writes to subscribers, unless that client has a reply
   // pending already. So with a PING the next holder is notified first.
   if (request.kind == ReleaseKind::hand_over && !out.by_text) out.command({"PING"});
 
   const HelperNames names(request.key);
-  std::array<std::string_view, 9> words{request.key, names.meta(), names.queue(), names.seen(), request.token};
-  const bool is_known = request.fence && !request.min_hold;
-  const bool has_meta = !is_known || request.fence != FencingToken{};
-  // Each argument costs the server 4 % of a plain lock. Without meta, the retention is only for that of the next
-  // holder.
-  if (!has_meta && retention <= max_spared_retention) return out.script(Scripts::release, 4, std::span(words).first(5));
+  if (kind == ScriptKind::uncontended_share) {
+    out.script(Scripts::shares_release_uncontended, 3,
+               {request.key, names.meta(), names.queue(), request.token, Decimal(retention)});
+    return;
+  }
+  if (kind == ScriptKind::shares) {
+    out.script(Scripts::shares_release, 4,
+               {request.key, names.meta(), names.queue(), names.seen(), request.token, Decimal(retention),
+                request.queue_entry});
+    return;
+  }
+  const Decimal min_hold(request.min_hold.value_or(Millis(0)));
+  out.script(Scripts::queue_release, 4,
+             {request.key, names.meta(), names.queue(), names.seen(), request.token, Decimal(retention),
+              request.queue_entry, request.min_hold ? std::string_view(min_hold) : "none"});
+}
 
-  const Decimal keep(retention);
-  const Decimal expiry(is_known ? meta_expiry(*request.fence, request.held_for, retention) : Millis(0));
-  words[5] = keep;
-  if (is_known) words[6] = expiry;
-  words[7] = request.queue_entry;
-  std::optional<Decimal> min_hold;
-  if (request.min_hold) words[8] = min_hold.emplace(*request.min_hold);
-  const std::size_t count = request.min_hold ? 9 : !request.queue_entry.empty() ? 8 : has_meta ? 7 : 6;
-  out.script(Scripts::release, 4, std::span(words).first(count));
+void encode_touch(Encoder& out, std::string_view key, std::string_view token) {
+  out.script(is_share_token(token) ? Scripts::shares_touch : Scripts::exclusive_touch, 1, {key, token});
 }
 
 void encode_break(Encoder& out, Millis retention, std::string_view key, BreakMode mode,
                   std::optional<FencingToken> only) {
   const HelperNames names(key);
-  const Decimal keep(retention), fence(only.value_or(FencingToken{}));
-  const std::array<std::string_view, 5> words{key, names.meta(), names.queue(), names.seen(), keep};
-  if (!only && mode != BreakMode::force) return out.script(Scripts::break_lease, 4, words);
-  const std::array<std::string_view, 1> more{only ? std::string_view(fence) : "force"};
-  out.script(Scripts::break_lease, 4, words, more);
+  const Decimal fence(only.value_or(FencingToken{}));
+  std::string_view target = mode == BreakMode::force ? "force" : "all";
+  if (only) target = fence;
+  out.script(Scripts::break_lease, 4, {key, names.meta(), names.queue(), names.seen(), target, Decimal(retention)});
 }
 
 void encode_inspect(Encoder& out, std::string_view key, bool large_reply) {
   const HelperNames names(key);
-  out.script(Scripts::inspect, 3,
-             {key, names.meta(), names.queue(), large_reply ? any_number_of_shares : shares_in_a_small_reply});
+  const Decimal max_shares(large_reply ? largest_number : shares_in_a_small_reply);
+  out.script(Scripts::inspect, 3, {key, names.meta(), names.queue(), max_shares});
 }
 
 void encode_fenced_set(Encoder& out, std::string_view key, std::string_view value, FencingToken fence) {

@@ -80,9 +80,8 @@ class Attempts {
     execution.delivery = Delivery::not_executed;
     if (next != Next::done) return next;
     // If the server has refused the script, the command itself will say what is missing.
-    if (Connection* const connection = link_to(*execution.node).find(execution.connection)) {
-      connection->state().clock.on_time_reply(execution.sent_at, execution.received_at, execution.reply);
-    }
+    if (std::int64_t now_us = 0; matches(execution.reply, "time", now_us))
+      execution.node->on_server_time(execution, to_server_time(now_us));
     time_read_ = true;
     noscript_replies_ = 0;
     execution.error = {};

@@ -1,2699 +1,6226 @@
 #pragma once
-// Written by cmake/embed_lua.cmake from lua/*.lua. Change those, not this.
+// Written by cmake/embed_lua.cmake from the scripts in src/lua. Change those, not this file.
 // clang-format off
 #include <string_view>
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[6]
-local is_exclusive,time=not string.find(token,'+',1,true),call('TIME')
-if time[2] and floor=='0' and (is_exclusive and call('EXISTS',key,queue_key) or call('ZCARD',queue_key))==0 then
-local seconds,micros=time[1]+0,time[2]+0
-local now,clock=seconds*1000000+micros,seconds*1048576+micros
-local fence=string.format('%d',clock)
-if #fence==16 and (not_after=='0' or now<=not_after+0) then
-local now_text=micros>=100000 and time[1]..time[2] or string.format('%d%06d',seconds,micros)
-local meta,grant='v1 '..fence..' '..token..' '..now_text..' '..who,nil
-local life=#ttl<=7 and #retention<=7 and '43200000' or string.format('%d',ttl+retention+43200000)
-if is_exclusive then
-local last=call('GET',meta_key)
-if (not last or not last.err and last<'v1 '..fence) and call('SET',meta_key,meta,'PX',life).ok then
-local taken=call('SET',key,token,'NX','PX',ttl)
-grant=taken and taken.ok and fence
-end
-else
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local BLOCK_SIZE=128
-local function find_block(full,slot)
-local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
-return number,string.format('slots:%d',number)
-end
-local function change_slot(full,number,block,slot)
-local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
-block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
-if #block==BLOCK_SIZE then
-full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
-end
-return number*BLOCK_SIZE+index,block,full
-end
-local function take_permit(token,ttl,clock,fence,meta,meta_life,details,now_ms)
-local fields=call('HMGET',key,TOTALS,token)
-if not fields[1] or fields[2] then return nil end
-local kind,holders,permits,limit,at_limit,earliest,last,full=struct.unpack(TOTALS_FORMAT,fields[1])
-if kind~='semaphore' or at_limit==0 or string.sub(token,50)~=string.format('+1/%d',limit) then return nil end
-if permits>=limit or now_ms>earliest or last>=clock then return nil end
-local number,field=find_block(full)
-local block,key_life,expiry=call('HGET',key,field) or '',call('PTTL',key),now_ms+ttl
-if block.err or type(key_life)~='number' or key_life<0 then return nil end
-if now_ms+key_life>expiry+3600000 then return nil end
-if not call('SET',meta_key,meta,'PX',meta_life).ok then return nil end
-if now_ms+key_life<expiry and call('PEXPIRE',key,ttl)~=1 then return nil end
-local slot
-slot,block,full=change_slot(full,number,block)
-local grant=fence..string.format('/%d',slot)
-local totals=struct.pack(TOTALS_FORMAT,kind,holders+1,permits+1,limit,at_limit+1,
-expiry<earliest and expiry or earliest,clock,full)
-local added=call('HSET',key,TOTALS,totals,token,string.format('%d ',expiry)..grant,grant,details,field,block)
-return (added==2 or added==3) and grant
-end
-grant=take_permit(token,ttl,clock,fence,meta,life,now_text..' '..who,(now - now % 1000)/1000)
-end
-if grant then return request_id..' '..grant..' '..now_text end
-end
-end
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
-end
-local finished,script_reply=pcall(function()
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
-end
-local function share_of(token)
-if string.find(token,'.',1,true)==17 then
-local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
-if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
-permits,limit=(permits or 0)+0,(limit or 0)+0
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
-end
-return 1,1,'exclusive'
-end
-local now,now_text=server_time(time[2] and time)
-if not_after~='0' and now>not_after+0 then return {-1,now_text} end
-local permits,limit,kind=share_of(token)
-local request =
-{token=token,floor=floor,who=who,permits=permits,limit=limit,kind=kind,remaining=ttl+0,grant=false}
-local value,totals,share=read_key(token,not is_exclusive)
-if share or value==token then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function extend_meta(ttl,retention)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-extend_meta(ttl,retention)
-end
-local function extend_share(token,share,ttl,retention,now)
-local remaining,grant=parse_share(share,now)
-if remaining<0 then return nil end
-must('PEXPIRE',key,covering_ttl(ttl+0))
-must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
-extend_meta(ttl,retention)
-return grant
-end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
-end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local function repeat_grant(share,request,ttl,retention,now,now_text)
-if share then return extend_share(request.token,share,ttl,retention,now) end
-local meta=must('GET',meta_key)
-local last=parse_meta(meta,request.token)
-if last.spent then return nil end
-extend_key(ttl,retention)
-if last.since then return last.fence end
-local fence,lead=next_fence(last_fence(meta),request.floor,now)
-write_meta(to_text(fence),lead,request.token,now_text,request.who,ttl,retention)
-return to_text(fence)
-end
-local grant=repeat_grant(share,request,ttl,retention,now,now_text)
-if grant then return grant..' '..now_text end
-if value==token then return {0,0,''} end
-end
-local BLOCK_SIZE=128
-local function find_block(full,slot)
-local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
-return number,string.format('slots:%d',number)
-end
-local function change_slot(full,number,block,slot)
-local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
-block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
-if #block==BLOCK_SIZE then
-full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
-end
-return number*BLOCK_SIZE+index,block,full
-end
-local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
-return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
-earliest=earliest or 0,fence=fence or 0,full=full or '',
-type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
-end
-local function count_holder(lease,permits,limit,kind)
-if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
-if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
-lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
-end
-local function save_totals(lease,...)
-must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
-lease.earliest,lease.fence,lease.full),...)
-end
-local function until_sweep(lease)
-return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
-end
-local function open_lease(totals,token,share,retention,now,now_text)
-if not totals then return make_lease(false,retention,now,now_text) end
-local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
-local remaining,grant
-if share then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-remaining,grant=parse_share(share,now)
-remove_share(lease,token,grant)
-end
-if lease.holders>0 and until_sweep(lease)<0 then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-local function sweep(lease)
-local shares,shortest,longest=list_shares(lease.now),86400000,0
-for _,each in ipairs(shares) do
-if each.remaining<0 then remove_share(lease,each.token,each.grant) end
-end
-lease.holders,lease.permits=0,0
-for _,each in ipairs(shares) do
-if each.remaining>=0 then
-count_holder(lease,share_of(each.token))
-shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
-end
-end
-lease.earliest=math.floor(lease.now/1000)+shortest
-if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
-save_totals(lease)
-end
-sweep(lease)
-end
-return lease,share and remaining>=0
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
-end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
-end
-local function fits(lease,holder)
-local permits=lease.permits+holder.permits
-return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
-end
-local function write_share(lease,holder,...)
-local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
-if expiry<lease.earliest then lease.earliest=expiry end
-save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
-end
-local function write_shares(lease,granted,ttl)
-must('PEXPIRE',key,ttl)
-if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
-if lease.holders==#granted then lease.earliest=math.huge end
-for index=1,#granted do
-local holder=granted[index]
-if holder.kind=='semaphore' and holder.permits==1 then
-local number,field=find_block(lease.full)
-local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
-holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
-write_share(lease,holder,field,block)
-else
-write_share(lease,holder)
-end
-end
-if lease.type~='hash' then must('PEXPIRE',key,ttl) end
-lease.type='hash'
-end
-local function commit_grants(lease,granted,run)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
-if not fence then return false end
-for index=1,#granted do
-local holder=granted[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.grant=to_text(fence)
-if holder.remaining>longest then longest=holder.remaining end
-end
-local newest=granted[#granted]
-local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
-write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-lease.fence,lease.newest=fence,newest
-if lease.kind~='exclusive' then
-write_shares(lease,granted,ttl)
-elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
-lease.type='string'
-else
-return false
-end
-return true
-end
-local lease=(totals or not value) and open_lease(totals,token,share,retention,now,now_text)
-local waiters=lease and call('ZCARD',queue_key)
-local has_waiters=waiters~=0 and type(waiters)=='number'
-if lease and not has_waiters and fits(lease,request) then
-count_holder(lease,request.permits,request.limit,kind)
-if commit_grants(lease,{request},must) then return request.grant..' '..now_text end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function explain_refusal()
-local last=parse_meta(call('GET',meta_key),'')
-if last.is_newer then return must('PTTL',meta_key),last.who end
-return 0,''
-end
-return {0,explain_refusal()}
-end
-local waiter={token=token,how=args[7],entry=args[8],arrival=args[9],lifetime=args[10],channel_id=args[11]}
+inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fencing token.
+--
+-- Redis runs one script at a time, so no other client can act between the first line and the last. A command that
+-- fails ends the script. The lease's key is written last, so after an error nothing has been granted.
+-- Each reply repeats request_id, which proves to the client that it answers this request and no other.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
+local meta_key = KEYS[2]   -- describes the last grant, and outlives it: "v1 FENCE TOKEN TIME HOLDER"
+local queue_key = KEYS[3]  -- exists while clients wait for the lease
+local token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
+
+local MAX_TOKEN_SIZE = 256  -- a longer value is somebody's data, which the reply must not carry in full
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+if redis.call('EXISTS', key, queue_key) > 0 then
+  local owner = redis.call('GET', key)
+  if not owner then return {'waiters', request_id} end  -- they come first, and queue/acquire.lua serves them
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.call('GET', meta_key) or ''
+  return {'held', remaining_ms, string.sub(owner, 1, MAX_TOKEN_SIZE + 1), meta, request_id}
+end
+
+-- The client stops waiting for the reply at not_after_us. Nobody would use or release a lease that is granted later.
+local time = redis.call('TIME')
+local seconds, micros = tonumber(time[1]), tonumber(time[2])
+local now_us = seconds * 1000000 + micros
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+-- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the server's
+-- clock, so fences go on growing after meta has expired, or after the server has lost its data.
+local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
+if not last_fence then return {'unknown_meta', request_id} end
+local clock_fence = seconds * FENCES_PER_SECOND + micros
+local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
+if fence > MAX_FENCE then return {'no_fence_left', request_id} end
+
+-- If the fence is ahead of the clock, meta must also last until the clock has caught up.
+if fence > clock_fence then
+  meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
+end
+redis.call('SET', meta_key, string.format('v1 %.0f %s %.0f ', fence, token, now_us) .. holder_name, 'PX', meta_ttl_ms)
+
+-- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
+if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+return {'granted', fence, now_us, request_id}
+)lua";
+inline constexpr std::string_view acquire_sha = "4ef724ffb72897aee6f28284322f2ae99a538bb7";
+
+inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
+--
+-- `target` is 'all', 'force' (all, and a lock of another library too), or the fence of the one grant that is to end.
+-- The replies are:
+--   broken
+--   not_held                there was no such holder
+--   wrong_size, bytes       the value is too long or too short for a lock, so it may be data
+--   foreign, remaining_ms   the value is not one of our tokens
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- Telling a lock from an application's data, before a break deletes it.
+
+-- Returns whether a value has a size that the lock of any library could have.
+local function has_size_of_lock(value)
+  return #value > 0 and #value <= MAX_TOKEN_SIZE
+end
+
+-- Returns whether a value is one of our tokens. Those have 16 hexadecimal digits, a dot, and 32 more. A token of
+-- another form is ours if meta names it, which it does after that token was adopted.
+local function is_our_token(value)
+  local process_id, random_part = string.match(value, '^(%x+)%.(%x+)$')
+  if process_id and #process_id == 16 and #random_part == 32 then return true end
+  return parse_meta(redis.pcall('GET', meta_key), value).granted_us ~= nil
+end
+
+-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
+end
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
+end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
+local function count_subscribers(channel_id)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
+end
+
+-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
+end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
+end
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
+end
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
+end
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
+end
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+local function first_waiter(is_waiting)
+  while entries_left > 0 do
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then return nil end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then return waiter end
+    if not pop_entry() then return nil end
+    if waiter then forget_heartbeat(waiter) end
+  end
+  return nil, 'gave_up'
+end
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
+-- Client's waiter has a lifetime of more than 15 s.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  return digits(math.max(retention_ms, lifetime_ms, 15000))
+end
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
 local function without_channel(entry)
-return (string.gsub(entry,'^(v1 %S+ %d+ %d+ %d+) %S+','%1 -'))
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
 end
-local function leave_queue(token,entry)
-local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
-if not ok and not string.find(refusal[3],'WRONGTYPE ') then error(refusal) end
-call('HDEL',seen_key,token)
-end
-local function queue_life(lifetime,retention)
-return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
-end
-local function is_sharded(channel_id)
-return string.sub(channel_id,-1)==':'
-end
-local function publish(channel_id,message)
-if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
-return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
-end
-local function count_subscribers(channel_id)
-if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
-return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
-end
-local remaining,holder,usage
-if lease then
-local function parse_entry(entry,arrival)
-local version,token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if not token then return nil end
-local permits,limit,kind=share_of(token)
-return {
-token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel_id=channel_id~='-' and channel_id,is_newer=version~='1'}
-end
-local function is_alive(waiter,now,heartbeats)
-local age=(now - waiter.arrival)/1000
-local alive=age>=0 and age<=waiter.lifetime
-if age<0 or age>=waiter.lifetime/4 then
-local alive_until=tonumber(call('HGET',seen_key,waiter.token))
-if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
-end
-if not alive or not waiter.channel_id then return alive end
-local subscribers=count_subscribers(waiter.channel_id)
-waiter.subscribed=subscribers and subscribers>0
-return subscribers~=0
-end
-local function requeue(waiter,retention,heartbeats)
-call('ZADD',queue_key,waiter.arrival,waiter.entry)
-call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
-heartbeats[waiter.token]=nil
-end
-local function pop_waiters(lease,granted,caller,asks,heartbeats)
-local is_granted={}
-for _=1,512 do
-if lease.permits>=lease.limit then break end
-local is_free=lease.holders==0
-local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
-if not first[1] then return true end
-local waiter=parse_entry(first[1],first[2])
-local is_caller=waiter and waiter.token==caller
-local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
-local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and waiter.is_newer then
-requeue(waiter,lease.retention,heartbeats)
-if waiter.channel_id then publish(waiter.channel_id,waiter.token) end
-return false,waiter
-end
-if is_waiting and not fits(lease,waiter) then
-heartbeats[waiter.token]=nil
-return false,waiter
-end
-if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
-if is_waiting then
-if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
-count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
-granted[#granted+1],is_granted[waiter.token]=waiter,true
-end
-end
-return false
-end
-local function publish_grant(lease,waiter)
-if not waiter.channel_id then return true end
-if not waiter.subscribed then
-publish(waiter.channel_id,waiter.token)
-return false
-end
-if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
-waiter.remaining=math.floor(waiter.lifetime/2)
-if lease.type=='hash' then
-pcall(function()
-must('PEXPIRE',key,covering_ttl(waiter.remaining))
-write_share(lease,waiter)
-end)
-else
-call('PEXPIRE',key,waiter.remaining)
-end
-return false
-end
-local function admit(lease,caller,asks)
-if lease.permits>=lease.limit then return false,false end
-local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
-local granted,heartbeats,notify_failed={},{},false
-local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
-if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted,call)
-if ok and written then
-for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
-else
-lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
-for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
-callers_turn=true
-end
-if not callers_turn and not blocked and lease.permits<lease.limit then
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-hint_waiters()
-end
-end
-for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return notify_failed,callers_turn,blocked
-end
-local function request_turn(lease,request,waiter,has_waiters)
-local _,is_next,blocked=nil,true,nil
-if has_waiters then _,is_next,blocked=admit(lease,request.token,true) end
-local arrival=blocked and (waiter.arrival or 0)+0
-local enters=(is_next or blocked and arrival>0 and arrival<blocked.arrival+0) and fits(lease,request)
-local leaves=waiter.how=='l' and not enters or waiter.how and has_waiters and enters
-if leaves then leave_queue(request.token,waiter.entry) end
-if enters then
-count_holder(lease,request.permits,request.limit,request.kind)
-if not commit_grants(lease,{request},must) then
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function explain_refusal()
-local last=parse_meta(call('GET',meta_key),'')
-if last.is_newer then return must('PTTL',meta_key),last.who end
-return 0,''
-end
-return explain_refusal()
-end
-end
-if has_waiters and (enters or leaves) then admit(lease,request.token,false) end
-if enters then return end
-local function explain_busy(lease,request,blocked)
-if lease.holders==0 then return blocked and 1000 or 0,blocked and ' newer-redlease-version' or '' end
-if lease.kind=='exclusive' then return lease.newest.remaining,' '..lease.newest.who end
-local usage={lease.holders,lease.permits,lease.limit,lease.kind}
-if lease.holders>=16 then return math.max(until_sweep(lease),0),' ',usage end
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local shares,binding=list_shares(lease.now),nil
-for _,each in ipairs(shares) do
-each.permits,each.limit=share_of(each.token)
-if each.limit==lease.limit and (not binding or each.grant<binding.grant) then binding=each end
-end
-table.sort(shares,function(one,other) return one.remaining>other.remaining end)
-local remaining=0
-for _,waiter in ipairs({request,blocked}) do
-local permits,limit=waiter.permits,waiter.limit
-for _,each in ipairs(shares) do
-permits,limit=permits+each.permits,math.min(limit,each.limit)
-if permits>limit or waiter.kind~=lease.kind then remaining=math.max(remaining,each.remaining) end
-end
-end
-return remaining,binding and string.match(binding.details,' .*') or ' ',usage
-end
-return explain_busy(lease,request,blocked)
-end
-remaining,holder,usage=request_turn(lease,request,waiter,has_waiters)
-if not remaining then return request.grant..' '..now_text end
-else
-local function has_token_form(value)
-return #value==49 and string.match(value,'^%x+()%.%x+$')==17
-end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function holder_of(token)
-local who=parse_meta(call('GET',meta_key),token).who
-if who then return who end
-return has_token_form(token) and ' ' or ''
-end
-remaining,holder=must('PTTL',key),holder_of(value)
-if waiter.how=='l' then leave_queue(token,waiter.entry) end
-end
-if not waiter.how or waiter.how=='l' then return {0,remaining,holder,usage} end
-local function join_queue(waiter,retention,now,now_text)
-local arrival,lifetime,life=waiter.arrival,waiter.lifetime,queue_life(waiter.lifetime,retention)
-local entry,other_form=waiter.entry,without_channel(waiter.entry)
-if waiter.channel_id=='-' then entry,other_form=other_form,entry end
-local score=arrival
-local moves=other_form~=entry
-if arrival=='0' then
-local found=moves and call('ZSCORE',queue_key,other_form)
-moves=found~=false
-score=type(found)=='string' and found or now_text
-else
-call('PEXPIRE',queue_key,life)
-end
-local added=must('ZADD',queue_key,'NX',score,entry)
-if moves then must('ZREM',queue_key,other_form) end
-local expires,refusal=pcall(must,'PEXPIRE',queue_key,life)
-if not expires then
-call('ZREM',queue_key,entry)
-error(refusal)
-end
-if arrival=='0' then
-if added==0 then score=tonumber(call('ZSCORE',queue_key,entry)) or now end
-arrival=string.format('%.0f',score)
-elseif now - arrival>=lifetime*250 or now<arrival+0 then
-local written=call('HSET',seen_key,waiter.token,string.format('%.0f',now/1000+lifetime))
-if type(written)=='number' then call('PEXPIRE',seen_key,life) end
-end
-local ahead=call('ZRANK',queue_key,entry)
-return type(ahead)=='number' and ahead or 0,arrival
-end
-local function subscription_state(waiter)
-if waiter.channel_id=='-' then return 1 end
-local subscribers=count_subscribers(waiter.channel_id)
-local state=not subscribers and -1 or subscribers>0 and 1 or 0
-if waiter.how=='p' and state~=0 and not publish(is_sharded(waiter.channel_id) and 'probe:' or 'probe','') then return -2 end
-return state
-end
-local ahead,arrival=join_queue(waiter,retention,now,now_text)
-return {0,remaining,holder,now_text,ahead,arrival,subscription_state(waiter),usage}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view acquire_sha = "55d9ea1faee578a81a72f340566aaa074107e312";
 
-inline constexpr std::string_view adopt_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
 end
-local finished,script_reply=pcall(function()
-local key,meta_key,token,ttl,retention=keys[1],keys[2],args[1],args[2],args[3]
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
-end
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function extend_meta(ttl,retention)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-extend_meta(ttl,retention)
-end
-local function extend_share(token,share,ttl,retention,now)
-local remaining,grant=parse_share(share,now)
-if remaining<0 then return nil end
-must('PEXPIRE',key,covering_ttl(ttl+0))
-must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
-extend_meta(ttl,retention)
-return grant
-end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
-end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local function repeat_grant(share,request,ttl,retention,now,now_text)
-if share then return extend_share(request.token,share,ttl,retention,now) end
-local meta=must('GET',meta_key)
-local last=parse_meta(meta,request.token)
-if last.spent then return nil end
-extend_key(ttl,retention)
-if last.since then return last.fence end
-local fence,lead=next_fence(last_fence(meta),request.floor,now)
-write_meta(to_text(fence),lead,request.token,now_text,request.who,ttl,retention)
-return to_text(fence)
-end
-local function loss_of(token,value,totals)
-if not value or totals and string.find(token,'+',1,true) then return 0 end
-return -1
-end
-local value,totals,share=read_key(token)
-if not share and value~=token then return {loss_of(token,value,totals)} end
-local grant=repeat_grant(share,{token=token,floor='0',who=''},ttl,retention,server_time())
-return grant and {1,string.match(grant,'^%d+')} or {0}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view adopt_sha = "faa8fc53cbcfb38279b4a52491203c6c7faa36a8";
 
-inline constexpr std::string_view break_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
+-- leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters()
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, waiter.token)
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= 3 then break end
+  end
+  return true
 end
-local finished,script_reply=pcall(function()
-local key,meta_key,queue_key,seen_key=keys[1],keys[2],keys[3],keys[4]
-local retention,is_forced=args[1],args[2]=='force'
-local fence=not is_forced and args[2]
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
+
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
 end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- Changing when a share expires.
+
+-- Lets a token's share expire in remaining_ms.
+local function rewrite_share(token, grant, remaining_ms, now_us)
+  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))
+  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))
+end
+
+-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.
+local function extend_share(lease, token, ttl_ms, now_us)
+  if not lease.own_share then return nil end
+  local remaining_ms, grant = parse_share(lease.own_share, now_us)
+  if remaining_ms < 0 then return nil end
+  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)
+  return grant
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
 local function share_of(token)
-if string.find(token,'.',1,true)==17 then
-local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
-if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
-permits,limit=(permits or 0)+0,(limit or 0)+0
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
 end
-return 1,1,'exclusive'
-end
-local BLOCK_SIZE=128
-local function find_block(full,slot)
-local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
-return number,string.format('slots:%d',number)
-end
-local function change_slot(full,number,block,slot)
-local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
-block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
-if #block==BLOCK_SIZE then
-full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
-end
-return number*BLOCK_SIZE+index,block,full
-end
-local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
-return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
-earliest=earliest or 0,fence=fence or 0,full=full or '',
-type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
-end
-local function count_holder(lease,permits,limit,kind)
-if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
-if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
-lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
-end
-local function save_totals(lease,...)
-must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
-lease.earliest,lease.fence,lease.full),...)
-end
-local function until_sweep(lease)
-return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
-end
-local function open_lease(totals,token,share,retention,now,now_text)
-if not totals then return make_lease(false,retention,now,now_text) end
-local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
-local remaining,grant
-if share then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-remaining,grant=parse_share(share,now)
-remove_share(lease,token,grant)
-end
-if lease.holders>0 and until_sweep(lease)<0 then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-local function sweep(lease)
-local shares,shortest,longest=list_shares(lease.now),86400000,0
-for _,each in ipairs(shares) do
-if each.remaining<0 then remove_share(lease,each.token,each.grant) end
-end
-lease.holders,lease.permits=0,0
-for _,each in ipairs(shares) do
-if each.remaining>=0 then
-count_holder(lease,share_of(each.token))
-shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
-end
-end
-lease.earliest=math.floor(lease.now/1000)+shortest
-if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
-save_totals(lease)
-end
-sweep(lease)
-end
-return lease,share and remaining>=0
-end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function expire_meta(token,ends_in,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token or '')
-if type(meta)~='string' or last.is_newer or token and not last.since then return end
-local time=call('TIME')
-if time.err then return end
-local fence=last.fence+0
-local fraction=fence % 1048576
-local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
-end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
-end
-local function fits(lease,holder)
-local permits=lease.permits+holder.permits
-return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
-end
-local function write_share(lease,holder,...)
-local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
-if expiry<lease.earliest then lease.earliest=expiry end
-save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
-end
-local function write_shares(lease,granted,ttl)
-must('PEXPIRE',key,ttl)
-if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
-if lease.holders==#granted then lease.earliest=math.huge end
-for index=1,#granted do
-local holder=granted[index]
-if holder.kind=='semaphore' and holder.permits==1 then
-local number,field=find_block(lease.full)
-local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
-holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
-write_share(lease,holder,field,block)
-else
-write_share(lease,holder)
-end
-end
-if lease.type~='hash' then must('PEXPIRE',key,ttl) end
-lease.type='hash'
-end
-local function commit_grants(lease,granted,run)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
-if not fence then return false end
-for index=1,#granted do
-local holder=granted[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.grant=to_text(fence)
-if holder.remaining>longest then longest=holder.remaining end
-end
-local newest=granted[#granted]
-local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
-write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-lease.fence,lease.newest=fence,newest
-if lease.kind~='exclusive' then
-write_shares(lease,granted,ttl)
-elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
-lease.type='string'
-else
-return false
-end
-return true
-end
-local function queue_life(lifetime,retention)
-return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
-end
-local function is_sharded(channel_id)
-return string.sub(channel_id,-1)==':'
-end
-local function publish(channel_id,message)
-if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
-return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
-end
-local function count_subscribers(channel_id)
-if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
-return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
-end
-local function parse_entry(entry,arrival)
-local version,token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if not token then return nil end
-local permits,limit,kind=share_of(token)
-return {
-token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel_id=channel_id~='-' and channel_id,is_newer=version~='1'}
-end
-local function is_alive(waiter,now,heartbeats)
-local age=(now - waiter.arrival)/1000
-local alive=age>=0 and age<=waiter.lifetime
-if age<0 or age>=waiter.lifetime/4 then
-local alive_until=tonumber(call('HGET',seen_key,waiter.token))
-if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
-end
-if not alive or not waiter.channel_id then return alive end
-local subscribers=count_subscribers(waiter.channel_id)
-waiter.subscribed=subscribers and subscribers>0
-return subscribers~=0
-end
-local function requeue(waiter,retention,heartbeats)
-call('ZADD',queue_key,waiter.arrival,waiter.entry)
-call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
-heartbeats[waiter.token]=nil
-end
-local function pop_waiters(lease,granted,caller,asks,heartbeats)
-local is_granted={}
-for _=1,512 do
-if lease.permits>=lease.limit then break end
-local is_free=lease.holders==0
-local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
-if not first[1] then return true end
-local waiter=parse_entry(first[1],first[2])
-local is_caller=waiter and waiter.token==caller
-local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
-local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and waiter.is_newer then
-requeue(waiter,lease.retention,heartbeats)
-if waiter.channel_id then publish(waiter.channel_id,waiter.token) end
-return false,waiter
-end
-if is_waiting and not fits(lease,waiter) then
-heartbeats[waiter.token]=nil
-return false,waiter
-end
-if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
-if is_waiting then
-if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
-count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
-granted[#granted+1],is_granted[waiter.token]=waiter,true
-end
-end
-return false
-end
-local function publish_grant(lease,waiter)
-if not waiter.channel_id then return true end
-if not waiter.subscribed then
-publish(waiter.channel_id,waiter.token)
-return false
-end
-if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
-waiter.remaining=math.floor(waiter.lifetime/2)
-if lease.type=='hash' then
-pcall(function()
-must('PEXPIRE',key,covering_ttl(waiter.remaining))
-write_share(lease,waiter)
-end)
-else
-call('PEXPIRE',key,waiter.remaining)
-end
-return false
-end
-local function admit(lease,caller,asks)
-if lease.permits>=lease.limit then return false,false end
-local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
-local granted,heartbeats,notify_failed={},{},false
-local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
-if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted,call)
-if ok and written then
-for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
-else
-lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
-for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
-callers_turn=true
-end
-if not callers_turn and not blocked and lease.permits<lease.limit then
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-hint_waiters()
-end
-end
-for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return notify_failed,callers_turn,blocked
-end
-local function hand_over(token,retention,shares)
-local lease=shares
-if not shares then
-local ok,now,now_text=pcall(server_time)
-lease=make_lease('string',retention,ok and now,now_text)
-end
-local notify_failed=lease.now and admit(lease,token,false)
-if lease.holders==0 then
-if lease.type then must('DEL',key) end
-expire_meta(not shares and token or nil,0,retention)
-elseif lease.at_limit==0 then
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-hint_waiters()
-end
-return notify_failed and 2 or 1
-end
-local function has_token_form(value)
-return #value==49 and string.match(value,'^%x+()%.%x+$')==17
-end
-local function is_foreign(value)
-return not has_token_form(value) and not parse_meta(call('GET',meta_key),value).since
-end
-local value,totals=read_key('')
-if not value then return 0 end
-if totals then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local now,now_text=server_time()
-local was_held=false
-for _,each in ipairs(list_shares(now)) do
-was_held=was_held or each.remaining>=0
-if each.remaining>=0 and string.match(each.grant,'^%d+')==fence then
-return hand_over(each.token,retention,(open_lease(totals,each.token,must('HGET',key,each.token),retention,now,now_text)))
-end
-end
-local reply=not fence and hand_over(nil,retention)
-return was_held and reply or 0
-end
-value=must('GET',key)
-if #value==0 or #value>256 then return {-4,#value} end
-if not is_forced and is_foreign(value) then return {-5,must('PTTL',key)} end
-local last=fence and parse_meta(must('GET',meta_key),value)
-if last and not (last.since and last.fence==fence) then return 0 end
-return hand_over(value,retention)
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view break_sha = "a9229eefb0364c24f98b47d3f85720246bda437d";
 
-inline constexpr std::string_view fenced_get_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
 end
-local finished,script_reply=pcall(function()
-local FOUND,MISSING,OTHER=1,0,-4
-local key=keys[1]
-local value=must('HGET',key,'version')=='1' and must('HGET',key,'value')
-if value then return {FOUND,value} end
-return {must('EXISTS',key)==1 and OTHER or MISSING}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view fenced_get_sha = "ca557c5f209f3a0cc0f0a8418f805420bd2789a0";
 
-inline constexpr std::string_view fenced_set_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
 end
-local finished,script_reply=pcall(function()
-local WRITTEN,STALE,OTHER=1,0,-4
-local key,fence=keys[1],args[1]
-local newest=must('HGET',key,'fence')
-if not newest then
-if must('EXISTS',key)==1 then return {OTHER} end
-elseif not string.match(newest,'^%d+$') or must('HGET',key,'version')~='1' then
-return {OTHER}
-elseif tonumber(newest)>fence+0 then
-return {STALE,newest}
-end
-must('HSET',key,'version','1','fence',fence,'value',args[2])
-return {WRITTEN,fence}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view fenced_set_sha = "b7f2687d331e1d1c71372d8fc51635f2011387e4";
 
-inline constexpr std::string_view free_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
 end
-local finished,script_reply=pcall(function()
-local key,token=keys[1],args[1]
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
 end
-local function loss_of(token,value,totals)
-if not value or totals and string.find(token,'+',1,true) then return 0 end
-return -1
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
 end
-local value,totals,share=read_key(token)
-if value==token then return must('DEL',key) end
-if not share then return loss_of(token,value,totals) end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
 end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+-- Deciding whether a request fits beside a name's shares, and granting a share.
+
+-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
+local function fits(totals, token)
+  if totals.holders == 0 then return true end
+  local kind, permits, limit = share_of(token)
+  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)
+end
+
+-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.
+-- Otherwise it returns nil and the reason of issue_fence.
+local function grant_share(lease, request, retention_ms, now_us)
+  local totals = lease.totals
+  local key_ttl_ms = request.ttl_ms
+  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  if not fence then return nil, reason end
+
+  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
+  redis.call('PEXPIRE', key, digits(key_ttl_ms))
+  if lease.type == 'string' then
+    redis.call('DEL', key)
+    lease.type = 'none'
+  end
+
+  local kind, permits = share_of(request.token)
+  local grant, slot = digits(fence), nil
+  if kind == 'semaphore' and permits == 1 then
+    slot = take_slot(totals)
+    grant = string.format('%s/%d', grant, slot)
+  end
+  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name
+  redis.call('HSET', key, request.token, share, grant, details)
+
+  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.
+  totals.fence = fence
+  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  lease.type = 'shares'
+  return fence, slot
+end
+
+-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or
+-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.
+local function shared_by(totals, first_token, now_us)
+  local MAX_LISTED_SHARES = 15
+  local shares = {}
+  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
+  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}
+end
+
+-- Admitting requests and waiters of any kind to a name that is free or has shares.
+--
+-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
+-- just left, or one that has just been granted: the totals tell which.
+
+-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.
+local function grant_request(lease, request, retention_ms, now_us)
+  if share_of(request.token) ~= 'exclusive' then return grant_share(lease, request, retention_ms, now_us) end
+  local condition = lease.type == 'none' and 'NX' or 'XX'
+  local fence, reason = grant_exclusive(request, condition, retention_ms, now_us, lease.totals.fence)
+  if not fence then return nil, reason end
+  lease.type, lease.owner = 'string', request.token
+  count_holder(lease.totals, request.token, 0)
+  return fence
+end
+
+-- Grants to the waiters at the head of the queue for as long as they fit. An entry of `caller.token` ends the search if
+-- `caller.is_asking`, and is dropped otherwise. No refusal ends the script here. The result has:
+--   is_open         nobody is ahead of the caller any more
+--   head            the waiter at which the search has ended, if any
+--   notify_failed   a waiter was granted its share, but could not be told
+local function admit_waiters(lease, caller, retention_ms, now_us)
+  local function is_waiting(waiter)
+    if waiter.token == caller.token then return caller.is_asking end
+    -- After a cluster's slot has moved, a waiter may have two entries, and must get only one share.
+    if lease.type == 'shares' and redis.pcall('HGET', key, waiter.token) then return false end
+    return is_alive(waiter, now_us)
+  end
+  local function grant(waiter)
+    return grant_request(lease, waiter, retention_ms, now_us)
+  end
+  local function set_ttl(waiter, ttl_ms)
+    if lease.type == 'string' then
+      redis.call('PEXPIRE', key, digits(ttl_ms))
+      return
+    end
+    local _, granted = parse_share(redis.call('HGET', key, waiter.token), now_us)
+    rewrite_share(waiter.token, granted, ttl_ms, now_us)
+    lease.totals.sweep_ms = math.min(lease.totals.sweep_ms, math.floor(now_us / 1000) + ttl_ms)
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))
+  end
+
+  local result = {}
+  local has_granted = false
+  while lease.totals.permits < lease.totals.limit do
+    local waiter, gave_up = first_waiter(is_waiting)
+    result.head = waiter
+    if not waiter then
+      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      if gave_up and has_granted then wake_first_waiters() end
+      result.is_open = not gave_up
+      break
+    end
+    if waiter.is_newer then
+      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.
+      if waiter.channel_id then publish(waiter.channel_id, waiter.token) end
+      break
+    end
+    if not fits(lease.totals, waiter.token) then break end
+
+    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.
+    local outcome = waiter.token ~= caller.token and hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+    if not outcome then
+      result.is_open = true
+      break
+    end
+    result.head = nil
+    has_granted = true
+    if outcome == 'not_notified' then result.notify_failed = true end
+  end
+  return result
+end
+
+-- Passing a name on after a holder of any kind has left it.
+
+-- Admits the waiters that fit now, and deletes the key if nobody holds the name then. `token` is that of the holder
+-- that has left, if it was only one. Returns 'released', or 'released_unannounced' if a waiter was not notified.
+local function pass_on(lease, token, retention_ms, now_us)
+  -- After an exclusive lease, meta is shortened only if it describes that lease. After shares it describes one of them.
+  local expected_in_meta = lease.owner
+  local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)
+  if lease.totals.holders == 0 then
+    if lease.type ~= 'none' then redis.call('DEL', key) end
+    expire_meta(expected_in_meta, 0, retention_ms)
+  elseif lease.totals.at_limit == 0 then
+    -- The lowest limit ends with the next sweep, which a waiter's request must start.
+    wake_first_waiters()
+  end
+  return admission.notify_failed and 'released_unannounced' or 'released'
+end
+
+
+local target, retention_ms, request_id = unpack(ARGV)
+local target_fence = tonumber(target)
+retention_ms = tonumber(retention_ms)
+
+local lease = read_lease('')
+if lease.type == 'none' then return {'not_held', request_id} end
+local now_us = server_time_us()
+
+if lease.type == 'shares' then
+  local shares = list_shares(now_us)
+  if not target_fence then
+    -- The hash is replaced as a whole, like an exclusive lease. It may have outlived all its shares.
+    pass_on({type = 'string', totals = empty_totals()}, nil, retention_ms, now_us)
+    return {#shares > 0 and 'broken' or 'not_held', request_id}
+  end
+  for _, share in ipairs(shares) do
+    local _, token, _, grant = unpack(share)
+    if tonumber(string.match(grant, '^%d+')) == target_fence then
+      lease = read_lease(token)
+      open_totals(lease, token, now_us)
+      pass_on(lease, token, retention_ms, now_us)
+      return {'broken', request_id}
+    end
+  end
+  return {'not_held', request_id}
+end
+
+-- Another library's hash or sorted set may as well be data. It is left alone, since GET ends the script with an error.
+local owner = redis.call('GET', key)
+if not has_size_of_lock(owner) then return {'wrong_size', #owner, request_id} end
+if target ~= 'force' and not is_our_token(owner) then
+  local remaining_ms = redis.call('PTTL', key)
+  return {'foreign', remaining_ms, request_id}
+end
+if target_fence then
+  local meta = parse_meta(redis.call('GET', meta_key), owner)
+  if not meta.granted_us or meta.fence ~= target_fence then return {'not_held', request_id} end
+end
+lease.totals = empty_totals()
+pass_on(lease, owner, retention_ms, now_us)
+return {'broken', request_id}
+)lua";
+inline constexpr std::string_view common_break_sha = "3cfc1b05d758983bfc8db3e59b45132fff0b239c";
+
+inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
+--
+-- The reply is "free", "held" or "shared", and then: now_us, the key's remaining ms, its value, meta, the number of
+-- waiters, the first entries of the queue with their arrivals, and the shares as list_shares returns them.
+-- It is too_many_shares if there are more than max_shares.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
 local function share_of(token)
-if string.find(token,'.',1,true)==17 then
-local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
-if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
-permits,limit=(permits or 0)+0,(limit or 0)+0
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
 end
-return 1,1,'exclusive'
-end
-local BLOCK_SIZE=128
-local function find_block(full,slot)
-local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
-return number,string.format('slots:%d',number)
-end
-local function change_slot(full,number,block,slot)
-local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
-block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
-if #block==BLOCK_SIZE then
-full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
-end
-return number*BLOCK_SIZE+index,block,full
-end
-local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
-return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
-earliest=earliest or 0,fence=fence or 0,full=full or '',
-type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
-end
-local function count_holder(lease,permits,limit,kind)
-if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
-if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
-lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
-end
-local function save_totals(lease,...)
-must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
-lease.earliest,lease.fence,lease.full),...)
-end
-local function until_sweep(lease)
-return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
-end
-local function open_lease(totals,token,share,retention,now,now_text)
-if not totals then return make_lease(false,retention,now,now_text) end
-local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
-local remaining,grant
-if share then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-remaining,grant=parse_share(share,now)
-remove_share(lease,token,grant)
-end
-if lease.holders>0 and until_sweep(lease)<0 then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
-end
-local function sweep(lease)
-local shares,shortest,longest=list_shares(lease.now),86400000,0
-for _,each in ipairs(shares) do
-if each.remaining<0 then remove_share(lease,each.token,each.grant) end
-end
-lease.holders,lease.permits=0,0
-for _,each in ipairs(shares) do
-if each.remaining>=0 then
-count_holder(lease,share_of(each.token))
-shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
-end
-end
-lease.earliest=math.floor(lease.now/1000)+shortest
-if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
-save_totals(lease)
-end
-sweep(lease)
-end
-return lease,share and remaining>=0
-end
-local lease,was_held=open_lease(totals,token,share,nil,server_time())
-if lease.holders==0 then must('DEL',key) end
-return was_held and 1 or 0
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view free_sha = "593175cc298a417a726ee12b6fff18440c6c7f8a";
 
-inline constexpr std::string_view inspect_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
 end
-local finished,script_reply=pcall(function()
-local TOO_MANY_SHARES=-6
-local key,meta_key,queue_key,max_shares=keys[1],keys[2],keys[3],args[1]+0
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
-end
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
-end
-end
-return shares
-end
-local function has_token_form(value)
-return #value==49 and string.match(value,'^%x+()%.%x+$')==17
-end
-local value,totals=read_key('')
-local now,now_text=server_time()
-local lines
-if totals then
-local _,holders=struct.unpack(TOTALS_FORMAT,totals)
-if max_shares>0 and holders>max_shares then return {TOO_MANY_SHARES} end
-lines={}
-for _,each in ipairs(list_shares(now)) do
-if each.remaining>=0 then lines[#lines+1]=string.format('%s %d %s ',each.token,each.remaining,each.grant)..each.details end
-end
-end
-local last=parse_meta(must('GET',meta_key),not totals and value or '')
-local remaining=must('PTTL',key)
-local waiters=tonumber(call('ZCARD',queue_key)) or 0
-local first=waiters>0 and call('ZRANGE',queue_key,0,99,'WITHSCORES') or {}
-if first.err then first={} end
-local state=value and 1 or 0
-if value and not totals and not last.since and not has_token_form(value) then state=2 end
-return {state,remaining,last.fence,last.since or '',now_text,last.who or '',waiters,first,lines}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view inspect_sha = "cd797ab8de0f0e36ccc2b95fd1886bef66f028d8";
 
-inline constexpr std::string_view quorum_acquire_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
 end
-local finished,script_reply=pcall(function()
-local GRANTED,BUSY,TOO_LATE=1,0,-1
-local key,meta_key=keys[1],keys[2]
-local token,ttl,not_after,floor,who,retention=args[1],args[2],args[3],args[4],args[5],args[7]
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local value=must('GET',key)
-local meta=must('GET',meta_key)
-local last=parse_meta(meta,value or token)
-if value and value~=token then
-local function has_token_form(value)
-return #value==49 and string.match(value,'^%x+()%.%x+$')==17
-end
-local unnamed=has_token_form(value) and ' ' or ''
-return {BUSY,must('PTTL',key),last.who or unnamed,string.sub(value,1,64)}
-end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
-end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local now,now_text=server_time()
-if not_after~='0' and now>not_after+0 then return {TOO_LATE,now_text} end
-if last.is_newer then return {BUSY,must('PTTL',meta_key),last.who,''} end
-if last.spent then return {BUSY,0,'',''} end
-if value then
-local function extend_meta(ttl,retention)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-extend_meta(ttl,retention)
-end
-extend_key(ttl,retention)
-if last.since then return {GRANTED,last.fence,now_text,'0'} end
-end
-local proposed,tolerance=args[6]+0,10000
-local fence_time=math.abs(proposed - now)<=tolerance and args[6] or now_text
-if proposed==0 or proposed>now+tolerance then proposed=now - 1000000 end
-local number,lead=next_fence(last_fence(meta),floor,proposed)
-local fence=to_text(number)
-write_meta(fence,lead,token,now_text,who,ttl,retention)
-if not value and not must('SET',key,token,'NX','PX',ttl) then return {BUSY,0,'',''} end
-return {GRANTED,fence,now_text,fence_time}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view quorum_acquire_sha = "d5d7a057e1760d5ebadbb58bd73e99a4a6321db7";
 
-inline constexpr std::string_view quorum_break_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
 end
-local finished,script_reply=pcall(function()
-local key,meta_key,retention,is_forced=keys[1],keys[2],args[1],args[2]=='force'
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
 end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
 end
-local function spend_token(token,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token)
-if last.spent then return end
-local spent='v1 '..last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
-if type(meta)=='string' then
-call('SET',meta_key,spent,'KEEPTTL')
-else
-call('SET',meta_key,spent,'PX',retention)
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
 end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
 end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+
+local MAX_LISTED_WAITERS = 100
+
+local max_shares, request_id = unpack(ARGV)
+
+local lease = read_lease('')
+if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script with the error WRONGTYPE
+local now_us = server_time_us()
+
+local state, shares = 'free', {}
+if lease.owner then state = 'held' end
+if lease.type == 'shares' then
+  if parse_totals(lease.totals_text).holders > tonumber(max_shares) then return {'too_many_shares', request_id} end
+  state, shares = 'shared', list_shares(now_us)
+end
+
+local meta = redis.call('GET', meta_key) or ''
+local remaining_ms = redis.call('PTTL', key)
+
+-- This user may not be allowed to see the queue.
+local waiters = tonumber(redis.pcall('ZCARD', queue_key)) or 0
+local entries = {}
+if waiters > 0 then entries = redis.pcall('ZRANGE', queue_key, 0, MAX_LISTED_WAITERS - 1, 'WITHSCORES') end
+if is_error(entries) then entries = {} end
+
+return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
+)lua";
+inline constexpr std::string_view common_inspect_sha = "b99b9f3fb26a3be4b4db23e4699e1ac99a8fa404";
+
+inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
+-- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
+local meta_key = KEYS[1]
+local meta_ttl_ms, request_id = unpack(ARGV)
+
+-- Meta may have more time already, because its fence is ahead of the clock or another share lasts longer.
+local remaining_ms = redis.call('PTTL', meta_key)
+if remaining_ms >= 0 and remaining_ms < tonumber(meta_ttl_ms) then redis.call('PEXPIRE', meta_key, meta_ttl_ms) end
+return {'kept', request_id}
+)lua";
+inline constexpr std::string_view common_keep_meta_sha = "77bab8b94cda36c42c912376422551ce0a5f5241";
+
+inline constexpr std::string_view common_record_script = R"lua(-- Reads the record of a job's last run, and replaces it if it is the expected one: see backend/record.hpp.
+--
+-- An empty text stands for no record. If `token` is not empty, the record is replaced only while that token holds the
+-- lease. The reply has the record as it is afterwards, whether its run still holds the lease, and the server's time.
+local key, record_key = unpack(KEYS)
+local expected, desired, retention_ms, token, request_id = unpack(ARGV)
+
+local time = redis.call('TIME')
+local now_ms = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+
+-- GET fails if the key is a hash of shares, and then no run holds the lease.
+local owner = redis.pcall('GET', key)
+local record = redis.call('GET', record_key) or ''
+
+if record == expected and record ~= desired and (token == '' or token == owner) then
+  if desired == '' then
+    redis.call('DEL', record_key)
+  else
+    -- A full server refuses SET only as a script's first write, and the result of finished work must not be lost.
+    redis.pcall('PEXPIRE', record_key, retention_ms)
+    redis.call('SET', record_key, desired, 'PX', retention_ms)
+  end
+  record = desired
+end
+
+local run_token = string.match(record, '^v%d ([^ ]+)')
+return {'record', record, owner == run_token and 'running' or 'not_running', now_ms, request_id}
+)lua";
+inline constexpr std::string_view common_record_sha = "1061d531b1b42162a0254ddb15c4b041c218955e";
+
+inline constexpr std::string_view common_time_script = R"lua(-- Tells the server's time. It is a script because some proxies do not let TIME through. It uses no key, but may be
+-- given one, by which a proxy finds the server.
+local request_id = ARGV[1]
+
+local time = redis.call('TIME')
+return {'time', tonumber(time[1]) * 1000000 + tonumber(time[2]), request_id}
+)lua";
+inline constexpr std::string_view common_time_sha = "366f09d349227d0cc66c36ffb39c4c89c1550b6e";
+
+inline constexpr std::string_view exclusive_adopt_script = R"lua(-- Renews a lease whose token came from another process, and tells its fence. A lease with a min_hold is renewed by this
+-- script too, since its key remains after the release, and only meta says that its token is revoked.
+--
+-- The replies are "adopted, fence", gone, taken and no_fence_left.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
+end
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
+end
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
+end
+
+
+local token, ttl_ms, retention_ms, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+
+local request = {token = token, ttl_ms = tonumber(ttl_ms), fence_floor = 0, holder_name = ''}
+local fence, reason = repeat_exclusive_grant(request, tonumber(retention_ms), server_time_us())
+if reason == 'revoked' then return {'gone', request_id} end
+if not fence then return {'no_fence_left', request_id} end
+return {'adopted', fence, request_id}
+)lua";
+inline constexpr std::string_view exclusive_adopt_sha = "ff7cf4022de4ff85694b9b0e0643be6a7d2517eb";
+
+inline constexpr std::string_view exclusive_free_script = R"lua(-- Deletes a lease that the caller holds, without looking at the queue. It is sent while a cluster moves the lease's
+-- slot, when only scripts with a single key can run. The first waiter finds the lease free with its next request.
+local key = KEYS[1]
+local token, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+redis.call('DEL', key)
+return {'released', request_id}
+)lua";
+inline constexpr std::string_view exclusive_free_sha = "c506338b96863f9c9443f4b40275515d4043bcc1";
+
+inline constexpr std::string_view exclusive_touch_script = R"lua(-- Writes a lease again without changing it, because WAIT counts only what its own connection has written.
+--
+-- The replies are "touched, remaining_ms", which is -1 if the key never expires, and not_held.
+local key = KEYS[1]
+local token, request_id = unpack(ARGV)
+
+-- GET fails if the key is a hash of shares, and then the lease is not the caller's either.
+if redis.pcall('GET', key) ~= token then return {'not_held', request_id} end
+
+local remaining_ms = redis.call('PTTL', key)
+if remaining_ms > 0 then redis.call('PEXPIRE', key, string.format('%.0f', remaining_ms)) end
+if remaining_ms < 0 then redis.call('SET', key, token) end
+return {'touched', remaining_ms, request_id}
+)lua";
+inline constexpr std::string_view exclusive_touch_sha = "d0e822fc265c08da6fe5f9e7dc435ff654e9a47b";
+
+inline constexpr std::string_view fenced_get_script = R"lua(-- Reads the value that fenced/set.lua has written.
+local key = KEYS[1]
+local request_id = ARGV[1]
+
+if redis.call('HGET', key, 'version') == '1' then
+  local value = redis.call('HGET', key, 'value')
+  if value then return {'found', value, request_id} end
+end
+if redis.call('EXISTS', key) == 1 then return {'not_a_fenced_value', request_id} end
+return {'missing', request_id}
+)lua";
+inline constexpr std::string_view fenced_get_sha = "3eb7891de828efc16ded4322d81a906f1a9c86f2";
+
+inline constexpr std::string_view fenced_set_script = R"lua(-- Writes a value, unless a writer with a higher fence has been there before.
+--
+-- The key is a hash with the fields version, fence and value. Any other key is left alone.
+local key = KEYS[1]
+local fence, value, request_id = unpack(ARGV)
+
+local highest = redis.call('HGET', key, 'fence')
+if highest then
+  local version = redis.call('HGET', key, 'version')
+  if version ~= '1' or not string.match(highest, '^%d+$') then return {'not_a_fenced_value', request_id} end
+  if tonumber(highest) > tonumber(fence) then return {'stale', highest, request_id} end
+elseif redis.call('EXISTS', key) == 1 then
+  return {'not_a_fenced_value', request_id}
+end
+redis.call('HSET', key, 'version', '1', 'fence', fence, 'value', value)
+return {'written', fence, request_id}
+)lua";
+inline constexpr std::string_view fenced_set_sha = "fa208438a749af618eca957edb92ceec6095fec4";
+
+inline constexpr std::string_view queue_acquire_script = R"lua(-- Asks for an exclusive lease in the order of the queue. If it is busy, a waiter joins the queue or leaves it.
+--
+-- `action` says what happens if the lease is busy: 'try' (nothing), 'join', 'join_and_probe' or 'leave'.
+-- The replies are:
+--   granted, fence, now_us
+--   busy, STATE                                              STATE is from held_by or not_granted_because
+--   queued, STATE, now_us, arrival_us, ahead, subscription   see lib/join.lua
+--   late, now_us                                             the client has given up, so nothing was done
+--   no_fence_left
+--   not_exclusive                                            this is a case for shares/acquire.lua
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
+end
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
+end
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
+end
+
+-- The STATE in a busy reply, which says why the caller has not got the name.
+
+-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
+local function held_by(owner)
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.pcall('GET', meta_key)
+  if type(meta) ~= 'string' then meta = '' end
+  return {'held', remaining_ms, shortened(owner), meta}
+end
+
+-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.
+local function not_granted_because(reason)
+  if reason ~= 'newer_format' then return {'free'} end
+  local remaining_ms = redis.call('PTTL', meta_key)
+  return {'newer_format', remaining_ms}
+end
+
+-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
+end
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
+end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
+local function count_subscribers(channel_id)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
+end
+
+-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
+end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
+end
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
+end
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
+end
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
+end
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+local function first_waiter(is_waiting)
+  while entries_left > 0 do
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then return nil end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then return waiter end
+    if not pop_entry() then return nil end
+    if waiter then forget_heartbeat(waiter) end
+  end
+  return nil, 'gave_up'
+end
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
+-- Client's waiter has a lifetime of more than 15 s.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  return digits(math.max(retention_ms, lifetime_ms, 15000))
+end
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
+local function without_channel(entry)
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
+end
+
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
+end
+
+-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
+-- leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters()
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, waiter.token)
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= 3 then break end
+  end
+  return true
+end
+
+-- Joining the queue, and staying in it.
+
+-- Gives a waiter a place in the queue, or keeps it alive there. The waiter has a token, entry, lifetime_ms, channel_id
+-- and arrival_us, which is 0 until a reply has told it. It repeats its arrival in each request, so it gets its place
+-- back if the entry was lost. Returns that arrival, and how many waiters are ahead.
+local function join_queue(waiter, retention_ms, now_us)
+  local entry, other_form = waiter.entry, without_channel(waiter.entry)
+  if waiter.channel_id == '-' then entry, other_form = other_form, entry end
+  local ttl_ms = queue_ttl_ms(waiter.lifetime_ms, retention_ms)
+  local knows_arrival = waiter.arrival_us ~= 0
+
+  -- A server whose memory is full refuses ZADD only as a script's first write, and a waiter must not lose its place.
+  if knows_arrival then redis.pcall('PEXPIRE', queue_key, ttl_ms) end
+
+  -- If the reply to its first request was lost, the waiter is in the queue already, in either form.
+  local other_score = other_form ~= entry and redis.pcall('ZSCORE', queue_key, other_form)
+  local arrival_us = waiter.arrival_us
+  if not knows_arrival then arrival_us = tonumber(other_score) or now_us end
+  local added = redis.call('ZADD', queue_key, 'NX', digits(arrival_us), entry)
+  if other_score then redis.call('ZREM', queue_key, other_form) end
+  if added == 0 and not knows_arrival then arrival_us = tonumber(redis.pcall('ZSCORE', queue_key, entry)) or now_us end
+
+  -- A queue without an expiry would stay for ever. So the entry is taken back, and redis.call reports the refusal.
+  if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms)) then
+    redis.pcall('ZREM', queue_key, entry)
+    redis.call('PEXPIRE', queue_key, ttl_ms)
+  end
+
+  if knows_arrival and needs_heartbeat(arrival_us, waiter.lifetime_ms, now_us) then
+    local written = redis.pcall('HSET', seen_key, waiter.token, digits(now_us / 1000 + waiter.lifetime_ms))
+    if not is_error(written) then redis.pcall('PEXPIRE', seen_key, ttl_ms) end
+  end
+  return arrival_us, tonumber(redis.pcall('ZRANK', queue_key, entry)) or 0
+end
+
+-- Returns whether a grant could be announced on a channel: 'reachable', 'unsubscribed', 'unknown' or 'publish_refused'.
+-- Some servers refuse PUBLISH only in scripts, so the action 'join_and_probe' tries it on a channel that nobody uses.
+local function subscription_state(channel_id, action)
+  if channel_id == '-' then return 'reachable' end  -- this waiter polls, and expects no message
+  local subscribers = count_subscribers(channel_id)
+  if subscribers == 0 then return 'unsubscribed' end
+  if action == 'join_and_probe' then
+    local _, is_sharded = channel_name(channel_id)
+    if not publish(is_sharded and 'probe:' or 'probe', '') then return 'publish_refused' end
+  end
+  if not subscribers then return 'unknown' end
+  return 'reachable'
+end
+
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
+end
+
+
+local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
+  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+local request = {
+  token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+}
+retention_ms = tonumber(retention_ms)
+
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local owner = redis.pcall('GET', key)
+if is_error(owner) then return {'not_exclusive', request_id} end
+
+local fence, reason
+if owner == token then
+  -- The reply to an earlier request was lost, or a release has handed the lease to this waiter.
+  fence, reason = repeat_exclusive_grant(request, retention_ms, now_us)
+elseif not owner then
+  -- The lease is free, but its last holder may have expired while others were waiting. The first of them gets it.
+  local first, gave_up = first_waiter(function(waiter) return waiter.token == token or is_alive(waiter, now_us) end)
+  if first and (first.is_newer or is_share_token(first.token)) then return {'not_exclusive', request_id} end
+  if first and first.token ~= token and hand_over_exclusive(first, 'NX', retention_ms, now_us) then
+    owner = first.token
+  elseif not gave_up then
+    -- Nobody is ahead of the caller. Or the first waiter could not be served, and this attempt will report why.
+    if first and first.token == token then pop_entry() end
+    if first and action ~= 'try' then leave_queue(token, entry) end
+    fence, reason = grant_exclusive(request, 'NX', retention_ms, now_us)
+  end
+end
+if fence then return {'granted', fence, now_us, request_id} end
+if reason == 'no_fence_left' then return {'no_fence_left', request_id} end
+if reason == 'revoked' then return {'busy', {'free'}, request_id} end  -- a released token must not join the queue
+
+local state = owner and held_by(owner) or not_granted_because(reason)
+if action == 'leave' then leave_queue(token, entry) end
+if action == 'try' or action == 'leave' then return {'busy', state, request_id} end
+
+local waiter = {
+  token = token, entry = entry, channel_id = channel_id,
+  arrival_us = tonumber(arrival_us), lifetime_ms = tonumber(lifetime_ms),
+}
+local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
+return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
+)lua";
+inline constexpr std::string_view queue_acquire_sha = "b67efd3f1744e83317a9b6afe9887b22e770384d";
+
+inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive. A waiter that gives up sends this script
+-- too: it leaves the queue, and releases the lease in case that has just been handed to it.
+--
+-- `entry` is the waiter's queue entry, or empty. `min_hold_ms` is how long after its grant the key must remain, or
+-- 'none'. A min_hold of 0 differs from 'none': it respects the min_hold with which the lease was released before.
+-- The replies are:
+--   released
+--   released_unannounced   released, but the next waiter could not be notified
+--   released_before        the key remains only for its min_hold
+--   gone, taken            the caller does not hold the lease
+--   not_exclusive          this is a case for shares/release.lua, and the lease is unchanged
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
+end
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
+end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
+local function count_subscribers(channel_id)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
+end
+
+-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
+end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
+end
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
+end
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
+end
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
+end
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+local function first_waiter(is_waiting)
+  while entries_left > 0 do
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then return nil end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then return waiter end
+    if not pop_entry() then return nil end
+    if waiter then forget_heartbeat(waiter) end
+  end
+  return nil, 'gave_up'
+end
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
+-- Client's waiter has a lifetime of more than 15 s.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  return digits(math.max(retention_ms, lifetime_ms, 15000))
+end
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
+local function without_channel(entry)
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
+end
+
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
+end
+
+-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
+-- leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters()
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, waiter.token)
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= 3 then break end
+  end
+  return true
+end
+
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
+end
+
+
+local token, retention_ms, entry, min_hold_ms, request_id = unpack(ARGV)
+retention_ms = tonumber(retention_ms)
+
+local function release()
+  local owner = redis.pcall('GET', key)
+  if is_error(owner) then return 'not_exclusive' end
+  if not owner then return 'gone' end
+  if owner ~= token then return 'taken' end
+
+  -- Other libraries look only at the key, so it remains until the min_hold is over. Its token is revoked meanwhile.
+  if min_hold_ms ~= 'none' then
+    local meta = parse_meta(redis.pcall('GET', meta_key), token)
+    if meta.is_revoked then return 'released_before' end
+    local ends_in_ms = keep_for_min_hold(meta.granted_us, tonumber(min_hold_ms))
+    if ends_in_ms then
+      if meta.granted_us then revoke_token(token, retention_ms) end
+      expire_meta(token, ends_in_ms, retention_ms)
+      return wake_first_waiters() and 'released' or 'released_unannounced'
+    end
+  end
+
+  -- A user who may not read the time cannot serve a waiter, but still frees the key.
+  local has_time, now_us = pcall(server_time_us)
+  local function is_waiting(waiter)
+    return waiter.token ~= token and is_alive(waiter, now_us)
+  end
+  local first = has_time and first_waiter(is_waiting)
+  if first then
+    if first.is_newer or is_share_token(first.token) then return 'not_exclusive' end
+    local outcome = hand_over_exclusive(first, 'XX', retention_ms, now_us)
+    if outcome == 'notified' then return 'released' end
+    if outcome == 'not_notified' then return 'released_unannounced' end
+  end
+
+  redis.call('DEL', key)
+  expire_meta(token, 0, retention_ms)
+  return 'released'
+end
+
+local outcome = release()
+if entry ~= '' then leave_queue(token, entry) end
+return {outcome, request_id}
+)lua";
+inline constexpr std::string_view queue_release_sha = "0ae9993bd7d9f23c29cc03c3bd18a811c2d8cd42";
+
+inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
+--
+-- `proposed_us` is the client's estimate of the time, the same for all servers, or 0 if it has none. The replies are:
+--   granted, fence, now_us, fence_time_us   the quorum's final fence must not be older than fence_time_us, which is 0
+--                                           if this server had granted the lease before
+--   busy, STATE                             as in queue/acquire.lua
+--   late, now_us                            the client has given up, so nothing was done
+--   no_fence_left
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
+end
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
+end
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
+end
+
+-- The STATE in a busy reply, which says why the caller has not got the name.
+
+-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
+local function held_by(owner)
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.pcall('GET', meta_key)
+  if type(meta) ~= 'string' then meta = '' end
+  return {'held', remaining_ms, shortened(owner), meta}
+end
+
+-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.
+local function not_granted_because(reason)
+  if reason ~= 'newer_format' then return {'free'} end
+  local remaining_ms = redis.call('PTTL', meta_key)
+  return {'newer_format', remaining_ms}
+end
+
+
+local TOLERANCE_US = 10000  -- by how much the proposed time may differ from this server's clock
+
+local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms, proposed_us, request_id = unpack(ARGV)
+ttl_ms, retention_ms, proposed_us = tonumber(ttl_ms), tonumber(retention_ms), tonumber(proposed_us)
+
+local owner = redis.call('GET', key)
+if owner and owner ~= token then return {'busy', held_by(owner), request_id} end
+
+local meta = parse_meta(redis.call('GET', meta_key), token)
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+if meta.is_newer then return {'busy', not_granted_because('newer_format'), request_id} end
+if meta.is_revoked then return {'busy', not_granted_because('revoked'), request_id} end
+
+if owner == token then
+  extend_key(ttl_ms)
+  extend_meta(ttl_ms, retention_ms)
+  if meta.granted_us then return {'granted', meta.fence, now_us, 0, request_id} end
+end
+
+-- Servers that make the fence from the proposed time all choose the same one, which saves a round trip. A fence from
+-- this server's own clock would exceed the others wherever the request arrives late. If the estimate is wrong, the
+-- fence stays behind this server's clock, and the client raises it to fence_time_us afterwards.
+local fence_time_us = now_us
+if math.abs(proposed_us - now_us) <= TOLERANCE_US then fence_time_us = proposed_us end
+if proposed_us == 0 or proposed_us > now_us + TOLERANCE_US then proposed_us = now_us - 1000000 end
+local fence = next_fence(meta.fence, tonumber(fence_floor), proposed_us)
+if not fence then return {'no_fence_left', request_id} end
+
+write_meta({fence = fence, token = token, granted_us = now_us, holder_name = holder_name}, ttl_ms, retention_ms, now_us)
+if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then
+  return {'busy', not_granted_because('raced'), request_id}
+end
+return {'granted', fence, now_us, fence_time_us, request_id}
+)lua";
+inline constexpr std::string_view quorum_acquire_sha = "4c4b9643f18a5eb5f2ea04037b78d6d4c3add2b4";
+
+inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
+--
+-- `target` is 'all', or 'force' for a lock of another library too. The replies are those of common/break.lua.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- Telling a lock from an application's data, before a break deletes it.
+
+-- Returns whether a value has a size that the lock of any library could have.
+local function has_size_of_lock(value)
+  return #value > 0 and #value <= MAX_TOKEN_SIZE
+end
+
+-- Returns whether a value is one of our tokens. Those have 16 hexadecimal digits, a dot, and 32 more. A token of
+-- another form is ours if meta names it, which it does after that token was adopted.
+local function is_our_token(value)
+  local process_id, random_part = string.match(value, '^(%x+)%.(%x+)$')
+  if process_id and #process_id == 16 and #random_part == 32 then return true end
+  return parse_meta(redis.pcall('GET', meta_key), value).granted_us ~= nil
+end
+
+-- Telling the waiters of a quorum, which has no queue, that a lease is free.
+
+-- Publishes how many waiters there are. Each of them asks after a random backoff, which grows with that number.
+-- Returns whether there are any.
 local function announce_free()
-local channel='redlease:notify:free:'..key
-local numsub=call('PUBSUB','NUMSUB',channel)
-if numsub.err or numsub[2]==0 then return false end
-call('PUBLISH',channel,numsub[2])
-return true
+  local channel = 'redlease:notify:free:' .. key
+  local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2] or 0
+  if subscribers == 0 then return false end
+  redis.pcall('PUBLISH', channel, subscribers)
+  return true
 end
-local function expire_meta(token,ends_in,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token or '')
-if type(meta)~='string' or last.is_newer or token and not last.since then return end
-local time=call('TIME')
-if time.err then return end
-local fence=last.fence+0
-local fraction=fence % 1048576
-local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
-end
-local function has_token_form(value)
-return #value==49 and string.match(value,'^%x+()%.%x+$')==17
-end
-local function is_foreign(value)
-return not has_token_form(value) and not parse_meta(call('GET',meta_key),value).since
-end
-local token=must('GET',key)
-if not token then return 0 end
-if #token==0 or #token>256 then return {-4,#token} end
-if not is_forced and is_foreign(token) then return {-5,must('PTTL',key)} end
-spend_token(token,retention)
-local ends_in=tonumber(call('PTTL',key)) or 0
-must('DEL',key)
+
+
+local target, retention_ms, request_id = unpack(ARGV)
+retention_ms = tonumber(retention_ms)
+
+local owner = redis.call('GET', key)
+if not owner then return {'not_held', request_id} end
+if not has_size_of_lock(owner) then return {'wrong_size', #owner, request_id} end
+local remaining_ms = redis.call('PTTL', key)
+if target ~= 'force' and not is_our_token(owner) then return {'foreign', remaining_ms, request_id} end
+
+revoke_token(owner, retention_ms)
+redis.call('DEL', key)
 announce_free()
-expire_meta(token,ends_in,retention)
-return 1
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
+-- The mark in meta must last for as long as the holder may renew.
+expire_meta(owner, remaining_ms, retention_ms)
+return {'broken', request_id}
 )lua";
-inline constexpr std::string_view quorum_break_sha = "511a4b8c5ce829d6b2fa8550364c60902d1a1157";
+inline constexpr std::string_view quorum_break_sha = "c488a5009a2cfb664460367e7dcffc67baeb7c7f";
 
-inline constexpr std::string_view quorum_raise_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
+-- while the lease is still the caller's there, since two holders could otherwise get the same fence.
+--
+-- The replies are "stored, fence" with the fence that the server has now, gone and taken.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
 end
-local finished,script_reply=pcall(function()
-local key,meta_key,token,wanted=keys[1],keys[2],args[1],args[2]
-local value=must('GET',key)
-if value~=token then return {value and -1 or 0} end
-local meta=must('GET',meta_key)
-local old_fence=string.match(meta or '','^v1 (%d+)')
-if not old_fence then return {0} end
-if tonumber(old_fence)>=wanted+0 then return {1,old_fence} end
-local life=string.format('%.0f',math.max(must('PTTL',meta_key),43200000)+(wanted - old_fence)/1048.576)
-must('SET',meta_key,'v1 '..wanted..string.sub(meta,#old_fence+4),'PX',life)
-return {1,wanted}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
 end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+
+local token, fence, retention_ms, request_id = unpack(ARGV)
+fence = tonumber(fence)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+
+local meta = redis.call('GET', meta_key) or ''
+local old_fence, rest = string.match(meta, '^v1 (%d+)(.*)$')
+if not old_fence then return {'gone', request_id} end
+old_fence = tonumber(old_fence)
+if old_fence >= fence then return {'stored', old_fence, request_id} end
+
+-- Meta must last longer, since the clock needs longer to reach the higher fence.
+local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), tonumber(retention_ms))
+meta_ttl_ms = meta_ttl_ms + math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
+redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'PX', digits(meta_ttl_ms))
+return {'stored', fence, request_id}
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "bf5a69e7e6d67fad9d3eb4ff6203cd475879b484";
+inline constexpr std::string_view quorum_raise_sha = "1cfbfb927a14af15955b77a4790a0963a7321105";
 
-inline constexpr std::string_view quorum_release_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a lease at one server of a quorum.
+--
+-- `order` is 'may_overtake' if an earlier request of this token may still be on its way, and 'in_order' otherwise.
+-- `waiters` is 'announce' or 'silent'. `min_hold_ms` is as in queue/release.lua. The replies are:
+--   released
+--   released_to_waiters   released, and announced to clients that wait
+--   released_before       the key remains only for its min_hold
+--   gone, taken           the caller does not hold the lease here
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
 end
-local finished,script_reply=pcall(function()
-local key,meta_key=keys[1],keys[2]
-local token,may_overtake,announces,retention,min_hold=args[1],args[2]=='1',args[3]=='1',args[4],tonumber(args[5])
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
 end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
 end
-local function expire_meta(token,ends_in,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token or '')
-if type(meta)~='string' or last.is_newer or token and not last.since then return end
-local time=call('TIME')
-if time.err then return end
-local fence=last.fence+0
-local fraction=fence % 1048576
-local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
 end
-local value=must('GET',key)
-if value and value~=token then return -1 end
-local ends_in
-if value and (min_hold or may_overtake) then
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
 end
-local function keep_for_min_hold(since,min_hold)
-local now,minimum=server_time(),min_hold*1000
-local left=math.ceil(math.min(minimum,(since or now)+minimum - now)/1000)
-if left<=0 then return nil end
-must('PEXPIRE',key,left)
-return left
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
 end
-local last=parse_meta(call('GET',meta_key),token)
-if last.spent then return 3 end
-ends_in=min_hold and keep_for_min_hold(last.since,min_hold)
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
 end
-if may_overtake or ends_in then
-local function spend_token(token,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token)
-if last.spent then return end
-local spent='v1 '..last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
-if type(meta)=='string' then
-call('SET',meta_key,spent,'KEEPTTL')
-else
-call('SET',meta_key,spent,'PX',retention)
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
 end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
 end
-spend_token(token,retention)
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
 end
-expire_meta(token,ends_in or 0,retention)
-if not value then return 0 end
-if ends_in then return 1 end
-must('DEL',key)
-if not announces then return 1 end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- Telling the waiters of a quorum, which has no queue, that a lease is free.
+
+-- Publishes how many waiters there are. Each of them asks after a random backoff, which grows with that number.
+-- Returns whether there are any.
 local function announce_free()
-local channel='redlease:notify:free:'..key
-local numsub=call('PUBSUB','NUMSUB',channel)
-if numsub.err or numsub[2]==0 then return false end
-call('PUBLISH',channel,numsub[2])
-return true
+  local channel = 'redlease:notify:free:' .. key
+  local subscribers = redis.pcall('PUBSUB', 'NUMSUB', channel)[2] or 0
+  if subscribers == 0 then return false end
+  redis.pcall('PUBLISH', channel, subscribers)
+  return true
 end
-return announce_free() and 2 or 1
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view quorum_release_sha = "7e8df3746193016628ead8e67933b837a9463a68";
 
-inline constexpr std::string_view quorum_renew_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
-end
-local finished,script_reply=pcall(function()
-local key,meta_key=keys[1],keys[2]
-local token,ttl,fence,not_after,who=args[1],args[2],args[3],args[4],args[5]
-local age,has_min_hold,retention=args[6],args[7]=='1',args[8]
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
-end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
-end
-local function extend_meta(ttl,retention)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-extend_meta(ttl,retention)
-end
-local value=must('GET',key)
-if value==token then
-if has_min_hold and parse_meta(must('GET',meta_key),token).spent then return 0 end
-extend_key(ttl,retention)
-return 1
-end
-if value then return -1 end
-if fence=='0' then return 0 end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
-end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
-end
-local last=parse_meta(must('GET',meta_key),token)
-if last.spent then return 0 end
-local now,now_text=server_time()
-if now>not_after+0 then return {0,now_text} end
-if last.fence+0>fence+0 then return {0,now_text,last.fence} end
-local lead=math.max(0,fence - math.floor(now/1000000)*1048576)
-write_meta(fence,lead,token,string.format('%.0f',now - age*1000),who,ttl,retention)
-return must('SET',key,token,'NX','PX',ttl) and 2 or -1
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view quorum_renew_sha = "a3e14bd386364d3ea87d031aec498c2912b905d9";
 
-inline constexpr std::string_view record_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
-end
-local finished,script_reply=pcall(function()
-local key,record_key=keys[1],keys[2]
-local expected,desired,retention,token=args[1],args[2],args[3],args[4]
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
-end
-local now=server_time()
-local holder=read_key('')
-local record=must('GET',record_key) or ''
-if record==expected and record~=desired and (token=='' or token==holder) then
-if desired=='' then
-must('DEL',record_key)
-else
-call('PEXPIRE',record_key,retention)
-must('SET',record_key,desired,'PX',retention)
-end
-record=desired
-end
-return {record,holder==string.match(record,'^v%d ([^ ]+)') and 1 or 0,math.floor(now/1000)}
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view record_sha = "0514cd34a3f0c4daf7fada15b791ec626d4e9852";
+local token, retention_ms, order, waiters, min_hold_ms, request_id = unpack(ARGV)
+retention_ms, min_hold_ms = tonumber(retention_ms), tonumber(min_hold_ms)
+local may_overtake = order == 'may_overtake'
 
-inline constexpr std::string_view release_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-local key,queue_key,token=keys[1],keys[3],args[1]
-local meta_expiry=args[4] and args[3]
-if meta_expiry~='' and call('GET',key)==token and call('ZCARD',queue_key)==0 and call('DEL',key)==1 then
-if meta_expiry then call('PEXPIREAT',keys[2],meta_expiry) end
-return request_id
+local owner = redis.call('GET', key)
+if owner and owner ~= token then return {'taken', request_id} end
+
+local ends_in_ms
+if owner and (min_hold_ms or may_overtake) then
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_revoked then return {'released_before', request_id} end
+  if min_hold_ms then ends_in_ms = keep_for_min_hold(meta.granted_us, min_hold_ms) end
 end
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+
+-- A request that this release has overtaken would take or restore the lease again, unless its token is revoked.
+if may_overtake or ends_in_ms then revoke_token(token, retention_ms) end
+expire_meta(token, ends_in_ms or 0, retention_ms)
+if not owner then return {'gone', request_id} end
+if ends_in_ms then return {'released', request_id} end
+
+redis.call('DEL', key)
+if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
+return {'released', request_id}
+)lua";
+inline constexpr std::string_view quorum_release_sha = "8885af30d0780564171a90be51a0339e61f3b069";
+
+inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
+--
+-- It is not restored if the server has granted it to another client since. That client may have got no majority, so the
+-- reply names the fence of that grant. Once a majority has confirmed the lease, the caller asks again with that fence.
+--
+-- `fence` is 0 if the lease must not be restored. `held_ms` is the time since the grant. `min_hold` is 'min_hold' if
+-- the key may remain after a release, and 'none' otherwise. The replies are:
+--   renewed, restored, gone, taken
+--   late, now_us                    gone, and this request came too late to restore it
+--   granted_since, now_us, fence    gone, and granted to another client since
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
 end
-local finished,script_reply=pcall(function()
-local meta_key,seen_key,retention,entry,min_hold=keys[2],keys[4],args[2] or '0',args[4],args[5]
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
 end
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
 end
-local function share_of(token)
-if string.find(token,'.',1,true)==17 then
-local permits,limit=string.match(token,'^%+(%d+)/(%d+)$',50)
-if not permits and string.sub(token,50)=='+r' then return 1,1000000,'reader' end
-permits,limit=(permits or 0)+0,(limit or 0)+0
-if permits>=1 and permits<=limit and limit<=1000000 then return permits,limit,'semaphore' end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
 end
-return 1,1,'exclusive'
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
 end
-local BLOCK_SIZE=128
-local function find_block(full,slot)
-local number=slot and (slot - slot % BLOCK_SIZE)/BLOCK_SIZE or (string.find(full,'0',1,true) or #full+1) - 1
-return number,string.format('slots:%d',number)
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
 end
-local function change_slot(full,number,block,slot)
-local index=slot and slot % BLOCK_SIZE or (string.find(block,'0',1,true) or #block+1) - 1
-block=string.sub(block,1,index)..(slot and '0' or '1')..string.sub(block,index+2)
-if #block==BLOCK_SIZE then
-full=string.sub(full,1,number)..(string.find(block,'0',1,true) and '0' or '1')..string.sub(full,number+2)
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
 end
-return number*BLOCK_SIZE+index,block,full
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
 end
-local function make_lease(key_type,retention,now,now_text,kind,holders,permits,limit,at_limit,earliest,fence,full)
-return {kind=kind,holders=holders or 0,permits=permits or 0,limit=limit or 1,at_limit=at_limit or 0,
-earliest=earliest or 0,fence=fence or 0,full=full or '',
-type=key_type,retention=retention,now=now,now_text=now_text,newest=false}
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
 end
-local function count_holder(lease,permits,limit,kind)
-if lease.holders==0 or limit<lease.limit then lease.limit,lease.at_limit=limit,0 end
-if limit==lease.limit then lease.at_limit=lease.at_limit+1 end
-lease.kind,lease.holders,lease.permits=kind,lease.holders+1,lease.permits+permits
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
 end
-local function save_totals(lease,...)
-must('HSET',key,TOTALS,struct.pack(TOTALS_FORMAT,lease.kind,lease.holders,lease.permits,lease.limit,lease.at_limit,
-lease.earliest,lease.fence,lease.full),...)
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
-local function until_sweep(lease)
-return lease.earliest+(lease.holders - lease.holders % 16)/16 - (lease.now - lease.now % 1000)/1000
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
 end
-local function open_lease(totals,token,share,retention,now,now_text)
-if not totals then return make_lease(false,retention,now,now_text) end
-local lease=make_lease('hash',retention,now,now_text,struct.unpack(TOTALS_FORMAT,totals))
-local remaining,grant
-if share then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+
+-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
 end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
 end
-remaining,grant=parse_share(share,now)
-remove_share(lease,token,grant)
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
 end
-if lease.holders>0 and until_sweep(lease)<0 then
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+
+
+local token, ttl_ms, holder_name, fence, not_after_us, retention_ms, held_ms, min_hold, request_id = unpack(ARGV)
+ttl_ms, fence, retention_ms = tonumber(ttl_ms), tonumber(fence), tonumber(retention_ms)
+
+local owner = redis.call('GET', key)
+if owner == token then
+  local is_revoked = min_hold ~= 'none' and parse_meta(redis.call('GET', meta_key), token).is_revoked
+  if is_revoked then return {'gone', request_id} end
+  extend_key(ttl_ms)
+  extend_meta(ttl_ms, retention_ms)
+  return {'renewed', request_id}
 end
-local function list_shares(now)
-local fields,values,shares=must('HGETALL',key),{},{}
-for index=1,#fields,2 do values[fields[index]]=fields[index+1] end
-for index=1,#fields,2 do
-if string.find(fields[index],'+',1,true) then
-local remaining,grant=parse_share(fields[index+1],now)
-shares[#shares+1]={token=fields[index],remaining=remaining,grant=grant,details=values[grant]}
+if owner then return {'taken', request_id} end
+if fence == 0 then return {'gone', request_id} end
+
+local meta = parse_meta(redis.call('GET', meta_key), token)
+if meta.is_revoked then return {'gone', request_id} end
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+if meta.fence > fence then return {'granted_since', now_us, meta.fence, request_id} end
+
+-- A min_hold counts from the original grant, not from now.
+local grant = {fence = fence, token = token, granted_us = now_us - tonumber(held_ms) * 1000, holder_name = holder_name}
+write_meta(grant, ttl_ms, retention_ms, now_us)
+if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
+return {'restored', request_id}
+)lua";
+inline constexpr std::string_view quorum_renew_sha = "8d14337d4e32db0ead9a6a5d6cb61e139c677f10";
+
+inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
+--
+-- A holder that was paused may release its lease after it has expired and passed to somebody else. The comparison
+-- keeps it from deleting that lease. Redis runs one script at a time, so nothing can happen between it and DEL.
+-- Each reply repeats request_id, which proves to the client that it answers this request and no other.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
+local meta_key = KEYS[2]   -- has the last fencing token, from which the next one counts on
+local queue_key = KEYS[3]  -- exists while clients wait for the lease
+local token, meta_expiry_ms, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+
+-- If somebody waits, nothing changes here. The client then sends queue/release.lua, which hands the lease over.
+if redis.call('EXISTS', queue_key) == 1 then return {'waiters', request_id} end
+
+redis.call('DEL', key)
+
+-- Meta was made to outlast the whole ttl, and can go sooner now. The client has chosen a Unix time at which the
+-- server's clock is well past the fence, so the next fence is higher even without meta. A lease without a fence sends
+-- 'keep'. With pcall, a refusal of this command does not turn the release into an error.
+if meta_expiry_ms ~= 'keep' then redis.pcall('PEXPIREAT', meta_key, meta_expiry_ms) end
+return {'released', request_id}
+)lua";
+inline constexpr std::string_view release_sha = "7f81740bdc433a40933bc83945a4b77f8e4c1088";
+
+inline constexpr std::string_view renew_script = R"lua(-- Extends a lease, but only if the caller still holds it.
+--
+-- The key contains the holder's random token. Redis runs one script at a time, so the lease cannot pass to somebody
+-- else between the comparison and PEXPIRE. A lease that has expired is never revived, and its fence stays the same.
+-- Each reply repeats request_id, which proves to the client that it answers this request and no other.
+local key = KEYS[1]
+local token, ttl_ms, request_id = unpack(ARGV)
+
+local owner = redis.call('GET', key)
+if not owner then return {'gone', request_id} end
+if owner ~= token then return {'taken', request_id} end
+
+-- A renewal never shortens the lease, since the holder may count on the longer time that it was given before.
+-- The expiry is written even then: a client that waits for replicas needs a write that they can confirm.
+local remaining_ms = redis.call('PTTL', key)
+if remaining_ms > tonumber(ttl_ms) then ttl_ms = remaining_ms end
+redis.call('PEXPIRE', key, ttl_ms)
+return {'renewed', request_id}
+)lua";
+inline constexpr std::string_view renew_sha = "ac60dff829ea70c76eb84b2ff6303643f4144983";
+
+inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
+-- here too if the name has shares, or if the first waiter wants one.
+--
+-- The arguments and replies are those of queue/acquire.lua. A reply "granted" may have a slot behind now_us. A share
+-- that was granted before has the reply "granted_before, FENCE[/SLOT], now_us".
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
 end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
 end
-return shares
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
 end
-local function remove_share(lease,token,grant)
-must('HDEL',key,token,grant)
-local permits,limit=share_of(token)
-lease.holders,lease.permits=lease.holders - 1,lease.permits - permits
-if limit==lease.limit then lease.at_limit=lease.at_limit - 1 end
-if lease.at_limit==0 then lease.earliest=math.min(lease.earliest,math.floor(lease.now/1000) - 1) end
-local slash=string.find(grant,'/',1,true)
-if not slash then return save_totals(lease) end
-local slot=string.sub(grant,slash+1)+0
-local number,field=find_block(lease.full,slot)
-local _,block,full=change_slot(lease.full,number,must('HGET',key,field),slot)
-lease.full=full
-save_totals(lease,field,block)
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
 end
-local function sweep(lease)
-local shares,shortest,longest=list_shares(lease.now),86400000,0
-for _,each in ipairs(shares) do
-if each.remaining<0 then remove_share(lease,each.token,each.grant) end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
 end
-lease.holders,lease.permits=0,0
-for _,each in ipairs(shares) do
-if each.remaining>=0 then
-count_holder(lease,share_of(each.token))
-shortest,longest=math.min(shortest,each.remaining),math.max(longest,each.remaining)
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
 end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
 end
-lease.earliest=math.floor(lease.now/1000)+shortest
-if lease.holders>0 then must('PEXPIRE',key,string.format('%d',longest+1)) end
-save_totals(lease)
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
 end
-sweep(lease)
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
 end
-return lease,share and remaining>=0
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
 end
-local is_read,value,totals,share=pcall(read_key,token,string.find(token,'+',1,true))
-local lease,was_held
-if totals then lease,was_held=open_lease(totals,token,share,retention,server_time()) end
-if was_held and lease.holders>0 and not entry and call('ZCARD',queue_key)==0 then return 1 end
-local function parse_meta(meta,token)
-local fence=type(meta)=='string' and string.match(meta,'^v1 (%d+)')
-if not fence then
-local is_newer=type(meta)=='string' and string.find(meta,'^v[2-9]')
-return is_newer and {fence='0',spent=true,is_newer=true,who=' newer-redlease-version'} or {fence='0'}
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
 end
-local since_at=#fence+#token+6
-if string.sub(meta,#fence+4,since_at - 1)~=' '..token..' ' then return {fence=fence} end
-local since,who,mark=string.match(meta,'^(%d+)(([ -]).*)',since_at)
-return {fence=fence,since=since,spent=mark=='-',who=who}
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
 end
-local function expire_meta(token,ends_in,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token or '')
-if type(meta)~='string' or last.is_newer or token and not last.since then return end
-local time=call('TIME')
-if time.err then return end
-local fence=last.fence+0
-local fraction=fence % 1048576
-local ahead=((fence - fraction)/1048576 - time[1])*1000+(fraction - time[2])/1000
-local delay=ahead>ends_in and math.ceil(ahead) or ends_in
-call('PEXPIRE',meta_key,delay>0 and string.format('%.0f',retention+delay) or retention)
+
+-- Extending what a holder has already: an exclusive lease, and meta.
+
+-- Lets an exclusive lease last for at least ttl_ms, by the same rules as renew.lua.
+local function extend_key(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  redis.call('PEXPIRE', key, digits(math.max(remaining_ms, ttl_ms)))
 end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
+
+-- Lets meta outlive a lease that has just been extended to ttl_ms. A grant leaves one retention to spare, and meta is
+-- written again only when half of that is used up. A refusal is ignored, since the lease itself does not need meta.
+local function extend_meta(ttl_ms, retention_ms)
+  local remaining_ms = tonumber(redis.pcall('PTTL', meta_key))
+  if remaining_ms and remaining_ms >= 0 and remaining_ms < ttl_ms + 1.5 * retention_ms then
+    redis.pcall('PEXPIRE', meta_key, digits(ttl_ms + 2 * retention_ms))
+  end
 end
-local function last_fence(meta)
-if not meta or meta.err then return 0 end
-local fence=string.match(meta,'^v1 (%d+)')
-if fence or not string.find(meta,'^v[2-9]') then return (fence or 0)+0 end
+
+-- Extends the exclusive lease that the request's token has already, and returns its fence. The reason is 'revoked' if
+-- the token has been released. A lease that meta does not describe gets a new fence: either meta was lost, or the lease
+-- was taken without a fence.
+local function repeat_exclusive_grant(request, retention_ms, now_us)
+  local meta = parse_meta(redis.call('GET', meta_key), request.token)
+  if meta.is_revoked then return nil, 'revoked' end
+  extend_key(request.ttl_ms)
+  if not meta.granted_us then return issue_fence(request, request.ttl_ms, retention_ms, now_us, meta.fence) end
+  extend_meta(request.ttl_ms, retention_ms)
+  return meta.fence
 end
-local function next_fence(last,floor,now)
-local clock=now+(now - now % 1000000)/1000000*(1048576 - 1000000)
-local fence=clock
-if last>=fence then fence=last+1 end
-if floor~='0' and floor+1>fence then fence=floor+1 end
-if fence>2^53 - 2 then error({-3}) end
-return fence,fence - clock
+
+-- The STATE in a busy reply, which says why the caller has not got the name.
+
+-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
+local function held_by(owner)
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.pcall('GET', meta_key)
+  if type(meta) ~= 'string' then meta = '' end
+  return {'held', remaining_ms, shortened(owner), meta}
 end
-local function write_meta(fence,lead,token,since,who,ttl,retention)
-local life='43200000'
-if lead>0 or #ttl>7 or #retention>7 then
-life=string.format('%.0f',ttl+retention+43200000+math.ceil(lead/1048.576))
+
+-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.
+local function not_granted_because(reason)
+  if reason ~= 'newer_format' then return {'free'} end
+  local remaining_ms = redis.call('PTTL', meta_key)
+  return {'newer_format', remaining_ms}
 end
-must('SET',meta_key,'v1 '..fence..' '..token..' '..since..' '..who,'PX',life)
+
+-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
 end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
 end
-local function fits(lease,holder)
-local permits=lease.permits+holder.permits
-return lease.holders==0 or lease.kind==holder.kind and permits<=holder.limit and permits<=lease.limit
-end
-local function write_share(lease,holder,...)
-local expiry=(lease.now - lease.now % 1000)/1000+holder.remaining
-if expiry<lease.earliest then lease.earliest=expiry end
-save_totals(lease,holder.token,to_text(expiry)..' '..holder.grant,holder.grant,lease.now_text..' '..holder.who,...)
-end
-local function write_shares(lease,granted,ttl)
-must('PEXPIRE',key,ttl)
-if lease.type=='string' then lease.type=must('DEL',key)==0 and 'string' end
-if lease.holders==#granted then lease.earliest=math.huge end
-for index=1,#granted do
-local holder=granted[index]
-if holder.kind=='semaphore' and holder.permits==1 then
-local number,field=find_block(lease.full)
-local slot,block,full=change_slot(lease.full,number,must('HGET',key,field) or '')
-holder.grant,lease.full=holder.grant..string.format('/%d',slot),full
-write_share(lease,holder,field,block)
-else
-write_share(lease,holder)
-end
-end
-if lease.type~='hash' then must('PEXPIRE',key,ttl) end
-lease.type='hash'
-end
-local function commit_grants(lease,granted,run)
-local fence,lead,longest=lease.fence>0 and lease.fence or last_fence(run('GET',meta_key)),0,1
-if not fence then return false end
-for index=1,#granted do
-local holder=granted[index]
-fence,lead=next_fence(fence,holder.floor,lease.now)
-holder.grant=to_text(fence)
-if holder.remaining>longest then longest=holder.remaining end
-end
-local newest=granted[#granted]
-local ttl=lease.holders>#granted and covering_ttl(longest) or string.format('%d',longest)
-write_meta(newest.grant,lead,newest.token,lease.now_text,newest.who,ttl,lease.retention)
-lease.fence,lease.newest=fence,newest
-if lease.kind~='exclusive' then
-write_shares(lease,granted,ttl)
-elseif must('SET',key,newest.token,lease.type and 'XX' or 'NX','PX',ttl) then
-lease.type='string'
-else
-return false
-end
-return true
-end
-local function queue_life(lifetime,retention)
-return string.format('%.0f',math.max(retention+0,lifetime+0,15000))
-end
-local function is_sharded(channel_id)
-return string.sub(channel_id,-1)==':'
-end
-local function publish(channel_id,message)
-if is_sharded(channel_id) then return tonumber(call('SPUBLISH','redlease:notify:'..channel_id..meta_key,message)) end
-return tonumber(call('PUBLISH','redlease:notify:'..channel_id,message))
-end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
 local function count_subscribers(channel_id)
-if is_sharded(channel_id) then return call('PUBSUB','SHARDNUMSUB','redlease:notify:'..channel_id..meta_key)[2] end
-return call('PUBSUB','NUMSUB','redlease:notify:'..channel_id)[2]
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
 end
-local function parse_entry(entry,arrival)
-local version,token,ttl,lifetime,floor,channel_id,who=string.match(entry,'^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
-if not token then return nil end
-local permits,limit,kind=share_of(token)
-return {
-token=token,permits=permits,limit=limit,kind=kind,remaining=ttl+0,floor=floor,who=who,
-grant=false,subscribed=false,entry=entry,arrival=arrival,lifetime=lifetime+0,
-channel_id=channel_id~='-' and channel_id,is_newer=version~='1'}
+
+-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
 end
-local function is_alive(waiter,now,heartbeats)
-local age=(now - waiter.arrival)/1000
-local alive=age>=0 and age<=waiter.lifetime
-if age<0 or age>=waiter.lifetime/4 then
-local alive_until=tonumber(call('HGET',seen_key,waiter.token))
-if alive_until then alive,heartbeats[waiter.token]=alive_until>=now/1000,true end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
 end
-if not alive or not waiter.channel_id then return alive end
-local subscribers=count_subscribers(waiter.channel_id)
-waiter.subscribed=subscribers and subscribers>0
-return subscribers~=0
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
 end
-local function requeue(waiter,retention,heartbeats)
-call('ZADD',queue_key,waiter.arrival,waiter.entry)
-call('PEXPIRE',queue_key,queue_life(waiter.lifetime,retention))
-heartbeats[waiter.token]=nil
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
 end
-local function pop_waiters(lease,granted,caller,asks,heartbeats)
-local is_granted={}
-for _=1,512 do
-if lease.permits>=lease.limit then break end
-local is_free=lease.holders==0
-local first=is_free and call('ZPOPMIN',queue_key) or call('ZRANGE',queue_key,0,0,'WITHSCORES')
-if not first[1] then return true end
-local waiter=parse_entry(first[1],first[2])
-local is_caller=waiter and waiter.token==caller
-local has_share=waiter and (is_granted[waiter.token] or lease.type=='hash' and call('HGET',key,waiter.token))
-local is_waiting=is_caller and asks or waiter and not is_caller and not has_share and is_alive(waiter,lease.now,heartbeats)
-if is_waiting and waiter.is_newer then
-requeue(waiter,lease.retention,heartbeats)
-if waiter.channel_id then publish(waiter.channel_id,waiter.token) end
-return false,waiter
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
 end
-if is_waiting and not fits(lease,waiter) then
-heartbeats[waiter.token]=nil
-return false,waiter
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+local function first_waiter(is_waiting)
+  while entries_left > 0 do
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then return nil end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then return waiter end
+    if not pop_entry() then return nil end
+    if waiter then forget_heartbeat(waiter) end
+  end
+  return nil, 'gave_up'
 end
-if not is_free and call('ZREM',queue_key,first[1])~=1 then return true end
-if is_waiting then
-if is_caller then return true end
-if not waiter.subscribed then waiter.remaining=math.floor(waiter.lifetime/2) end
-count_holder(lease,waiter.permits,waiter.limit,waiter.kind)
-granted[#granted+1],is_granted[waiter.token]=waiter,true
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
+-- Client's waiter has a lifetime of more than 15 s.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  return digits(math.max(retention_ms, lifetime_ms, 15000))
 end
-end
-return false
-end
-local function publish_grant(lease,waiter)
-if not waiter.channel_id then return true end
-if not waiter.subscribed then
-publish(waiter.channel_id,waiter.token)
-return false
-end
-if publish(waiter.channel_id,waiter.token..' '..waiter.grant..' '..lease.now_text..' '..key) then return true end
-waiter.remaining=math.floor(waiter.lifetime/2)
-if lease.type=='hash' then
-pcall(function()
-must('PEXPIRE',key,covering_ttl(waiter.remaining))
-write_share(lease,waiter)
-end)
-else
-call('PEXPIRE',key,waiter.remaining)
-end
-return false
-end
-local function admit(lease,caller,asks)
-if lease.permits>=lease.limit then return false,false end
-local holders,permits,limit,at_limit=lease.holders,lease.permits,lease.limit,lease.at_limit
-local granted,heartbeats,notify_failed={},{},false
-local callers_turn,blocked=pop_waiters(lease,granted,caller,asks,heartbeats)
-if granted[1] then
-local ok,written=pcall(commit_grants,lease,granted,call)
-if ok and written then
-for index=1,#granted do notify_failed=not publish_grant(lease,granted[index]) or notify_failed end
-else
-lease.holders,lease.permits,lease.limit,lease.at_limit=holders,permits,limit,at_limit
-for _,waiter in ipairs(granted) do requeue(waiter,lease.retention,heartbeats) end
-callers_turn=true
-end
-if not callers_turn and not blocked and lease.permits<lease.limit then
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-hint_waiters()
-end
-end
-for token in pairs(heartbeats) do call('HDEL',seen_key,token) end
-return notify_failed,callers_turn,blocked
-end
-local function hand_over(token,retention,shares)
-local lease=shares
-if not shares then
-local ok,now,now_text=pcall(server_time)
-lease=make_lease('string',retention,ok and now,now_text)
-end
-local notify_failed=lease.now and admit(lease,token,false)
-if lease.holders==0 then
-if lease.type then must('DEL',key) end
-expire_meta(not shares and token or nil,0,retention)
-elseif lease.at_limit==0 then
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-hint_waiters()
-end
-return notify_failed and 2 or 1
-end
-local function loss_of(token,value,totals)
-if not value or totals and string.find(token,'+',1,true) then return 0 end
-return -1
-end
-local function release_exclusive()
-if not min_hold then return hand_over(token,retention) end
-local function keep_for_min_hold(since,min_hold)
-local now,minimum=server_time(),min_hold*1000
-local left=math.ceil(math.min(minimum,(since or now)+minimum - now)/1000)
-if left<=0 then return nil end
-must('PEXPIRE',key,left)
-return left
-end
-local function spend_token(token,retention)
-local meta=call('GET',meta_key)
-local last=parse_meta(meta,token)
-if last.spent then return end
-local spent='v1 '..last.fence..' '..token..' '..(last.since or '0')..'-'..string.sub(last.who or '',2)
-if type(meta)=='string' then
-call('SET',meta_key,spent,'KEEPTTL')
-else
-call('SET',meta_key,spent,'PX',retention)
-end
-end
-local function hint_waiters()
-local notified=0
-for _,entry in ipairs(call('ZRANGE',queue_key,0,15)) do
-local waiter,channel_id=string.match(entry,'^v%d (%S+) %d+ %d+ %d+ (%S+)')
-if waiter and channel_id~='-' then
-local receivers=publish(channel_id,waiter)
-if not receivers then return false end
-notified=notified+receivers
-end
-if notified>2 then break end
-end
-return true
-end
-local last=parse_meta(call('GET',meta_key),token)
-if last.spent then return 3 end
-local ends_in=min_hold~='0' and keep_for_min_hold(last.since,min_hold)
-if not ends_in then return hand_over(token,retention) end
-if last.since then spend_token(token,retention) end
-expire_meta(token,ends_in,retention)
-return hint_waiters() and 1 or 2
-end
-local reply=loss_of(token,value,totals)
-if value==token then
-reply=release_exclusive()
-elseif lease then
-local handed_over=hand_over(token,retention,lease)
-reply=was_held and handed_over or lease.holders>0 and reply or 0
-elseif not value then
-expire_meta(token,0,retention)
-end
-if entry and entry~='' then
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
 local function without_channel(entry)
-return (string.gsub(entry,'^(v1 %S+ %d+ %d+ %d+) %S+','%1 -'))
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
 end
-local function leave_queue(token,entry)
-local ok,refusal=pcall(must,'ZREM',queue_key,entry,without_channel(entry))
-if not ok and not string.find(refusal[3],'WRONGTYPE ') then error(refusal) end
-call('HDEL',seen_key,token)
-end
-leave_queue(token,entry)
-end
-if not is_read then error(value,0) end
-return reply
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view release_sha = "d2befad5767a2f2dec0ca9b50d350dbfbeb5b882";
 
-inline constexpr std::string_view renew_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
 end
-local finished,script_reply=pcall(function()
-local key,meta_key,token,ttl,retention=keys[1],keys[2],args[1],args[2],args[3]
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
-end
-local function extend_meta(ttl,retention)
-if not retention then return end
-local meta_life,needed=call('PTTL',meta_key),ttl+retention
-if type(meta_life)=='number' and meta_life>=0 and meta_life<needed+21600000 then
-call('PEXPIRE',meta_key,string.format('%.0f',needed+43200000))
-end
-end
-local function extend_key(ttl,retention)
-local remaining=must('PTTL',key)
-must('PEXPIRE',key,remaining<ttl+0 and ttl or remaining)
-extend_meta(ttl,retention)
-end
-local value,totals,share=read_key(token,string.find(token,'+',1,true))
-if value==token then
-extend_key(ttl,retention)
-return 1
-end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
-end
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
-end
-local function covering_ttl(ttl)
-local remaining=must('PTTL',key)
-if remaining<0 then remaining=86400000 end
-return string.format('%d',remaining>ttl and remaining or ttl)
-end
-local function to_text(number)
-local low=number % 10000000
-return string.format('%d%07d',(number - low)/10000000,low)
-end
-local function extend_share(token,share,ttl,retention,now)
-local remaining,grant=parse_share(share,now)
-if remaining<0 then return nil end
-must('PEXPIRE',key,covering_ttl(ttl+0))
-must('HSET',key,token,to_text(math.floor(now/1000)+math.max(remaining,ttl+0))..' '..grant)
-extend_meta(ttl,retention)
-return grant
-end
-local function loss_of(token,value,totals)
-if not value or totals and string.find(token,'+',1,true) then return 0 end
-return -1
-end
-if share and extend_share(token,share,ttl,retention,(server_time())) then return 1 end
-return loss_of(token,value,totals)
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view renew_sha = "c6ebd71d82c48f7455dc88dffcf5a4e138c889d6";
 
-inline constexpr std::string_view time_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
+-- leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters()
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, waiter.token)
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= 3 then break end
+  end
+  return true
 end
-local finished,script_reply=pcall(function()
-return must('TIME')
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
-end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
-)lua";
-inline constexpr std::string_view time_sha = "b7fd816136cbe6dd70adc8bfcbe0f05a0884fe7b";
 
-inline constexpr std::string_view touch_script = R"lua(local keys,args=KEYS,ARGV
-local request_id=args[#args]
-local call=redis.pcall
-args[#args]=nil
-local type=type
-local function must(command,...)
-local reply=call(command,...)
-if reply and reply~=0 and type(reply)=='table' and reply.err then error({-2,command,reply.err,... or keys[1] or ''}) end
-return reply
+-- Joining the queue, and staying in it.
+
+-- Gives a waiter a place in the queue, or keeps it alive there. The waiter has a token, entry, lifetime_ms, channel_id
+-- and arrival_us, which is 0 until a reply has told it. It repeats its arrival in each request, so it gets its place
+-- back if the entry was lost. Returns that arrival, and how many waiters are ahead.
+local function join_queue(waiter, retention_ms, now_us)
+  local entry, other_form = waiter.entry, without_channel(waiter.entry)
+  if waiter.channel_id == '-' then entry, other_form = other_form, entry end
+  local ttl_ms = queue_ttl_ms(waiter.lifetime_ms, retention_ms)
+  local knows_arrival = waiter.arrival_us ~= 0
+
+  -- A server whose memory is full refuses ZADD only as a script's first write, and a waiter must not lose its place.
+  if knows_arrival then redis.pcall('PEXPIRE', queue_key, ttl_ms) end
+
+  -- If the reply to its first request was lost, the waiter is in the queue already, in either form.
+  local other_score = other_form ~= entry and redis.pcall('ZSCORE', queue_key, other_form)
+  local arrival_us = waiter.arrival_us
+  if not knows_arrival then arrival_us = tonumber(other_score) or now_us end
+  local added = redis.call('ZADD', queue_key, 'NX', digits(arrival_us), entry)
+  if other_score then redis.call('ZREM', queue_key, other_form) end
+  if added == 0 and not knows_arrival then arrival_us = tonumber(redis.pcall('ZSCORE', queue_key, entry)) or now_us end
+
+  -- A queue without an expiry would stay for ever. So the entry is taken back, and redis.call reports the refusal.
+  if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms)) then
+    redis.pcall('ZREM', queue_key, entry)
+    redis.call('PEXPIRE', queue_key, ttl_ms)
+  end
+
+  if knows_arrival and needs_heartbeat(arrival_us, waiter.lifetime_ms, now_us) then
+    local written = redis.pcall('HSET', seen_key, waiter.token, digits(now_us / 1000 + waiter.lifetime_ms))
+    if not is_error(written) then redis.pcall('PEXPIRE', seen_key, ttl_ms) end
+  end
+  return arrival_us, tonumber(redis.pcall('ZRANK', queue_key, entry)) or 0
 end
-local finished,script_reply=pcall(function()
-local key,token=keys[1],args[1]
-local TOTALS='redlease:shares:1'
-local TOTALS_FORMAT='<sdddddds'
-local function read_key(token,expects_hash)
-local fields=expects_hash and call('HMGET',key,TOTALS,token)
-if fields and fields[1] then return true,fields[1],fields[2] end
-local value=call('GET',key)
-local is_other_type=value and value.err
-if is_other_type and not string.find(value.err,'WRONGTYPE ') then must('GET',key) end
-fields=fields or is_other_type and call('HMGET',key,TOTALS,token)
-if fields and fields.err and not string.find(fields.err,'WRONGTYPE ') then must('HMGET',key,TOTALS) end
-if not is_other_type then return value end
-if fields[1] then return true,fields[1],string.find(token,'+',1,true) and fields[2] end
-if (not fields.err or tonumber(call('ZCARD',key))) and must('PTTL',key)>=0 then return '' end
-must('GET',key)
+
+-- Returns whether a grant could be announced on a channel: 'reachable', 'unsubscribed', 'unknown' or 'publish_refused'.
+-- Some servers refuse PUBLISH only in scripts, so the action 'join_and_probe' tries it on a channel that nobody uses.
+local function subscription_state(channel_id, action)
+  if channel_id == '-' then return 'reachable' end  -- this waiter polls, and expects no message
+  local subscribers = count_subscribers(channel_id)
+  if subscribers == 0 then return 'unsubscribed' end
+  if action == 'join_and_probe' then
+    local _, is_sharded = channel_name(channel_id)
+    if not publish(is_sharded and 'probe:' or 'probe', '') then return 'publish_refused' end
+  end
+  if not subscribers then return 'unknown' end
+  return 'reachable'
 end
-local function server_time(time)
-time=time or must('TIME')
-local micros=time[2]..''
-if #micros<6 then micros=string.format('%06d',micros) end
-return time[1]*1000000+micros,time[1]..micros
+
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
 end
-local function parse_share(share,now)
-local space=string.find(share,' ',1,true)
-return string.sub(share,1,space) - (now - now % 1000)/1000,string.sub(share,space+1)
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
 end
-local value,_,share=read_key(token)
-local share_left=share and parse_share(share,(server_time()))
-if value~=token and (not share or share_left<0) then return -2 end
-local left=must('PTTL',key)
-if left>0 then must('PEXPIRE',key,left) end
-if left<0 and share then must('HSET',key,token,share) end
-if left<0 and not share then must('SET',key,value) end
-return share_left or left
-end)
-if script_reply==1 then return request_id end
-local reply_type=type(script_reply)
-if reply_type=='table' then
-script_reply[#script_reply+1]=request_id
-return script_reply
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
 end
-if not finished then error(script_reply,0) end
-return request_id..(reply_type=='number' and ':' or ' ')..script_reply
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- Changing when a share expires.
+
+-- Lets a token's share expire in remaining_ms.
+local function rewrite_share(token, grant, remaining_ms, now_us)
+  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))
+  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))
+end
+
+-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.
+local function extend_share(lease, token, ttl_ms, now_us)
+  if not lease.own_share then return nil end
+  local remaining_ms, grant = parse_share(lease.own_share, now_us)
+  if remaining_ms < 0 then return nil end
+  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)
+  return grant
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+-- Deciding whether a request fits beside a name's shares, and granting a share.
+
+-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
+local function fits(totals, token)
+  if totals.holders == 0 then return true end
+  local kind, permits, limit = share_of(token)
+  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)
+end
+
+-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.
+-- Otherwise it returns nil and the reason of issue_fence.
+local function grant_share(lease, request, retention_ms, now_us)
+  local totals = lease.totals
+  local key_ttl_ms = request.ttl_ms
+  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  if not fence then return nil, reason end
+
+  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
+  redis.call('PEXPIRE', key, digits(key_ttl_ms))
+  if lease.type == 'string' then
+    redis.call('DEL', key)
+    lease.type = 'none'
+  end
+
+  local kind, permits = share_of(request.token)
+  local grant, slot = digits(fence), nil
+  if kind == 'semaphore' and permits == 1 then
+    slot = take_slot(totals)
+    grant = string.format('%s/%d', grant, slot)
+  end
+  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name
+  redis.call('HSET', key, request.token, share, grant, details)
+
+  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.
+  totals.fence = fence
+  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  lease.type = 'shares'
+  return fence, slot
+end
+
+-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or
+-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.
+local function shared_by(totals, first_token, now_us)
+  local MAX_LISTED_SHARES = 15
+  local shares = {}
+  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
+  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}
+end
+
+-- Admitting requests and waiters of any kind to a name that is free or has shares.
+--
+-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
+-- just left, or one that has just been granted: the totals tell which.
+
+-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.
+local function grant_request(lease, request, retention_ms, now_us)
+  if share_of(request.token) ~= 'exclusive' then return grant_share(lease, request, retention_ms, now_us) end
+  local condition = lease.type == 'none' and 'NX' or 'XX'
+  local fence, reason = grant_exclusive(request, condition, retention_ms, now_us, lease.totals.fence)
+  if not fence then return nil, reason end
+  lease.type, lease.owner = 'string', request.token
+  count_holder(lease.totals, request.token, 0)
+  return fence
+end
+
+-- Grants to the waiters at the head of the queue for as long as they fit. An entry of `caller.token` ends the search if
+-- `caller.is_asking`, and is dropped otherwise. No refusal ends the script here. The result has:
+--   is_open         nobody is ahead of the caller any more
+--   head            the waiter at which the search has ended, if any
+--   notify_failed   a waiter was granted its share, but could not be told
+local function admit_waiters(lease, caller, retention_ms, now_us)
+  local function is_waiting(waiter)
+    if waiter.token == caller.token then return caller.is_asking end
+    -- After a cluster's slot has moved, a waiter may have two entries, and must get only one share.
+    if lease.type == 'shares' and redis.pcall('HGET', key, waiter.token) then return false end
+    return is_alive(waiter, now_us)
+  end
+  local function grant(waiter)
+    return grant_request(lease, waiter, retention_ms, now_us)
+  end
+  local function set_ttl(waiter, ttl_ms)
+    if lease.type == 'string' then
+      redis.call('PEXPIRE', key, digits(ttl_ms))
+      return
+    end
+    local _, granted = parse_share(redis.call('HGET', key, waiter.token), now_us)
+    rewrite_share(waiter.token, granted, ttl_ms, now_us)
+    lease.totals.sweep_ms = math.min(lease.totals.sweep_ms, math.floor(now_us / 1000) + ttl_ms)
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))
+  end
+
+  local result = {}
+  local has_granted = false
+  while lease.totals.permits < lease.totals.limit do
+    local waiter, gave_up = first_waiter(is_waiting)
+    result.head = waiter
+    if not waiter then
+      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      if gave_up and has_granted then wake_first_waiters() end
+      result.is_open = not gave_up
+      break
+    end
+    if waiter.is_newer then
+      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.
+      if waiter.channel_id then publish(waiter.channel_id, waiter.token) end
+      break
+    end
+    if not fits(lease.totals, waiter.token) then break end
+
+    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.
+    local outcome = waiter.token ~= caller.token and hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+    if not outcome then
+      result.is_open = true
+      break
+    end
+    result.head = nil
+    has_granted = true
+    if outcome == 'not_notified' then result.notify_failed = true end
+  end
+  return result
+end
+
+
+local NEWER_WAITER_MS = 1000  -- the time in which a waiter of a later version is expected to take its turn
+
+local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms,
+  action, entry, arrival_us, lifetime_ms, channel_id, request_id = unpack(ARGV)
+local request = {
+  token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+}
+retention_ms, arrival_us = tonumber(retention_ms), tonumber(arrival_us)
+
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local lease = read_lease(token)
+if lease.type == 'data' then redis.call('GET', key) end  -- this ends the script with the error WRONGTYPE
+
+-- The token may hold the name already: the reply to an earlier request was lost, or a release has admitted this waiter.
+local own_grant = extend_share(lease, token, request.ttl_ms, now_us)
+if own_grant then
+  extend_meta(request.ttl_ms, retention_ms)
+  return {'granted_before', own_grant, now_us, request_id}
+end
+if lease.owner == token then
+  local fence, reason = repeat_exclusive_grant(request, retention_ms, now_us)
+  if fence then return {'granted', fence, now_us, request_id} end
+  if reason == 'no_fence_left' then return {'no_fence_left', request_id} end
+  return {'busy', {'free'}, request_id}  -- a released token must not join the queue
+end
+
+local head, reason
+if not lease.owner then
+  open_totals(lease, token, now_us)
+  local admission = admit_waiters(lease, {token = token, is_asking = true}, retention_ms, now_us)
+  head = admission.head
+
+  -- A waiter whose entry was lost is still ahead of those that arrived after it.
+  local is_next = admission.is_open or (head and arrival_us > 0 and arrival_us < head.arrival_us)
+  if is_next and fits(lease.totals, token) then
+    if head and action ~= 'try' then leave_queue(token, entry) end
+    local fence, slot_or_reason = grant_request(lease, request, retention_ms, now_us)
+    if fence then
+      if head then admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us) end
+      if not slot_or_reason then return {'granted', fence, now_us, request_id} end
+      return {'granted', fence, now_us, slot_or_reason, request_id}
+    end
+    reason = slot_or_reason
+    if reason == 'no_fence_left' then return {'no_fence_left', request_id} end
+  end
+end
+
+if action == 'leave' then
+  leave_queue(token, entry)
+  -- This waiter may have held up others behind it.
+  if head then admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us) end
+end
+
+local function busy_state()
+  if lease.owner then return held_by(lease.owner) end
+  local totals = lease.totals
+  if totals.holders == 0 and head and head.is_newer then return {'newer_format', NEWER_WAITER_MS} end
+  if totals.holders == 0 or reason then return not_granted_because(reason) end
+  return shared_by(totals, head and head.token or '', now_us)
+end
+
+local state = busy_state()
+if action == 'try' or action == 'leave' then return {'busy', state, request_id} end
+
+local waiter = {
+  token = token, entry = entry, channel_id = channel_id, arrival_us = arrival_us, lifetime_ms = tonumber(lifetime_ms),
+}
+local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
+return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view touch_sha = "8b850b4594150718e4c1efdcf4d27a40550278cc";
+inline constexpr std::string_view shares_acquire_sha = "8fe7102330e8526e1b5231548689683f858884cb";
+
+inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
+--
+-- The replies are those of shares/acquire.lua, and "contended" for each case that is that script's job.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- The STATE in a busy reply, which says why the caller has not got the name.
+
+-- Describes an exclusive holder for a busy reply. The client reads the holder's name from meta.
+local function held_by(owner)
+  local remaining_ms = redis.call('PTTL', key)
+  local meta = redis.pcall('GET', meta_key)
+  if type(meta) ~= 'string' then meta = '' end
+  return {'held', remaining_ms, shortened(owner), meta}
+end
+
+-- Describes a name that nobody holds for a busy reply, given the reason why it was not granted.
+local function not_granted_because(reason)
+  if reason ~= 'newer_format' then return {'free'} end
+  local remaining_ms = redis.call('PTTL', meta_key)
+  return {'newer_format', remaining_ms}
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+-- Deciding whether a request fits beside a name's shares, and granting a share.
+
+-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
+local function fits(totals, token)
+  if totals.holders == 0 then return true end
+  local kind, permits, limit = share_of(token)
+  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)
+end
+
+-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.
+-- Otherwise it returns nil and the reason of issue_fence.
+local function grant_share(lease, request, retention_ms, now_us)
+  local totals = lease.totals
+  local key_ttl_ms = request.ttl_ms
+  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  if not fence then return nil, reason end
+
+  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
+  redis.call('PEXPIRE', key, digits(key_ttl_ms))
+  if lease.type == 'string' then
+    redis.call('DEL', key)
+    lease.type = 'none'
+  end
+
+  local kind, permits = share_of(request.token)
+  local grant, slot = digits(fence), nil
+  if kind == 'semaphore' and permits == 1 then
+    slot = take_slot(totals)
+    grant = string.format('%s/%d', grant, slot)
+  end
+  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name
+  redis.call('HSET', key, request.token, share, grant, details)
+
+  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.
+  totals.fence = fence
+  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  lease.type = 'shares'
+  return fence, slot
+end
+
+-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or
+-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.
+local function shared_by(totals, first_token, now_us)
+  local MAX_LISTED_SHARES = 15
+  local shares = {}
+  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
+  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}
+end
+
+
+local token, ttl_ms, holder_name, fence_floor, not_after_us, retention_ms, request_id = unpack(ARGV)
+
+local now_us = server_time_us()
+if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
+
+local lease = read_lease(token)
+if lease.owner then return {'busy', held_by(lease.owner), request_id} end
+if lease.own_share or lease.type == 'data' then return {'contended', request_id} end
+open_totals(lease, token, now_us)
+
+-- Waiters come first. But if all permits are taken, none of them can be admitted either.
+local totals = lease.totals
+if totals.permits < totals.limit and redis.call('EXISTS', queue_key) == 1 then return {'contended', request_id} end
+if not fits(totals, token) then return {'busy', shared_by(totals, '', now_us), request_id} end
+
+local request = {
+  token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+}
+local fence, slot = grant_share(lease, request, tonumber(retention_ms), now_us)
+if not fence then return {'contended', request_id} end
+if not slot then return {'granted', fence, now_us, request_id} end
+return {'granted', fence, now_us, slot, request_id}
+)lua";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "a37fcc146abac3ae93508ae58db272946579b1ee";
+
+inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
+-- with a single key can run. The first waiter finds the room with its next request.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+
+local token, request_id = unpack(ARGV)
+
+local lease = read_lease(token)
+if not lease.own_share then return {loss_of(lease, token), request_id} end
+local was_held = open_totals(lease, token, server_time_us())
+if lease.totals.holders == 0 then redis.call('DEL', key) end
+return {was_held and 'released' or 'gone', request_id}
+)lua";
+inline constexpr std::string_view shares_free_sha = "dee7c744a91c79a3da65a046b630d10bc21bfef8";
+
+inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. A waiter that gives up sends this script too, with its queue
+-- `entry`. An exclusive holder comes here if the first waiter wants a share.
+--
+-- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- Messages to waiters. Each waiter subscribes to a channel of its own, and its queue entry has that channel's ID.
+
+-- Returns the name of a channel, and whether it is a shard channel, whose messages stay within a cluster's shard.
+-- The ID of a shard channel ends with a colon. The name of meta follows it, and puts the channel into the lease's slot.
+local function channel_name(channel_id)
+  if string.sub(channel_id, -1) == ':' then return 'redlease:notify:' .. channel_id .. meta_key, true end
+  return 'redlease:notify:' .. channel_id, false
+end
+
+-- Returns how many clients have received the message, or nil if the server refuses to publish.
+local function publish(channel_id, message)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return tonumber(redis.pcall('SPUBLISH', channel, message)) end
+  return tonumber(redis.pcall('PUBLISH', channel, message))
+end
+
+-- Returns how many clients subscribe to the channel, or nil if the server refuses to tell.
+local function count_subscribers(channel_id)
+  local channel, is_sharded = channel_name(channel_id)
+  if is_sharded then return redis.pcall('PUBSUB', 'SHARDNUMSUB', channel)[2] end
+  return redis.pcall('PUBSUB', 'NUMSUB', channel)[2]
+end
+
+-- Reading the queue, and taking waiters out of it.
+--
+-- The queue is a sorted set. An entry is "v1 TOKEN TTL_MS LIFETIME_MS FENCE_FLOOR CHANNEL_ID HOLDER", and its score is
+-- the waiter's arrival. It has all that a grant needs, since another client's release makes that grant. A waiter that
+-- polls has "-" as its channel ID. The hash `seen` has the heartbeats: for each token, until when its waiter is alive.
+--
+-- Most commands here use redis.pcall, because a user who may not use the queue can still acquire and release leases.
+
+-- One request looks at no more than 512 entries, so that a long queue cannot block the server.
+local entries_left = 512
+
+-- Returns the waiter of an entry, or nil if the entry is malformed. Later formats begin with the same words, so that
+-- each version can tell whether a waiter is alive.
+local function parse_entry(entry, arrival_us)
+  local version, token, ttl_ms, lifetime_ms, fence_floor, channel_id, holder_name =
+    string.match(entry, '^v(%d) (%S+) (%d+) (%d+) (%d+) (%S+) (.*)$')
+  if not version then return nil end
+  return {
+    entry = entry, arrival_us = tonumber(arrival_us), is_newer = version ~= '1',
+    token = token, ttl_ms = tonumber(ttl_ms), fence_floor = tonumber(fence_floor), holder_name = holder_name,
+    lifetime_ms = tonumber(lifetime_ms), channel_id = channel_id ~= '-' and channel_id,
+  }
+end
+
+-- A waiter's arrival proves that it is alive for one lifetime, so a short wait needs no heartbeat. The waiter asks
+-- again after about a third of that lifetime, and writes a heartbeat from then on. An arrival in the future proves
+-- nothing, since the server's clock has been set back.
+local function needs_heartbeat(arrival_us, lifetime_ms, now_us)
+  local waited_ms = (now_us - arrival_us) / 1000
+  return waited_ms < 0 or waited_ms >= lifetime_ms / 4
+end
+
+-- Returns whether a waiter has asked recently, and still listens if it has a channel. It notes has_heartbeat and
+-- is_subscribed in the waiter. If the server does not tell who subscribes, the waiter counts as alive.
+local function is_alive(waiter, now_us)
+  if needs_heartbeat(waiter.arrival_us, waiter.lifetime_ms, now_us) then
+    local alive_until_ms = tonumber(redis.pcall('HGET', seen_key, waiter.token))
+    waiter.has_heartbeat = alive_until_ms ~= nil
+    if not alive_until_ms then
+      if waiter.arrival_us > now_us then return false end
+      alive_until_ms = waiter.arrival_us / 1000 + waiter.lifetime_ms
+    end
+    if now_us / 1000 > alive_until_ms then return false end
+  end
+  if not waiter.channel_id then return true end
+  local subscribers = count_subscribers(waiter.channel_id)
+  waiter.is_subscribed = subscribers ~= nil and subscribers > 0
+  return subscribers ~= 0
+end
+
+-- Removes the first entry. Returns false if the server refuses that.
+local function pop_entry()
+  return not is_error(redis.pcall('ZPOPMIN', queue_key))
+end
+
+local function forget_heartbeat(waiter)
+  if waiter.has_heartbeat then redis.pcall('HDEL', seen_key, waiter.token) end
+end
+
+-- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
+-- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+local function first_waiter(is_waiting)
+  while entries_left > 0 do
+    entries_left = entries_left - 1
+    local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
+    if not first[1] then return nil end
+    local waiter = parse_entry(first[1], first[2])
+    if waiter and is_waiting(waiter) then return waiter end
+    if not pop_entry() then return nil end
+    if waiter then forget_heartbeat(waiter) end
+  end
+  return nil, 'gave_up'
+end
+
+-- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
+-- Client's waiter has a lifetime of more than 15 s.
+local function queue_ttl_ms(lifetime_ms, retention_ms)
+  return digits(math.max(retention_ms, lifetime_ms, 15000))
+end
+
+-- A waiter that loses its subscription goes on polling, so its entry may be stored with or without the channel ID.
+local function without_channel(entry)
+  return (string.gsub(entry, '^(v1 %S+ %d+ %d+ %d+) %S+', '%1 -'))
+end
+
+-- Removes a waiter's entry and heartbeat. If the server refuses that, the command is repeated with redis.call to end
+-- the script: the client must know that the lease may still be granted to the entry.
+local function leave_queue(token, entry)
+  if is_refusal(redis.pcall('ZREM', queue_key, entry, without_channel(entry))) then
+    redis.call('ZREM', queue_key, entry, without_channel(entry))
+  end
+  redis.pcall('HDEL', seen_key, token)
+end
+
+-- Tells the first waiters to ask, because their turn comes sooner than they know. It tells three, since the first may
+-- leave or die before its turn. Returns false if the server refuses to publish.
+local function wake_first_waiters()
+  local woken = 0
+  for _, entry in ipairs(redis.pcall('ZRANGE', queue_key, '0', '15')) do
+    local waiter = parse_entry(entry, 0)
+    if waiter and waiter.channel_id then
+      local receivers = publish(waiter.channel_id, waiter.token)
+      if not receivers then return false end
+      woken = woken + receivers
+    end
+    if woken >= 3 then break end
+  end
+  return true
+end
+
+-- Granting an exclusive lease, and handing a lease of any kind to the first waiter.
+
+-- Grants an exclusive lease. `condition` is 'NX' if the key is missing, and 'XX' if the lease replaces its last holder.
+-- The key is written last, so nothing has been granted if a command fails. Returns the fence, or else nil and the
+-- reason: 'no_fence_left', 'newer_format', or 'raced' on a server that interleaves scripts.
+local function grant_exclusive(request, condition, retention_ms, now_us, last_fence)
+  local fence, reason = issue_fence(request, request.ttl_ms, retention_ms, now_us, last_fence)
+  if not fence then return nil, reason end
+  if not redis.call('SET', key, request.token, condition, 'PX', digits(request.ttl_ms)) then return nil, 'raced' end
+  return fence
+end
+
+-- Takes the first waiter out of the queue, grants it the lease, and tells it so.
+--
+-- grant(waiter) writes the grant, and returns its fence and perhaps a slot. set_ttl(waiter, ttl_ms) changes the ttl of
+-- that grant afterwards. The result is 'notified' or 'not_notified', or nil if the waiter could not be served and has
+-- kept its place. No refusal ends the script here, because the caller's own release or acquire must go on.
+local function hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+  if not pop_entry() then return nil end
+
+  -- A waiter that cannot be told has to find its grant by polling. The lease is reserved for it for half its lifetime,
+  -- which is more than the time between two of its requests. It gets its full ttl when it asks.
+  local reservation_ms = math.floor(waiter.lifetime_ms / 2)
+  if not waiter.is_subscribed then waiter.ttl_ms = reservation_ms end
+
+  local has_finished, fence, slot = pcall(grant, waiter)
+  if not has_finished or not fence then
+    redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)
+    redis.pcall('PEXPIRE', queue_key, queue_ttl_ms(waiter.lifetime_ms, retention_ms))
+    return nil
+  end
+  forget_heartbeat(waiter)
+
+  if not waiter.channel_id then return 'notified' end  -- it polls anyway
+  if not waiter.is_subscribed then
+    publish(waiter.channel_id, waiter.token)  -- the server does not tell whether it listens, so it is told to ask
+    return 'not_notified'
+  end
+  local fence_and_slot = digits(fence)
+  if slot then fence_and_slot = fence_and_slot .. '/' .. slot end
+  local message = waiter.token .. ' ' .. fence_and_slot .. ' ' .. digits(now_us) .. ' ' .. key
+  if publish(waiter.channel_id, message) then return 'notified' end
+  pcall(set_ttl, waiter, reservation_ms)
+  return 'not_notified'
+end
+
+-- Hands an exclusive lease to the first waiter. `condition` and `last_fence` are those of grant_exclusive.
+local function hand_over_exclusive(first, condition, retention_ms, now_us, last_fence)
+  local function grant(waiter)
+    return grant_exclusive(waiter, condition, retention_ms, now_us, last_fence)
+  end
+  local function set_ttl(_, ttl_ms)
+    redis.call('PEXPIRE', key, digits(ttl_ms))
+  end
+  return hand_over(first, grant, set_ttl, retention_ms, now_us)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- Changing when a share expires.
+
+-- Lets a token's share expire in remaining_ms.
+local function rewrite_share(token, grant, remaining_ms, now_us)
+  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))
+  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))
+end
+
+-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.
+local function extend_share(lease, token, ttl_ms, now_us)
+  if not lease.own_share then return nil end
+  local remaining_ms, grant = parse_share(lease.own_share, now_us)
+  if remaining_ms < 0 then return nil end
+  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)
+  return grant
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+-- Deciding whether a request fits beside a name's shares, and granting a share.
+
+-- The rule of admission: all holders are of one kind, and all their permits fit into the lowest of their limits.
+local function fits(totals, token)
+  if totals.holders == 0 then return true end
+  local kind, permits, limit = share_of(token)
+  return kind == totals.kind and totals.permits + permits <= math.min(limit, totals.limit)
+end
+
+-- Grants a share to a request that fits. Returns its fence, and its slot if it is a single permit of a semaphore.
+-- Otherwise it returns nil and the reason of issue_fence.
+local function grant_share(lease, request, retention_ms, now_us)
+  local totals = lease.totals
+  local key_ttl_ms = request.ttl_ms
+  if totals.holders > 0 then key_ttl_ms = covering_ttl_ms(request.ttl_ms) end
+  local fence, reason = issue_fence(request, key_ttl_ms, retention_ms, now_us, totals.fence)
+  if not fence then return nil, reason end
+
+  -- The expiry comes first, so that a user who may not set one writes no share that would stay for ever.
+  redis.call('PEXPIRE', key, digits(key_ttl_ms))
+  if lease.type == 'string' then
+    redis.call('DEL', key)
+    lease.type = 'none'
+  end
+
+  local kind, permits = share_of(request.token)
+  local grant, slot = digits(fence), nil
+  if kind == 'semaphore' and permits == 1 then
+    slot = take_slot(totals)
+    grant = string.format('%s/%d', grant, slot)
+  end
+  local share, details = format_share(request.ttl_ms, grant, now_us), digits(now_us) .. ' ' .. request.holder_name
+  redis.call('HSET', key, request.token, share, grant, details)
+
+  -- The totals change only now, because a hand-over goes on with them if the server has refused the share.
+  totals.fence = fence
+  count_holder(totals, request.token, math.floor(now_us / 1000) + request.ttl_ms)
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  if lease.type == 'none' then redis.call('PEXPIRE', key, digits(key_ttl_ms)) end
+  lease.type = 'shares'
+  return fence, slot
+end
+
+-- Returns the STATE for a busy reply if the name has shares. `first_token` is that of a waiter that is held up too, or
+-- empty. The client works out from the shares when it will fit. Of many, it learns only when one may have expired.
+local function shared_by(totals, first_token, now_us)
+  local MAX_LISTED_SHARES = 15
+  local shares = {}
+  if totals.holders <= MAX_LISTED_SHARES then shares = list_shares(now_us) end
+  local sweep_in_ms = math.max(0, ms_until_sweep(totals, now_us))
+  return {'shared', totals.kind, totals.holders, totals.permits, totals.limit, sweep_in_ms, first_token, shares}
+end
+
+-- Admitting requests and waiters of any kind to a name that is free or has shares.
+--
+-- A `lease` is a result of read_lease with its totals. Here a lease of type 'string' is one whose exclusive holder has
+-- just left, or one that has just been granted: the totals tell which.
+
+-- Grants a request of any kind that fits. Returns what grant_share or grant_exclusive returns.
+local function grant_request(lease, request, retention_ms, now_us)
+  if share_of(request.token) ~= 'exclusive' then return grant_share(lease, request, retention_ms, now_us) end
+  local condition = lease.type == 'none' and 'NX' or 'XX'
+  local fence, reason = grant_exclusive(request, condition, retention_ms, now_us, lease.totals.fence)
+  if not fence then return nil, reason end
+  lease.type, lease.owner = 'string', request.token
+  count_holder(lease.totals, request.token, 0)
+  return fence
+end
+
+-- Grants to the waiters at the head of the queue for as long as they fit. An entry of `caller.token` ends the search if
+-- `caller.is_asking`, and is dropped otherwise. No refusal ends the script here. The result has:
+--   is_open         nobody is ahead of the caller any more
+--   head            the waiter at which the search has ended, if any
+--   notify_failed   a waiter was granted its share, but could not be told
+local function admit_waiters(lease, caller, retention_ms, now_us)
+  local function is_waiting(waiter)
+    if waiter.token == caller.token then return caller.is_asking end
+    -- After a cluster's slot has moved, a waiter may have two entries, and must get only one share.
+    if lease.type == 'shares' and redis.pcall('HGET', key, waiter.token) then return false end
+    return is_alive(waiter, now_us)
+  end
+  local function grant(waiter)
+    return grant_request(lease, waiter, retention_ms, now_us)
+  end
+  local function set_ttl(waiter, ttl_ms)
+    if lease.type == 'string' then
+      redis.call('PEXPIRE', key, digits(ttl_ms))
+      return
+    end
+    local _, granted = parse_share(redis.call('HGET', key, waiter.token), now_us)
+    rewrite_share(waiter.token, granted, ttl_ms, now_us)
+    lease.totals.sweep_ms = math.min(lease.totals.sweep_ms, math.floor(now_us / 1000) + ttl_ms)
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(lease.totals))
+  end
+
+  local result = {}
+  local has_granted = false
+  while lease.totals.permits < lease.totals.limit do
+    local waiter, gave_up = first_waiter(is_waiting)
+    result.head = waiter
+    if not waiter then
+      -- If there is room for more waiters than one request looks at, the request of the next one goes on from here.
+      if gave_up and has_granted then wake_first_waiters() end
+      result.is_open = not gave_up
+      break
+    end
+    if waiter.is_newer then
+      -- Only a later version's script knows what this waiter needs, so it keeps its turn and is told to ask.
+      if waiter.channel_id then publish(waiter.channel_id, waiter.token) end
+      break
+    end
+    if not fits(lease.totals, waiter.token) then break end
+
+    -- If a waiter cannot be served, the caller goes ahead, and its own attempt will report why.
+    local outcome = waiter.token ~= caller.token and hand_over(waiter, grant, set_ttl, retention_ms, now_us)
+    if not outcome then
+      result.is_open = true
+      break
+    end
+    result.head = nil
+    has_granted = true
+    if outcome == 'not_notified' then result.notify_failed = true end
+  end
+  return result
+end
+
+-- Passing a name on after a holder of any kind has left it.
+
+-- Admits the waiters that fit now, and deletes the key if nobody holds the name then. `token` is that of the holder
+-- that has left, if it was only one. Returns 'released', or 'released_unannounced' if a waiter was not notified.
+local function pass_on(lease, token, retention_ms, now_us)
+  -- After an exclusive lease, meta is shortened only if it describes that lease. After shares it describes one of them.
+  local expected_in_meta = lease.owner
+  local admission = admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us)
+  if lease.totals.holders == 0 then
+    if lease.type ~= 'none' then redis.call('DEL', key) end
+    expire_meta(expected_in_meta, 0, retention_ms)
+  elseif lease.totals.at_limit == 0 then
+    -- The lowest limit ends with the next sweep, which a waiter's request must start.
+    wake_first_waiters()
+  end
+  return admission.notify_failed and 'released_unannounced' or 'released'
+end
+
+
+local token, retention_ms, entry, request_id = unpack(ARGV)
+retention_ms = tonumber(retention_ms)
+
+local function release()
+  local lease = read_lease(token)
+  local is_owner = lease.owner == token
+  if lease.type ~= 'shares' and not is_owner then return loss_of(lease, token) end
+
+  local now_us = server_time_us()
+  local was_held = open_totals(lease, token, now_us) or is_owner
+  -- Even if the token held nothing, a sweep may have made room, or it was a waiter that held up others.
+  local outcome = pass_on(lease, token, retention_ms, now_us)
+  if was_held then return outcome end
+  if lease.totals.holders == 0 or is_share_token(token) then return 'gone' end
+  return 'taken'
+end
+
+local outcome = release()
+if entry ~= '' then leave_queue(token, entry) end
+return {outcome, request_id}
+)lua";
+inline constexpr std::string_view shares_release_sha = "bfa15116c9207699ff30b7efa443ae088f5ec2e2";
+
+inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
+--
+-- The replies are released, gone and taken. If somebody waits, nothing changes, and the reply is "waiters". The client
+-- then sends shares/release.lua.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- The helper key meta, which describes the last grant of a name, and the fences that count on from it.
+--
+-- Meta is "v1 FENCE TOKEN GRANTED_US HOLDER". A "-" replaces the space before the holder once the token is revoked.
+-- A revoked token has been released or broken, and a request of it that is still on its way must do nothing.
+
+local FENCES_PER_SECOND = 2^20
+local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+
+-- Parses any reply to a GET of meta. The result has the last fence, which is 0 if there is none. If the last grant went
+-- to `token`, it also has granted_us, holder_name and is_revoked. A later format revokes every token, so that nothing
+-- is granted and meta is not overwritten.
+local function parse_meta(text, token)
+  if type(text) ~= 'string' then return {fence = 0} end
+  local fence, token_at = string.match(text, '^v1 (%d+) ?()')
+  if not fence then
+    local is_newer = string.find(text, '^v[2-9]') ~= nil
+    return {fence = 0, is_newer = is_newer, is_revoked = is_newer}
+  end
+  fence = tonumber(fence)
+  if not token or string.sub(text, token_at, token_at + #token) ~= token .. ' ' then return {fence = fence} end
+  local granted_us, mark, holder_name = string.match(text, '^(%d+)([ -])(.*)', token_at + #token + 1)
+  return {fence = fence, granted_us = tonumber(granted_us), holder_name = holder_name, is_revoked = mark == '-'}
+end
+
+-- Returns the fence that stands for a time of the server's clock.
+local function clock_fence(time_us)
+  local micros = time_us % 1000000
+  return (time_us - micros) / 1000000 * FENCES_PER_SECOND + micros
+end
+
+-- Returns a fence above the last one and above the caller's floor, and no lower than the clock. The clock keeps fences
+-- growing after meta has expired or was lost. Returns nil if there is no higher fence.
+local function next_fence(last_fence, fence_floor, time_us)
+  local fence = math.max(last_fence + 1, fence_floor + 1, clock_fence(time_us))
+  if fence > MAX_FENCE then return nil end
+  return fence
+end
+
+-- Returns how long the clock needs to reach a fence. Meta must last for that long, or the next fence could be lower.
+local function ms_until_fence(fence, now_us)
+  return math.max(0, math.ceil((fence - clock_fence(now_us)) / FENCES_PER_SECOND * 1000))
+end
+
+-- Records a grant, which has a fence, token, granted_us and holder_name, and whose key expires in key_ttl_ms.
+-- Meta must outlive the key by the retention. It gets a second retention, so that few renewals need to extend it.
+local function write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  local text = string.format('v1 %.0f ', grant.fence) .. grant.token .. string.format(' %.0f ', grant.granted_us)
+  local meta_ttl_ms = key_ttl_ms + 2 * retention_ms + ms_until_fence(grant.fence, now_us)
+  redis.call('SET', meta_key, text .. grant.holder_name, 'PX', digits(meta_ttl_ms))
+end
+
+-- Issues the next fence for a request, and records it in meta. The lease's key is going to expire in key_ttl_ms.
+-- A `request` is what the caller or a waiter asks for: it has a token, ttl_ms, fence_floor and holder_name.
+-- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
+local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
+  if not last_fence then
+    local meta = parse_meta(redis.call('GET', meta_key))
+    if meta.is_newer then return nil, 'newer_format' end
+    last_fence = meta.fence
+  end
+  local fence = next_fence(last_fence, request.fence_floor, now_us)
+  if not fence then return nil, 'no_fence_left' end
+  local grant = {fence = fence, token = request.token, granted_us = now_us, holder_name = request.holder_name}
+  write_meta(grant, key_ttl_ms, retention_ms, now_us)
+  return fence
+end
+
+-- What happens to meta and the key when a lease ends.
+
+-- Lets meta expire one retention after the lease, which ends in ends_in_ms, or one retention after the clock has
+-- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
+-- Refusals are ignored, since the lease has been released already and meta only lives longer.
+local function expire_meta(token, ends_in_ms, retention_ms)
+  local meta = parse_meta(redis.pcall('GET', meta_key), token)
+  if meta.is_newer or (token and not meta.granted_us) then return end
+  local has_time, now_us = pcall(server_time_us)
+  if not has_time then return end
+  local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
+  redis.pcall('PEXPIRE', meta_key, digits(needed_ms + retention_ms))
+end
+
+-- Marks a token as revoked in meta, and keeps the last fence. The mark is written even if the token was never granted.
+local function revoke_token(token, retention_ms)
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if meta.is_revoked then return end
+  local revoked = 'v1 ' .. digits(meta.fence) .. ' ' .. token .. ' ' .. digits(meta.granted_us or 0) .. '-'
+  revoked = revoked .. (meta.holder_name or '')
+  if type(text) == 'string' then
+    redis.pcall('SET', meta_key, revoked, 'KEEPTTL')
+  else
+    redis.pcall('SET', meta_key, revoked, 'PX', digits(retention_ms))
+  end
+end
+
+-- Lets the key expire min_hold_ms after its grant, and returns in how many ms that is. If that time has passed, it
+-- changes nothing and returns nil. If meta has lost the time of the grant, the min_hold counts from now.
+local function keep_for_min_hold(granted_us, min_hold_ms)
+  if min_hold_ms == 0 then return nil end
+  local now_us = server_time_us()
+  local held_ms = math.max(0, now_us - (granted_us or now_us)) / 1000
+  local remaining_ms = math.ceil(min_hold_ms - held_ms)
+  if remaining_ms <= 0 then return nil end
+  redis.call('PEXPIRE', key, digits(remaining_ms))
+  return remaining_ms
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- The totals of a name's shares, the slots of a semaphore, and the removal of shares.
+--
+-- The totals are stored as "semaphore holders=2 permits=3 limit=8 at_limit=2 sweep_ms=... fence=... full_blocks=":
+--   kind, holders, permits   whether the holders are a 'semaphore' or a 'reader', how many, and with how many permits
+--   limit, at_limit          the lowest limit among them, and how many of them have it
+--   sweep_ms                 no sweep is needed until this millisecond, since no share expires before it
+--   fence                    the last fence, which therefore grows even if meta is lost
+--   full_blocks              a digit for each block of slots, which is 1 if all its slots are taken
+
+local MAX_LIMIT = 1000000
+local SLOTS_IN_BLOCK = 128
+local SUFFIX_AT = 50  -- our tokens have 16 characters, a dot, and 32 more
+
+-- Returns the kind, the permits and the limit that a token asks for. base/share.hpp has the same rules: only a suffix
+-- behind a token of our own form counts, so no other library's token can pass for a share.
+local function share_of(token)
+  if string.find(token, '.', 1, true) == 17 then
+    local permits, limit = string.match(token, '^%+(%d+)/(%d+)$', SUFFIX_AT)
+    if permits then
+      permits, limit = tonumber(permits), tonumber(limit)
+      if permits >= 1 and permits <= limit and limit <= MAX_LIMIT then return 'semaphore', permits, limit end
+    end
+    if string.sub(token, SUFFIX_AT) == '+r' then return 'reader', 1, MAX_LIMIT end
+  end
+  return 'exclusive', 1, 1
+end
+
+local function empty_totals()
+  return {holders = 0, permits = 0, limit = 1, at_limit = 0, sweep_ms = 0, full_blocks = ''}
+end
+
+local function parse_totals(text)
+  local kind, holders, permits, limit, at_limit, sweep_ms, fence, full_blocks = string.match(text,
+    '^(%a+) holders=(%d+) permits=(%d+) limit=(%d+) at_limit=(%d+) sweep_ms=(%d+) fence=(%d+) full_blocks=(%d*)$')
+  return {
+    kind = kind, holders = tonumber(holders), permits = tonumber(permits), limit = tonumber(limit),
+    at_limit = tonumber(at_limit), sweep_ms = tonumber(sweep_ms), fence = tonumber(fence), full_blocks = full_blocks,
+  }
+end
+
+local function format_totals(totals)
+  return string.format('%s holders=%d permits=%d limit=%d at_limit=%d sweep_ms=%.0f fence=%.0f full_blocks=%s',
+    totals.kind, totals.holders, totals.permits, totals.limit, totals.at_limit, totals.sweep_ms, totals.fence,
+    totals.full_blocks)
+end
+
+-- Adds a holder, whose share expires at expiry_ms, to the totals.
+local function count_holder(totals, token, expiry_ms)
+  local kind, permits, limit = share_of(token)
+  if totals.holders == 0 or limit < totals.limit then totals.limit, totals.at_limit = limit, 0 end
+  if limit == totals.limit then totals.at_limit = totals.at_limit + 1 end
+  if totals.holders == 0 or expiry_ms < totals.sweep_ms then totals.sweep_ms = expiry_ms end
+  totals.kind, totals.holders, totals.permits = kind, totals.holders + 1, totals.permits + permits
+end
+
+-- The slots come in blocks, so that a grant reads and writes only one block however many there are. Block N is the
+-- field "slots:N", with a digit for each slot: 1 if it is taken. Digits that are missing at the end of a text are 0.
+
+local function first_zero(text)
+  return (string.find(text, '0', 1, true) or #text + 1) - 1
+end
+
+local function with_digit(text, index, digit)
+  return string.sub(text, 1, index) .. digit .. string.sub(text, index + 2)
+end
+
+-- Takes the lowest free slot, and returns it.
+local function take_slot(totals)
+  local number = first_zero(totals.full_blocks)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field) or ''
+  local index = first_zero(block)
+  block = with_digit(block, index, '1')
+  redis.call('HSET', key, field, block)
+  if first_zero(block) == SLOTS_IN_BLOCK then totals.full_blocks = with_digit(totals.full_blocks, number, '1') end
+  return number * SLOTS_IN_BLOCK + index
+end
+
+local function free_slot(totals, slot)
+  local number = math.floor(slot / SLOTS_IN_BLOCK)
+  local field = string.format('slots:%d', number)
+  local block = redis.call('HGET', key, field)
+  redis.call('HSET', key, field, with_digit(block, slot % SLOTS_IN_BLOCK, '0'))
+  if number < #totals.full_blocks then totals.full_blocks = with_digit(totals.full_blocks, number, '0') end
+end
+
+-- Deletes a share and frees its slot. The caller counts it out of the totals.
+local function delete_share(totals, token, grant)
+  -- HDEL comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('HDEL', key, token, grant)
+  local slot = tonumber(string.match(grant, '/(%d+)$'))
+  if slot then free_slot(totals, slot) end
+end
+
+-- Returns the ms until the next sweep is due. A sweep reads all shares, so it is put off by 1 ms for each 16 holders.
+-- That keeps sweeps to a small part of the server's time, though each one takes longer with more holders: see
+-- docs/limits.md. Until the sweep an expired share still counts, which is safe.
+local function ms_until_sweep(totals, now_us)
+  return totals.sweep_ms + math.floor(totals.holders / 16) - math.floor(now_us / 1000)
+end
+
+-- Deletes the shares that have expired, counts the others again, and lets the key expire with the last of them.
+-- Renewals leave the totals alone, so a sweep also runs about once in each ttl while no share expires.
+local function sweep(totals, now_us)
+  local fields = redis.call('HGETALL', key)
+  local now_ms = math.floor(now_us / 1000)
+  local longest_ms = 0
+  totals.holders, totals.permits = 0, 0
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(fields[index + 1], now_us)
+      if remaining_ms < 0 then
+        delete_share(totals, token, grant)
+      else
+        count_holder(totals, token, now_ms + remaining_ms)
+        longest_ms = math.max(longest_ms, remaining_ms)
+      end
+    end
+  end
+  -- A key without shares must outlast this script, which may grant new ones.
+  if totals.holders > 0 then redis.call('PEXPIRE', key, digits(longest_ms + 1)) end
+  redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+end
+
+-- Sets lease.totals for a result of read_lease. It first removes the token's own share, which is being released or has
+-- expired, and sweeps if that is due. Returns whether the own share had time left.
+local function open_totals(lease, token, now_us)
+  if lease.type ~= 'shares' then
+    lease.totals = empty_totals()
+    return false
+  end
+  local totals = parse_totals(lease.totals_text)
+  lease.totals = totals
+
+  local was_held = false
+  if lease.own_share then
+    local remaining_ms, grant = parse_share(lease.own_share, now_us)
+    local _, permits, limit = share_of(token)
+    was_held = remaining_ms >= 0
+    delete_share(totals, token, grant)
+    totals.holders, totals.permits = totals.holders - 1, totals.permits - permits
+    if limit == totals.limit then totals.at_limit = totals.at_limit - 1 end
+    -- Only a sweep can find the next lowest limit.
+    if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
+    redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
+  end
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+  return was_held
+end
+
+
+local token, retention_ms, request_id = unpack(ARGV)
+
+if redis.call('EXISTS', queue_key) == 1 then return {'waiters', request_id} end
+
+local lease = read_lease(token)
+if not lease.own_share then return {loss_of(lease, token), request_id} end
+local was_held = open_totals(lease, token, server_time_us())
+if lease.totals.holders == 0 then
+  redis.call('DEL', key)
+  expire_meta(nil, 0, tonumber(retention_ms))
+end
+return {was_held and 'released' or 'gone', request_id}
+)lua";
+inline constexpr std::string_view shares_release_uncontended_sha = "19089da7ca34c2ad8f3802ee865435cee9491385";
+
+inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
+--
+-- The replies are "renewed, GRANT", gone and taken. GRANT tells the fence to a process that has adopted the token.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+-- Changing when a share expires.
+
+-- Lets a token's share expire in remaining_ms.
+local function rewrite_share(token, grant, remaining_ms, now_us)
+  -- The key's expiry comes first: a server whose memory is full refuses HSET only as a script's first write.
+  redis.call('PEXPIRE', key, digits(covering_ttl_ms(remaining_ms)))
+  redis.call('HSET', key, token, format_share(remaining_ms, grant, now_us))
+end
+
+-- Lets the token's share last for at least ttl_ms, and returns its GRANT. Returns nil if it has no live share.
+local function extend_share(lease, token, ttl_ms, now_us)
+  if not lease.own_share then return nil end
+  local remaining_ms, grant = parse_share(lease.own_share, now_us)
+  if remaining_ms < 0 then return nil end
+  rewrite_share(token, grant, math.max(remaining_ms, ttl_ms), now_us)
+  return grant
+end
+
+
+local token, ttl_ms, request_id = unpack(ARGV)
+
+local lease = read_lease(token)
+local grant = extend_share(lease, token, tonumber(ttl_ms), server_time_us())
+if not grant then return {loss_of(lease, token), request_id} end
+return {'renewed', grant, request_id}
+)lua";
+inline constexpr std::string_view shares_renew_sha = "95606f1707fa75fec479033c102349656f48e1e6";
+
+inline constexpr std::string_view shares_touch_script = R"lua(-- Does for a share what exclusive/touch.lua does for an exclusive lease, and has the same replies.
+
+-- The keys of a lease, the server's clock, and the functions that most scripts need.
+
+-- Each script gets the keys in this order, and only as many as it uses. docs/protocol.md describes their contents.
+local key, meta_key, queue_key, seen_key = unpack(KEYS)
+
+local MAX_TOKEN_SIZE = 256
+
+-- Returns whether a reply of redis.pcall is an error.
+local function is_error(reply)
+  return type(reply) == 'table' and reply.err ~= nil
+end
+
+-- Returns whether a reply of redis.pcall is an error other than "the key has another type".
+local function is_refusal(reply)
+  return is_error(reply) and not string.find(reply.err, 'WRONGTYPE ')
+end
+
+-- Writes a whole number with all its digits. Lua and some servers would write a large one with an exponent.
+-- The format %d is faster, but a server with 32 bits cannot use it for large numbers.
+local function digits(number)
+  if number < 2^31 then return string.format('%d', number) end
+  return string.format('%.0f', number)
+end
+
+local function server_time_us()
+  local time = redis.call('TIME')
+  return tonumber(time[1]) * 1000000 + tonumber(time[2])
+end
+
+-- The token of a semaphore's holder or of a reader ends with a plus sign and what it asks for.
+local function is_share_token(token)
+  return string.find(token, '+', 1, true) ~= nil
+end
+
+-- Returns enough of the key's value for the client to tell whose token it is. The value may be data of any size.
+local function shortened(owner)
+  return string.sub(owner, 1, MAX_TOKEN_SIZE + 1)
+end
+
+-- How the shares of a semaphore, or readers, are stored and read.
+--
+-- While a name has shares, its key is a hash. All of a share is in that one key, so that a renewal works even while a
+-- cluster moves the key's slot. The fields are:
+--   redlease:shares:1   the totals, by which a request is admitted without reading the shares
+--   TOKEN               a share: "EXPIRY_MS GRANT". The expiry is its last millisecond, and GRANT is "FENCE[/SLOT]"
+--   GRANT               "GRANTED_US HOLDER" of that share, which a renewal therefore need not write again
+--   slots:N             see lib/totals.lua
+
+local TOTALS_FIELD = 'redlease:shares:1'
+local MAX_TTL_MS = 24 * 60 * 60 * 1000
+
+-- Reads the key, and returns a table with its `type`:
+--   'none'           there is no key
+--   'string'         an exclusive lease, whose token is `owner`
+--   'shares'         our hash. `totals_text` is its totals, and `own_share` the share of `token` if it has one
+--   'foreign_lock'   a hash or sorted set that expires, as the locks of some other libraries do
+--   'data'           anything else
+-- A command that the server refuses is repeated with redis.call, which ends the script with that error.
+local function read_lease(token)
+  -- A user who takes only exclusive leases may lack HMGET.
+  local is_share = is_share_token(token)
+  if not is_share then
+    local owner = redis.pcall('GET', key)
+    if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  end
+
+  local fields = redis.pcall('HMGET', key, TOTALS_FIELD, token)
+  if fields[1] then return {type = 'shares', totals_text = fields[1], own_share = is_share and fields[2]} end
+  if is_refusal(fields) then redis.call('HMGET', key, TOTALS_FIELD) end
+
+  local owner = redis.pcall('GET', key)
+  if not is_error(owner) then return {type = owner and 'string' or 'none', owner = owner} end
+  if is_refusal(owner) then redis.call('GET', key) end
+
+  local is_hash_or_sorted_set = not is_error(fields) or not is_error(redis.pcall('ZCARD', key))
+  if is_hash_or_sorted_set and redis.call('PTTL', key) >= 0 then return {type = 'foreign_lock', owner = ''} end
+  return {type = 'data'}
+end
+
+-- Returns why a token holds nothing of this lease. Other shares do not take a name away from a share.
+local function loss_of(lease, token)
+  if lease.type == 'none' or (lease.type == 'shares' and is_share_token(token)) then return 'gone' end
+  return 'taken'
+end
+
+-- Returns the ms that a stored share has left, which are negative once it has expired, and its GRANT.
+local function parse_share(share, now_us)
+  local expiry_ms, grant = string.match(share, '^(%d+) (.*)$')
+  return tonumber(expiry_ms) - math.floor(now_us / 1000), grant
+end
+
+local function format_share(remaining_ms, grant, now_us)
+  return digits(math.floor(now_us / 1000) + remaining_ms) .. ' ' .. grant
+end
+
+-- Returns the ttl with which the key outlives its shares, and also one of ttl_ms. If somebody has removed the key's
+-- expiry, it gets the longest ttl that a share can have, and the next sweep corrects that.
+local function covering_ttl_ms(ttl_ms)
+  local remaining_ms = redis.call('PTTL', key)
+  if remaining_ms < 0 then remaining_ms = MAX_TTL_MS end
+  return math.max(remaining_ms, ttl_ms)
+end
+
+-- Returns {'share', token, remaining_ms, GRANT, "GRANTED_US HOLDER"} for each share that has not expired, in no order.
+local function list_shares(now_us)
+  local fields = redis.call('HGETALL', key)
+  local values = {}
+  for index = 1, #fields, 2 do values[fields[index]] = fields[index + 1] end
+  local shares = {}
+  for index = 1, #fields, 2 do
+    local token = fields[index]
+    if is_share_token(token) then
+      local remaining_ms, grant = parse_share(values[token], now_us)
+      if remaining_ms >= 0 then shares[#shares + 1] = {'share', token, remaining_ms, grant, values[grant] or ''} end
+    end
+  end
+  return shares
+end
+
+
+local token, request_id = unpack(ARGV)
+
+local lease = read_lease(token)
+if not lease.own_share then return {'not_held', request_id} end
+local remaining_ms = parse_share(lease.own_share, server_time_us())
+if remaining_ms < 0 then return {'not_held', request_id} end
+
+local key_remaining_ms = redis.call('PTTL', key)
+if key_remaining_ms > 0 then redis.call('PEXPIRE', key, digits(key_remaining_ms)) end
+if key_remaining_ms < 0 then redis.call('HSET', key, token, lease.own_share) end
+return {'touched', remaining_ms, request_id}
+)lua";
+inline constexpr std::string_view shares_touch_sha = "2b1a0ff25af8c3ad2ef96e05fe35730228f89e0b";
 
 }  // namespace redlease::inline v0::detail::lua

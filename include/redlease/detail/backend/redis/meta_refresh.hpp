@@ -1,21 +1,15 @@
 #pragma once
-// Which renewals also keep a lease's meta key alive. It has hours to spare (src/lua/lib/write_meta.lua), so most do
-// not.
-#include <chrono>
-
-#include "redlease/clock.hpp"
-#include "redlease/types.hpp"
+// Decides which renewals also extend the helper key meta, which must outlive a held lease by the retention.
+#include "redlease/detail/backend/requests.hpp"
 
 namespace redlease::inline v0::detail {
 
-// True in the last `ttl` of each hour. A lease that stays held is renewed within any span of that length, so this needs
-// no state per lease.
-constexpr bool refreshes_meta(Millis ttl, LeaseClock::duration uptime) noexcept {
-  constexpr std::chrono::hours period{1};
-  return std::chrono::floor<Millis>(period - uptime % period) <= ttl;
+// Meta is given a second retention to spare, so most renewals can leave it alone. The time since the grant is divided
+// into periods of half a retention, and renewals extend meta until one has been confirmed in the current period. With
+// half a retention, meta survives even if one extension does not reach it, as happens while a cluster moves its slot.
+constexpr bool refreshes_meta(const RenewRequest& request, Millis retention) noexcept {
+  const LeaseClock::duration period = retention / 2;
+  return request.held_for / period > request.confirmed_after / period;
 }
-
-// One epoch serves all Clients of the process. Another process begins with adopt, which refreshes.
-inline const Deadline meta_refresh_epoch = LeaseClock::now();
 
 }  // namespace redlease::inline v0::detail

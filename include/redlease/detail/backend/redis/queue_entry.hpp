@@ -43,15 +43,6 @@ class RequesterText {
   std::size_t size_;
 };
 
-// A holder as scripts return it: " host:pid label", or "-host:pid label" if the lease was released.
-struct HolderText {
-  explicit HolderText(std::string_view encoded) noexcept
-      : who(shown_holder(encoded.substr(std::min<std::size_t>(1, encoded.size())))),
-        released(encoded.starts_with('-')) {}
-  std::string_view who;
-  bool released;  // released, but busy until its min_hold is over
-};
-
 // "v1 token ttl lifetime floor channel_id host:pid label". `channel_id`: "-" for none.
 struct QueueEntry {
   static void write(std::string& entry, std::string_view token, const AcquireRequest& request, Millis lifetime,
@@ -93,17 +84,6 @@ struct FenceText {
 
   FencingToken fence{};
   std::optional<std::uint32_t> slot{};
-};
-
-// "fence[/slot] time": the lease was granted to whoever asked, at this server time (microseconds).
-struct GrantText : FenceText {
-  explicit GrantText(std::string_view text) noexcept : FenceText(text), server_time(take_digits(text).value_or(0)) {
-    if (!text.empty()) server_time = 0;
-  }
-  // Both numbers are there, and nothing else.
-  bool valid() const noexcept { return fence != FencingToken{} && server_time > 0 && server_time <= largest_number; }
-
-  std::int64_t server_time;
 };
 
 // "token fence[/slot] time key": the lease `key` was granted to this token at this server time (microseconds). A

@@ -36,17 +36,24 @@ class RedisBackend final : public Backend {
   Task<Subscribed> subscribe(Waiter&, const Limits&) override;
 
  private:
+  // One request for the lease, which may take several scripts.
   struct Attempt {
-    AcquireReply reply;
+    bool is_plain{false};  // SET NX is tried before any script
+    ScriptKind script{};   // the first one to send, and afterwards the last one that was sent
+    QueueRequest queue{};
+    Link::Priority priority{};
+    std::uint64_t behind{0};  // see Link::submit
+
+    AcquireReply reply{};
     Node* node{nullptr};
     bool was_sent{false};        // a connection has taken the request, whatever became of it then
     bool unacknowledged{false};  // it was granted, but the outcome is the error of AckGroup
   };
 
-  Task<void> send_acquire(Attempt&, const AcquireRequest&, const WaiterWords*, bool plain, Doubt&, std::uint64_t behind,
-                          Link::Priority, const Limits&);
+  Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
+  Task<void> send_acquire(Attempt&, const AcquireRequest&, Doubt&, const Limits&);
   bool has_replied_since(std::string_view key, Deadline) override;
-  void on_queued(Waiter&, const Attempt&, bool probed);
+  void on_queued(Waiter&, const Attempt&);
   // Notifies the observer, once, that waiters cannot be notified, and why.
   void report_polling(const Node&, const Error&) noexcept;
 

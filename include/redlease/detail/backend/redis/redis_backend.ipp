@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "redlease/detail/backend/redis/meta_refresh.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
@@ -61,28 +60,27 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 
 }  // namespace
 
-// One request for the lease, by a waiter or not. A grant counts once enough replicas have it. `plain`: the script runs
-// only if SET NX does not get the lease.
-Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request, const WaiterWords* waiter,
-                                      bool plain, Doubt& doubt, std::uint64_t behind, Link::Priority priority,
+// A grant counts only once enough replicas have it.
+Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request, Doubt& doubt,
                                       const Limits& limits) {
+  bool plain = attempt.is_plain;
   // After a redirection, execute() sends the plain request again. The token that it then finds may have been stored by
   // an earlier SET, so such a lease counts from the first one.
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
     attempt.was_sent = true;
-    if (!plain) return encode_acquire(out, config_.retention, request, limits.deadline, waiter);
+    if (!plain) return encode_acquire(out, attempt.script, config_.retention, request, limits.deadline, attempt.queue);
     first_set = std::min(first_set, router_->lease_time());
     encode_plain_acquire(out, request);
   };
-  Command command{.key = request.key, .encode = encode, .priority = priority, .behind = behind};
+  Command command{.key = request.key, .encode = encode, .priority = attempt.priority, .behind = attempt.behind};
   // The outcome is decoded from the last reply alone, and an error there says nothing about the SET before it.
   bool may_be_set = false;
   const auto note_set = [&may_be_set](const Reply& reply) {
     if (may_have_written(reply)) may_be_set = true;
   };
   if (plain) command.on_reply = note_set;
-  for (int count = 1;; ++count) {
+  for (int late_replies = 0;;) {
     command.expires = !plain;
     Execution execution;
     co_await execute(*router_, command, limits, execution);
@@ -91,15 +89,19 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
       std::optional<Acquisition> outcome = decode_plain_acquire(execution, request.token);
       if (!outcome) continue;
       attempt.reply.outcome = *std::move(outcome);
+    } else if (const std::optional<ScriptKind> next = next_acquire_script(attempt.script, execution, request.token)) {
+      attempt.script = *next;
+      continue;
     } else {
-      attempt.reply = decode_acquire(execution);
+      attempt.reply = decode_acquire(execution, request.token);
     }
     attempt.node = execution.node;
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
     execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
-    if (reply.too_late && count < max_late_acquires && !loop().expired(limits)) continue;  // its clock was set forward
+    // If the request was late only by the server's clock, that clock was set forward, and the next one will be in time.
+    if (reply.too_late && ++late_replies < max_late_acquires && !loop().expired(limits)) continue;
 
     if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
       AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
@@ -119,8 +121,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
 Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& limits) {
   const auto encode = [&](Encoder& out) {
     if (request.adopt) return encode_adopt(out, config_.retention, request);
-    encode_renew(out, config_.retention, request,
-                 refreshes_meta(request.ttl, loop().cached_now() - meta_refresh_epoch));
+    encode_renew(out, config_.retention, request);
   };
   const Command command{.key = request.key,
                         .encode = encode,
@@ -150,7 +151,8 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
 
 Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits& limits) {
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
-  const auto encode = [&](Encoder& out) { encode_release(out, config_.retention, request); };
+  ScriptKind script = first_release_script(request);
+  const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
   // One withdrawal behind the requests is enough, and their connection may be dead.
   if (request.doubt != nullptr && !request.doubt->withdrawn) command.behind = request.doubt->connection;
@@ -161,7 +163,16 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
   }
   Execution execution;
   co_await execute(*router_, command, limits, execution);
+  while (const std::optional<ScriptKind> next = next_release_script(script, execution)) {
+    script = *next;
+    const bool was_resent = execution.resent;
+    if (request.doubt != nullptr) settle_doubt(*request.doubt, execution);
+    execution = {};
+    co_await execute(*router_, command, limits, execution);
+    execution.resent = execution.resent || was_resent;
+  }
   Released released = decode_release(execution, request.kind);
+  recycle_reply(execution);
 
   if (request.doubt != nullptr) {
     settle_doubt(*request.doubt, execution);

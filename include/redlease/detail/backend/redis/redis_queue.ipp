@@ -21,7 +21,7 @@ namespace {
 // shard channels sends each message to all nodes, so a probe that succeeds counts for all waiters for this long.
 constexpr Millis probe_interval{1'000};
 
-// What follows the ID in the name of a shard channel: see lua/lib/channel.lua.
+// What follows the ID in the name of a shard channel: see src/lua/lib/notify.lua.
 std::string shard_suffix(std::string_view key) { return ':' + helper_name(key, meta_suffix); }
 
 // Its ID is that of the process, as in its tokens, and a number that is unique in the process.
@@ -115,33 +115,52 @@ Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
   co_return result;
 }
 
-Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
-  if (waiter.queue_refused) how = QueueMode::once;
+RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode how, Millis lifetime) {
+  using Action = QueueRequest::Action;
+  Attempt attempt;
   Doubt& doubt = waiter.doubt;
-  const std::string_view channel = waiter.mailbox ? channel_of(waiter)->channel_id() : "-";
+  const std::string_view channel_id = waiter.mailbox ? channel_of(waiter)->channel_id() : "-";
   if (how == QueueMode::queue || how == QueueMode::reserve) {
     waiter.in_queue = true;
-    QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel);
+    QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel_id);
+    const bool needs_probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
+    attempt.queue = {.action = needs_probe ? Action::join_and_probe : Action::join,
+                     .entry = doubt.queue_entry,
+                     .arrival = waiter.arrival,
+                     .lifetime = lifetime,
+                     .channel_id = how == QueueMode::queue ? channel_id : "-"};
+  } else if (how == QueueMode::last) {
+    attempt.queue = {.action = Action::leave, .entry = doubt.queue_entry, .arrival = waiter.arrival};
   }
-  const bool probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
-  const WaiterWords words{how == QueueMode::last ? "l"
-                          : probe                ? "p"
-                                                 : "q",
-                          doubt.queue_entry, waiter.arrival, lifetime, how == QueueMode::queue ? channel : "-"};
-  const WaiterWords* const as_waiter = how == QueueMode::once ? nullptr : &words;
 
-  // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
-  const std::uint64_t behind = doubt.connection != waiter.followed ? doubt.connection : 0;
-  waiter.followed = doubt.connection;
-  // A lease that was handed over is idle until this request has fetched it.
-  const Link::Priority priority =
-      std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  // After an unanswered request the token may hold the lease already, and the uncontended scripts repeat no grant.
+  const bool is_simple = how == QueueMode::once && !waiter.in_doubt;
+  if (is_share_token(waiter.request.token)) {
+    attempt.script = is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
+  } else if (waiter.among_shares) {
+    attempt.script = ScriptKind::shares;
+  } else {
+    attempt.script = is_simple ? ScriptKind::uncontended : ScriptKind::queue;
+  }
+
   // SET NX is only for a waiter's first request. Whatever error that request got, it may have stored the token. A
   // second SET NX would not extend that key, yet the waiter would find its token there and count a whole ttl from now.
-  // The script does extend the key, so its grant may count from its own request.
-  const bool plain = !waiter.request.fenced && !waiter.has_requested;
-  Attempt attempt;
-  co_await send_acquire(attempt, waiter.request, as_waiter, plain, doubt, behind, priority, limits);
+  // The scripts do extend the key, so their grant may count from its own request.
+  attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
+
+  // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
+  attempt.behind = doubt.connection != waiter.followed ? doubt.connection : 0;
+  waiter.followed = doubt.connection;
+  // A lease that was handed over is idle until this request has fetched it.
+  attempt.priority = std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
+  return attempt;
+}
+
+Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
+  if (waiter.queue_refused) how = QueueMode::once;
+  Attempt attempt = prepare_attempt(waiter, how, lifetime);
+  co_await send_acquire(attempt, waiter.request, waiter.doubt, limits);
+  waiter.among_shares = attempt.script == ScriptKind::shares;
   Acquisition& outcome = attempt.reply.outcome;
   if (attempt.was_sent) waiter.has_requested = true;
   Error* const error = error_in(outcome);
@@ -150,7 +169,7 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   if (attempt.reply.queue_refused && !std::exchange(waiter.queue_refused, true)) {
     report_polling(*attempt.node, *error);
     waiter.in_queue = false;
-    doubt.queue_entry.clear();
+    waiter.doubt.queue_entry.clear();
     co_return co_await acquire(waiter, how, lifetime, limits);
   }
   if (attempt.unacknowledged) {
@@ -165,11 +184,11 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   }
   waiter.in_doubt = false;
   waiter.in_queue = attempt.reply.position.has_value();
-  if (waiter.in_queue) on_queued(waiter, attempt, probe);
+  if (waiter.in_queue) on_queued(waiter, attempt);
   co_return WaitReply{std::move(outcome), attempt.reply.position};
 }
 
-void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt, bool probed) {
+void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt) {
   const QueuePosition& position = *attempt.reply.position;
   Node& node = *attempt.node;
   waiter.arrival = attempt.reply.arrival;
@@ -180,6 +199,7 @@ void RedisBackend::on_queued(Waiter& waiter, const Attempt& attempt, bool probed
       node.subscriber.disconnect();
     }
   }
+  const bool probed = attempt.queue.action == QueueRequest::Action::join_and_probe;
   if (probed && position.subscribed && !position.must_poll) next_probe_ = loop().cached_now() + probe_interval;
   if (position.must_poll || attempt.reply.subscribers_unknown) {
     const std::string_view why = position.must_poll ? "refuses PUBLISH in scripts, so waiters poll for their turn"

@@ -1,4 +1,5 @@
 // The record of a job's last run at a server.
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -10,13 +11,6 @@
 #include "redlease/detail/base/key_names.hpp"
 
 namespace redlease::inline v0::detail {
-namespace {
-
-bool is_record_reply(const Reply& reply) noexcept {
-  return has_shape(reply, "tii") && reply.items[2].integer >= 0 && reply.items[2].integer < (1LL << 53);
-}
-
-}  // namespace
 
 Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request, const Limits& limits) {
   const std::string record_key = helper_name(request.key, once_suffix);
@@ -31,9 +25,14 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
                         .idempotent = true};
   Execution execution;
   co_await execute(*router_, command, limits, execution);
-  if (!understood(execution, is_record_reply)) co_return writes ? failure_of(execution) : execution.error;
-  auto& items = execution.reply.items;
-  RecordReply reply{std::move(items[0].text), items[1].integer == 1, ServerTime(Millis(items[2].integer))};
+  std::string_view text;
+  std::string_view run;
+  std::int64_t now_ms = 0;
+  if (!matches(execution.reply, "record", text, run, now_ms) || now_ms < 0 || now_ms >= largest_number) {
+    reject_reply(execution);
+    co_return writes ? failure_of(execution) : execution.error;
+  }
+  RecordReply reply{std::string(text), run == "running", ServerTime(Millis(now_ms))};
   if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
     // The record itself is checked: after a failover, a server may have the lease without it.
     AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};

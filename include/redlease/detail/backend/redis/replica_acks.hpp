@@ -32,7 +32,7 @@ struct AckedLease {
   bool asking{false};       // see Encoder
 };
 
-// Whether the server still has the lease with the ttl that was granted or renewed. `left`: from lua/touch.lua.
+// Whether the server still has the lease with the ttl that was granted or renewed. `left`: from the script touch.lua.
 // `passed`: the time since the request left.
 bool has_its_ttl(long long left, Millis ttl, LeaseClock::duration passed) noexcept;
 

@@ -1,5 +1,5 @@
 #pragma once
-// The meaning of each script's replies: see lua/. A reply that the script never gives puts the response in doubt.
+// The meaning of each script's replies: see src/lua. A reply that the script never gives puts the response in doubt.
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -10,7 +10,7 @@
 namespace redlease::inline v0::detail {
 
 struct AcquireReply {
-  Acquisition outcome;          // a InDoubt's `doubt` is not filled in
+  Acquisition outcome;
   std::int64_t server_time{0};  // in microseconds; 0: the server did not say
   // If a waiter finds the lease busy: its position, and its arrival by the server's clock.
   std::optional<QueuePosition> position{};
@@ -20,7 +20,8 @@ struct AcquireReply {
   bool too_late{false};             // it was not executed; sending it again may succeed
 };
 
-AcquireReply decode_acquire(Response&);
+// `token`: that of the request, which says how many permits it has asked for.
+AcquireReply decode_acquire(Response&, std::string_view token);
 // Returns nothing if the plain commands have not settled the matter, so that the script must be sent.
 std::optional<Acquisition> decode_plain_acquire(Response&, std::string_view token);
 Renewal decode_renew(Response&);
@@ -33,9 +34,7 @@ bool has_too_many_shares(const Reply&) noexcept;
 Result<Fenced> decode_fenced_set(Response&);
 Result<std::optional<std::string>> decode_fenced_get(Response&);
 
-// What a reply {0, remaining ms, holder, ...} says.
-Busy busy_of(const Reply&);
-// What a reply {-3} means.
+// The error for the reply "no_fence_left".
 Error no_higher_fence(std::string_view server);
 
 }  // namespace redlease::inline v0::detail

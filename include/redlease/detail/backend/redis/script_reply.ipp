@@ -3,62 +3,109 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <optional>
 #include <utility>
 
-#include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
 namespace redlease::inline v0::detail {
 namespace {
 
-bool is_refused_inside(const Reply& reply) noexcept { return has_shape(reply, "ittt") && reply.items[0].integer == -2; }
+// Lines are numbered from 1. Returns an empty text if the script has no such line.
+std::string_view line_of(std::string_view source, std::size_t number) noexcept {
+  for (; number > 1; --number) {
+    const std::size_t end = source.find('\n');
+    if (end == std::string_view::npos) return {};
+    source.remove_prefix(end + 1);
+  }
+  return source.substr(0, source.find('\n'));
+}
 
-Error refused_within(const Reply& reply, std::string_view server) {
-  const std::string& command = reply.items[1].text;
-  const std::string& text = reply.items[2].text;
-  const Errc code = classify_refusal(text);
+// Many servers do not name the command that they refuse inside a script, but all name the line. Each line of our
+// scripts has at most one redis.call, so this returns that line from its command on: "GET', meta_key) or ''".
+std::string_view refused_call(const Response& response) noexcept {
+  constexpr std::string_view opening = "redis.call('";
+  const std::optional<ScriptRefusal> refusal = script_refusal_in(response.reply);
+  if (!refusal || refusal->line == 0) return {};
+  const std::string_view line = line_of(response.script_source, refusal->line);
+  const std::size_t start = line.find(opening);
+  if (start == std::string_view::npos) return {};
+  return line.substr(start + opening.size());
+}
+
+// Names the helper key that a refused call is about, since the user knows only the name of the lease.
+std::string helper_key_in(std::string_view call) {
+  constexpr std::pair<std::string_view, std::string_view> helpers[]{{"', meta_key", meta_suffix},
+                                                                    {"', queue_key", queue_suffix},
+                                                                    {"', seen_key", seen_suffix},
+                                                                    {"', record_key", once_suffix}};
+  for (const auto& [variable, suffix] : helpers) {
+    if (call.find(variable) != std::string_view::npos)
+      return fmt::format(" of the helper key that ends with \"{}\"", suffix);
+  }
+  return {};
+}
+
+// The scripts are written so that nothing has been granted, extended or released when a redis.call fails. Only leaving
+// the queue comes after a release.
+Error refused_in_script(const Response& response, std::string_view reason) {
+  const std::string_view command = refused_command(response);
+  const std::string_view effect =
+      command == "ZREM" ? "a place in the queue may be left" : "nothing was granted, changed or released";
   std::string detail =
-      fmt::format("{} refused {} {} inside the script ({}); {}", server, command, in_quotes(reply.items[3].text), text,
-                  command == "ZREM" ? "a place in the queue may be left" : "nothing was granted, changed or released");
-  return advised({code, std::move(detail)}, text);
+      fmt::format("{} refused {}{} inside the script ({}); {}", response.server,
+                  command.empty() ? "a command" : command, helper_key_in(refused_call(response)), reason, effect);
+  return advised({classify_refusal(reason), std::move(detail)}, reason);
 }
 
 }  // namespace
 
-bool has_shape(const Reply& reply, std::string_view shape) noexcept {
-  if (reply.kind != Reply::Kind::array || reply.elements != shape.size()) return false;
-  for (std::size_t i = 0; i < shape.size(); ++i) {
-    const Reply::Kind wanted = shape[i] == 'i'   ? Reply::Kind::integer
-                               : shape[i] == 'a' ? Reply::Kind::array
-                                                 : Reply::Kind::text;
-    if (reply.items[i].kind != wanted) return false;
-  }
-  return true;
+bool read_element(const Reply& element, std::int64_t& number) noexcept {
+  number = element.integer;
+  return element.kind == Reply::Kind::integer;
 }
 
-std::string_view refused_command(const Reply& reply) noexcept {
-  return is_refused_inside(reply) ? reply.items[1].text : std::string_view();
+bool read_element(const Reply& element, std::string_view& text) noexcept {
+  text = element.text;
+  return element.kind == Reply::Kind::text;
+}
+
+bool read_element(const Reply& element, const Reply*& array) noexcept {
+  array = &element;
+  return element.kind == Reply::Kind::array;
+}
+
+std::string_view refused_command(const Response& response) noexcept {
+  const std::string_view call = refused_call(response);
+  return call.substr(0, call.find('\''));
 }
 
 std::string_view error_text_of(const Reply& reply) noexcept {
-  if (reply.is_error()) return quotable(reply.text);
-  return is_refused_inside(reply) ? reply.items[2].text : std::string_view();
+  if (!reply.is_error()) return {};
+  if (const std::optional<ScriptRefusal> refusal = script_refusal_in(reply)) return refusal->reason;
+  return quotable(reply.text);
 }
 
 void interpret_error(Response& response) {
-  if (is_refused_inside(response.reply)) {
+  if (!response.reply.is_error()) return;
+  if (const std::optional<ScriptRefusal> refusal = script_refusal_in(response.reply)) {
     response.delivery = Delivery::not_executed;
-    response.error = refused_within(response.reply, response.server);
-  } else if (response.reply.is_error()) {
-    const std::string_view text = quotable(response.reply.text);
-    const ErrorReply meaning = classify(text);
-    const bool executed = meaning.proof == Proof::may_have_run;
-    response.delivery = executed ? Delivery::in_doubt : Delivery::not_executed;
-    response.error =
-        advised({meaning.code, fmt::format("{} answered {}; {}", response.server, text,
-                                           executed ? "the script may have run in part" : "nothing was executed")},
-                text);
+    response.error = refused_in_script(response, refusal->reason);
+    return;
   }
+  const std::string_view text = quotable(response.reply.text);
+  const ErrorReply meaning = classify(text);
+  const bool may_have_run = meaning.proof == Proof::may_have_run;
+  const std::string_view effect = may_have_run ? "the script may have run in part" : "nothing was executed";
+  response.delivery = may_have_run ? Delivery::in_doubt : Delivery::not_executed;
+  response.error = advised({meaning.code, fmt::format("{} answered {}; {}", response.server, text, effect)}, text);
+}
+
+void reject_reply(Response& response) {
+  if (!response.has_reply()) return;
+  response.delivery = Delivery::in_doubt;
+  response.error = {Errc::bad_reply, fmt::format("{} returned an unexpected script result", response.server)};
 }
 
 Error failure_of(const Response& response) {

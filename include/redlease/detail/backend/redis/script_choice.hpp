@@ -1,0 +1,31 @@
+#pragma once
+// Decides which script an acquire or a release is sent to.
+//
+// Each has several scripts, and the more cases one can deal with, the more it costs the server. A call starts with the
+// cheapest that may do. A script that finds a case which is not its job leaves the lease unchanged and says so, and the
+// call goes on with the next.
+#include <cstdint>
+#include <optional>
+
+#include "redlease/detail/backend/requests.hpp"
+#include "redlease/detail/resp/response.hpp"
+
+namespace redlease::inline v0::detail {
+
+enum class ScriptKind : std::uint8_t {
+  uncontended,        // acquire.lua and release.lua: an exclusive lease that nobody waits for
+  queue,              // in src/lua/queue: an exclusive lease whose waiters are exclusive too
+  uncontended_share,  // in src/lua/shares: a share of a name that nobody waits for
+  shares,             // in src/lua/shares: any holders and any waiters
+};
+
+// Whether the token is that of a semaphore's holder or of a reader.
+bool is_share_token(std::string_view token) noexcept;
+
+ScriptKind first_release_script(const ReleaseRequest&) noexcept;
+
+// These return the script that must follow this response, or nothing if the response ends the request.
+std::optional<ScriptKind> next_acquire_script(ScriptKind sent, const Response&, std::string_view token) noexcept;
+std::optional<ScriptKind> next_release_script(ScriptKind sent, const Response&) noexcept;
+
+}  // namespace redlease::inline v0::detail

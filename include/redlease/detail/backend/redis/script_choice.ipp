@@ -1,0 +1,63 @@
+#include "redlease/detail/backend/redis/script_choice.hpp"
+
+#include <cstdint>
+#include <string_view>
+
+#include "redlease/detail/backend/redis/script_reply.hpp"
+#include "redlease/detail/base/share.hpp"
+
+namespace redlease::inline v0::detail {
+namespace {
+
+// Only the uncontended scripts need EXISTS, so a user who may not run it can still use the others.
+bool was_refused_exists(const Response& response) noexcept {
+  const bool is_lasting = response.error.code == Errc::denied || response.error.code == Errc::unsupported;
+  return is_lasting && refused_command(response) == "EXISTS";
+}
+
+bool is_held_by(const Reply& reply, std::string_view token) noexcept {
+  std::int64_t remaining_ms = 0;
+  std::string_view owner;
+  std::string_view meta;
+  return matches(reply, "held", remaining_ms, owner, meta) && owner == token;
+}
+
+}  // namespace
+
+bool is_share_token(std::string_view token) noexcept { return share_of(token).kind != Share::Kind::exclusive; }
+
+ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
+  // The uncontended scripts know neither min_hold nor the queue. And a withdrawal should take effect even if nobody
+  // reads its reply, so it must not depend on a second request.
+  const bool is_simple = request.kind == ReleaseKind::release && !request.min_hold && request.queue_entry.empty();
+  if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
+  if (request.among_shares) return ScriptKind::shares;
+  // release.lua needs the fence to be told when meta may expire.
+  return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
+}
+
+std::optional<ScriptKind> next_acquire_script(ScriptKind sent, const Response& response,
+                                              std::string_view token) noexcept {
+  const Reply& reply = response.reply;
+  if (sent == ScriptKind::queue && matches(reply, "not_exclusive")) return ScriptKind::shares;
+  if (sent == ScriptKind::uncontended_share && (matches(reply, "contended") || was_refused_exists(response)))
+    return ScriptKind::shares;
+  if (sent != ScriptKind::uncontended) return std::nullopt;
+
+  // GET has failed with WRONGTYPE, so the key may be a hash of shares.
+  if (response.was_received() && response.error.code == Errc::not_a_lease) return ScriptKind::shares;
+  if (matches(reply, "waiters") || matches(reply, "unknown_meta") || matches(reply, "raced")) return ScriptKind::queue;
+  // If an earlier request of this token has got the lease, the grant must be repeated, which extends it.
+  if (is_held_by(reply, token) || was_refused_exists(response)) return ScriptKind::queue;
+  return std::nullopt;
+}
+
+std::optional<ScriptKind> next_release_script(ScriptKind sent, const Response& response) noexcept {
+  if (sent == ScriptKind::queue && matches(response.reply, "not_exclusive")) return ScriptKind::shares;
+  const bool needs_queue = matches(response.reply, "waiters") || was_refused_exists(response);
+  if (needs_queue && sent == ScriptKind::uncontended) return ScriptKind::queue;
+  if (needs_queue && sent == ScriptKind::uncontended_share) return ScriptKind::shares;
+  return std::nullopt;
+}
+
+}  // namespace redlease::inline v0::detail
