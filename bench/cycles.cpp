@@ -1,5 +1,6 @@
-// cycles SOCKET KIND COUNT: acquires and releases a free name so many times, for scripts/bench count.
+// cycles SOCKET KIND COUNT: does one kind of work so many times, for scripts/bench count.
 #include <redlease/redlease.hpp>
+#include <thread>
 
 #include "baseline.hpp"
 
@@ -26,6 +27,34 @@ void take_permits(const redlease::Client& client, int holders, int count) {
   for (int i = 0; i < count; ++i) const redlease::SemaphoreGuard permit(client, "gpu", one_of_many, patient);
 }
 
+void try_held_lease(const redlease::Client& client, int count) {
+  const redlease::Lease held = client.acquire<redlease::Lease>("order:42", patient);
+  for (int i = 0; i < count; ++i) {
+    const auto result = client.try_acquire<redlease::Lease>("order:42", patient);
+    bench::require(result.outcome() == redlease::AcquireOutcome::busy, "a held lease was not busy");
+  }
+}
+
+void renew_lease(const redlease::Client& client, int count) {
+  redlease::Lease lease = client.acquire<redlease::Lease>("order:42", patient);
+  for (int i = 0; i < count; ++i) bench::require(lease.renew() == redlease::RenewOutcome::renewed, "a renewal failed");
+}
+
+// Two threads take turns. Each holds the lease for long enough that the other has joined the queue by then, so that
+// each release is a hand-over.
+void hand_over(const redlease::Client& client, int count) {
+  redlease::LeaseOptions options = patient;
+  options.wait = 1min;
+  const auto take_turns = [&] {
+    for (int turn = 0; turn < count / 2; ++turn) {
+      const redlease::LeaseGuard guard(client, "order:42", options);
+      std::this_thread::sleep_for(30ms);
+    }
+  };
+  const std::jthread other(take_turns);
+  take_turns();
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -39,6 +68,12 @@ int main(int argc, char** argv) {
     for (int i = 0; i < count; ++i) bench::replay(connection, cycle);
   } else if (kind == "guard") {
     for (int i = 0; i < count; ++i) const redlease::LeaseGuard guard(client, "order:42", patient);
+  } else if (kind == "busy") {
+    try_held_lease(client, count);
+  } else if (kind == "renewal") {
+    renew_lease(client, count);
+  } else if (kind == "hand-over") {
+    hand_over(client, count);
   } else if (kind.starts_with("semaphore:")) {
     take_permits(client, std::stoi(kind.substr(kind.find(':') + 1)), count);
   } else {

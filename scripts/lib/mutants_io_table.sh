@@ -4,357 +4,369 @@
 script() { mutant "$1" "lua/$2.lua" "${@:3}"; }
 
 # --- Acquiring ---
-script 'an error of GET is reported and not taken for a free key' lib/read_key "s/then must('GET', key) end/then return false end/" \
+script 'an error of GET is reported and not taken for a free key' lib/shares "s/if is_refusal(owner) then redis.call('GET', key) end/if is_refusal(owner) then return {type = 'none'} end/" \
   script_rules_test ScriptRules.ARefusedGetIsNoFreeKey
-script 'a lease is busy for another token' acquire 's/(totals or not value) and open/open/' \
+script 'a lease is busy for another token' queue/acquire 's/^if owner == token then/if owner then/' \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
-script 'the last request leaves the queue' acquire '/then leave_queue/d' \
+script 'the last request leaves the queue' queue/acquire "/^if action == 'leave' then leave_queue/d" \
   queue_test QueueLeave.LastRequestLeavesQueue
-script 'the queue entry of a waiter without a subscription names none' lib/join_queue '/then entry, other_form =/d' \
+script 'the queue entry of a waiter without a subscription names none' lib/join '/then entry, other_form =/d' \
   script_rules_test ScriptRules.ReservingWaiterIsQueuedWithoutChannel
-script 'a waiter that polls again keeps its position' lib/join_queue "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
+script 'a waiter that polls again keeps its position' lib/join "s/'ZADD', queue_key, 'NX', /'ZADD', queue_key, /" \
   queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
-script 'a waiter whose queue entry was lost gets its old position back' lib/join_queue 's/local score = arrival/local score = now/' \
+script 'a waiter whose queue entry was lost gets its old position back' lib/join 's/local arrival_us = waiter.arrival_us/local arrival_us = now_us/' \
   queue_test QueueOrder.WaiterRegainsPositionAfterQueueDeletion
-script 'a waiter is told if the server refuses it a position in the queue' lib/join_queue "s/must('ZADD'/call('ZADD'/" \
+script 'a waiter is told if the server refuses it a position in the queue' lib/join "s/redis.call('ZADD'/redis.pcall('ZADD'/" \
   queue_test QueueReserve.UserDeniedEnqueuePollsAndIsNotifiedOnce
-script 'a token has one position' lib/join_queue '/if moves then/d' \
+script 'a token has one position' lib/join '/if other_score then/d' \
   queue_test QueueLeave.UnreachableWaiterHasOneEntryAndRemovesItOnLeave
-script 'the queue expires' lib/join_queue "s/pcall(must, 'PEXPIRE'.*/true/" \
+script 'the queue expires' lib/join "s/if is_error(redis.pcall('PEXPIRE', queue_key, ttl_ms))/if false/" \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
-script 'nobody gets a position in a queue that cannot expire' lib/join_queue "/call('ZREM'/d" \
+script 'nobody gets a position in a queue that cannot expire' lib/join "/redis.pcall('ZREM'/d" \
   script_rules_test ScriptRules.WaiterIsNotQueuedIfQueueCannotExpire
-script 'a repeated first request is told its old arrival' lib/join_queue "s/tonumber(call('ZSCORE'.*or now/now/" \
+script 'a repeated first request is told its old arrival' lib/join '/if added == 0/d' \
   queue_test QueueOrder.RepeatedFirstRequestFindsOriginalArrival
-script 'a repeated first request keeps its position if the waiter has lost its subscription since' lib/join_queue "s/ = moves and call('ZSCORE'.*/ = nil/" \
+script 'a repeated first request keeps its position if the waiter has lost its subscription since' lib/join 's/tonumber(other_score) or now_us/now_us/' \
   queue_test QueueOrder.RepeatedFirstRequestKeepsPositionWithoutSubscription
-script 'a waiter that has waited for one interval writes a heartbeat' lib/join_queue 's/now - arrival >= lifetime \* 250 or //' \
+script 'a waiter that has waited for one interval writes a heartbeat' lib/join 's/if knows_arrival and needs_heartbeat.*/if false then/' \
   queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
-script 'a waiter writes no heartbeat before it has waited for one interval' lib/join_queue 's/now - arrival >= lifetime \* 250 or now < arrival + 0/true/' \
+script 'a waiter writes no heartbeat before it has waited for one interval' lib/join 's/ and needs_heartbeat(.*) then/ then/' \
   queue_test QueueDeadWaiters.NewWaiterWritesNoHeartbeat
-script 'a waiter whose arrival is in the future writes a heartbeat' lib/join_queue 's/ or now < arrival + 0//' \
+script 'a waiter whose arrival is in the future writes a heartbeat' lib/join 's/and needs_heartbeat/and arrival_us <= now_us and needs_heartbeat/' \
   queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
-script 'heartbeats expire' lib/join_queue "/type(written) == 'number'/d" \
+script 'heartbeats expire' lib/join '/if not is_error(written)/d' \
   queue_test QueueKeys.NoKeyIsWrittenWithoutAnExpiryInTheSameScript
-script 'a waiter is told its position' lib/join_queue "s/type(ahead) == 'number' and ahead or 0/0/" \
+script 'a waiter is told its position' lib/join "s/tonumber(redis.pcall('ZRANK'.*/0/" \
   queue_test QueueOrder.WaitersAreOrderedByFirstRequest
-script 'a waiter is told that its subscription cannot be reached' lib/join_queue 's/subscribers > 0 and 1 or 0/1/' \
+script 'a waiter is told that its subscription cannot be reached' lib/join "/return 'unsubscribed'/d" \
   queue_test QueueReserve.WaiterDetectsLostSubscriptionOnNextRequest
-script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join_queue 's/subscribers and -1 or/subscribers and 1 or/' \
+script 'a waiter is told if nobody knows whether its subscription can be reached' lib/join "/return 'unknown'/d" \
   queue_test QueueReserve.UnverifiableSubscriptionIsReportedOnceAndWaitContinues
-script 'a holder of another library has no name' lib/parse_meta '/if string.sub(meta/d' \
+mutant 'a holder of another library has no name' backend/redis/holders.ipp '/if (!meta.starts_with(value))/d' \
   script_rules_test ScriptRules.AHolderOfAnotherLibraryHasNoName
-script 'a late request is granted nothing' acquire '/^if not_after/d' \
+script 'a late request is granted nothing' queue/acquire "/return {'late'/d" \
   queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
-script 'a released token gets nothing' lib/repeat_grant '/if last.spent/d' \
+script 'a released token gets nothing' lib/extend '/if meta.is_revoked/d' \
   queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
-script 'the holder gets its fence again' lib/repeat_grant '/if last.since/d' \
+script 'the holder gets its fence again' lib/extend 's/if not meta.granted_us then/if true then/' \
   queue_test QueueOrder.RequestRacingWithGrantReturnsSameFence
 script 'a free lease goes to the first waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" \
   queue_test QueueOrder.ATryNeverOvertakesALiveWaiterButHandsItTheFreeLease
-script 'the first waiter takes the free lease when it polls' lib/request_turn 's/request.token, true/request.token, nil/' \
+script 'the first waiter takes the free lease when it polls' queue/acquire 's/if first and first.token ~= token and/if first and/' \
   queue_test QueueOrder.FirstWaiterTakesFreeLeaseAndOthersStayQueued
-script 'a later waiter that finds the lease free takes a position in the queue' acquire "s/^if not waiter.how or waiter.how == 'l'/if not waiter.how or lease/" \
+script 'a later waiter that finds the lease free takes a position in the queue' queue/acquire "s/^if action == 'try' or action == 'leave'/if action == 'try' or entries_left < 512/" \
   queue_test QueueOrder.ALaterWaiterNeverOvertakesButHandsTheFreeLeaseToTheFirst
-script 'nobody overtakes waiters that one call of the script did not look at' lib/admit '0,/^  return false$/ s/^  return false$/  return true/' \
+script 'nobody overtakes waiters that one call of the script did not look at' queue/acquire 's/elseif not gave_up then/else/' \
   queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
-script 'a waiter behind more dead ones than one call skips asks again at once' lib/explain_busy 's/blocked and 1000 or 0/1000/' \
+script 'a waiter behind more dead ones than one call skips asks again at once' lib/busy "s/return {'free'}/return {'newer_format', 1000}/" \
   queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
-script 'a waiter that is granted the lease leaves the queue' lib/request_turn 's/ or waiter.how and has_waiters and enters//' \
+script 'a waiter that is granted the lease leaves the queue' queue/acquire "/if first and action ~= 'try'/d" \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
-script 'an error of SET is reported and not taken for a grant' acquire 's/taken and taken.ok and/taken and/' \
+script 'an error of SET is reported and not taken for a grant' acquire "s/redis.call('SET', key,/select(2, pcall(redis.call, 'SET', key,/; s/'PX', ttl_ms) then/'PX', ttl_ms)) then/" \
   script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
-script 'the shortcut grants nothing to a late request' acquire "s/ and (not_after == '0' or now <= not_after + 0)//" \
-  queue_test QueueRequestFaults.RequestReadTooLateNeitherGrantsNorEnqueues
-script 'the shortcut is not for a floor' acquire "s/ and floor == '0'//" \
+script 'acquire.lua grants nothing to a late request' acquire "/return {'late'/d" \
+  script_rules_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
+script 'the fence of acquire.lua is above the floor' acquire 's/tonumber(fence_floor) + 1, //' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
-script 'the shortcut is only for a fence above the last one' acquire "s/ and last < 'v1 ' .. fence//" \
+script 'the fence of acquire.lua is above the last one' acquire 's/last_fence + 1, /last_fence, /' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
-script 'the shortcut grants nothing if its fence cannot be stored' acquire "s/'PX', life).ok then/'PX', life) then/" \
+script 'acquire.lua grants nothing if its fence cannot be stored' acquire "s/^redis.call('SET', meta_key/pcall(redis.call, 'SET', meta_key/" \
   script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
-script 'a repeated grant never shortens' lib/repeat_grant "s/extend_key(ttl, retention)/call('PEXPIRE',key,ttl)/" \
+script 'a repeated grant never shortens' lib/extend 's/math.max(remaining_ms, ttl_ms)/ttl_ms/' \
   script_rules_test ScriptRules.AGrantThatIsRepeatedNeverShortens
+script 'a busy reply carries no large value' acquire 's/string.sub(owner, 1, MAX_TOKEN_SIZE + 1)/owner/' \
+  script_rules_test ScriptRules.BusyReplyCarriesNoLargeValue
+script 'acquire.lua does not overwrite a newer meta' acquire "s/return {'unknown_meta', request_id}/last_fence = 0/" \
+  script_rules_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
+script 'an exclusive release leaves a waiter for a share to the other script' queue/release "/is_share_token/d" \
+  script_rules_test ScriptRules.ExclusiveScriptsLeaveAWaiterForASharePending
 
 # --- Fences ---
-script 'a fence is above the last one' lib/next_fence '/if last >= fence/d' \
+script 'the fence of acquire.lua is no lower than the clock' acquire 's/, clock_fence)$/)/' \
   script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence is no lower than the clock' lib/next_fence 's/local fence = clock/local fence = 0/' \
-  script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence is above the floor' lib/next_fence '/if floor ~= /d' \
-  script_rules_test ScriptRules.AFenceIsAboveTheLastOneTheFloorAndTheClock
-script 'a fence ahead of the clock is remembered for longer' lib/write_meta 's/lead > 0 or //' \
+script 'acquire.lua keeps a fence that is ahead of the clock for longer' acquire 's/^if fence > clock_fence/if false/' \
   script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
-script 'a last fence equal to the clock is exceeded' lib/next_fence 's/last >= fence/last > fence/' \
+script 'a release without a fence leaves meta alone' release "s/^if meta_expiry_ms ~= 'keep' then/meta_expiry_ms = tonumber(meta_expiry_ms) or 0 do/" \
+  deployment_test SingleServerFenceRetention.LeaseWithoutAFenceLeavesTheLastFenceAlone
+script 'a fence is above the last one' lib/meta 's/last_fence + 1, //' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
-script 'a floor equal to the next fence is exceeded' lib/next_fence 's/floor + 1 > fence/floor + 0 > fence/' \
+script 'a fence is no lower than the clock' lib/meta 's/, clock_fence(time_us))/)/' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'a fence is above the floor' lib/meta 's/fence_floor + 1, //' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'a fence ahead of the clock is remembered for longer' lib/meta 's/ + ms_until_fence(grant.fence, now_us)//' \
+  script_rules_test GrantRules.FenceAheadOfClockIsKeptLonger
+script 'a last fence equal to the clock is exceeded' lib/meta 's/last_fence + 1,/last_fence,/' \
+  script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
+script 'a floor equal to the next fence is exceeded' lib/meta 's/fence_floor + 1,/fence_floor,/' \
   script_rules_test GrantRules.FenceIsTheLowestAboveLastAndFloorAndNotBelowClock
 script 'a free key is taken with NX' acquire "s/token, 'NX', /token, /" \
   script_rules_test GrantRules.KeyTakenDuringTheScriptIsNotOverwritten
-script 'a release shortens the life of meta' lib/expire_meta '/PEXPIRE/d' \
+script 'a release shortens the life of meta' lib/ending "/'PEXPIRE', meta_key/d" \
   deployment_test Servers/FenceRetention.RetentionCountsFromEndOfLease/1
-script 'meta outlasts a fence that is ahead of the clock' lib/expire_meta 's/ahead > ends_in and/false and/' \
+script 'meta outlasts a fence that is ahead of the clock' lib/ending 's/ms_until_fence(meta.fence, now_us)/0/' \
   deployment_test Servers/FenceRetention.FenceOutlastsAClockThatWentBackBeforeABreak/1
-script 'the shortcut of a release shortens the life of meta' release "/'PEXPIREAT'/d" \
+script 'release.lua shortens the life of meta' release "/'PEXPIREAT'/d" \
   script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
-script 'only the holder takes that shortcut' release "s/call('GET', key) == token and//" \
+script 'only the holder is released by release.lua' release "/return {'taken'/d" \
   script_rules_test ScriptRules.ReleaseLetsMetaExpireWhenTheHolderSays
-script 'that shortcut is not for a lease with waiters' release "s/ and call('ZCARD', queue_key) == 0 and call('DEL'/ and call('DEL'/" \
-  script_rules_test ScriptRules.ReleaseReportsFailedNotification
-script 'renewals keep meta alive' lib/extend_key 's/if not retention/if true/' \
+script 'release.lua leaves a lease with waiters alone' release "/return {'waiters'/d" \
+  script_rules_test ScriptRules.UncontendedReleaseLeavesALeaseWithWaitersUntouched
+script 'renewals keep meta alive' common/keep_meta "/'PEXPIRE'/d" \
   deployment_test Servers/FenceRetention.LeaseHeldForWeeksShowsItsHolder/1
-script 'no fence above 2^53 - 2 is granted' lib/next_fence '/error({-3})/d' \
+script 'no fence above 2^53 - 2 is granted' acquire '/if fence > MAX_FENCE/d' \
   script_rules_test ScriptRules.AFenceThatCannotGrowIsNotGranted
-script 'nothing is granted if its fence cannot be stored' lib/write_meta 's/must(/call(/' \
-  script_rules_test ScriptRules.ALeaseIsGrantedOnlyOnceItsFenceIsStored
+script 'no fence above 2^53 - 2 is issued' lib/meta '/if fence > MAX_FENCE/d' \
+  script_rules_test GrantRules.HighestFenceIsGrantedOnce
 
 # --- Renewing ---
-script 'a renewal never shortens' lib/extend_key 's/remaining < ttl + 0 and ttl or remaining/ttl/' \
+script 'a renewal never shortens' renew '/^if remaining_ms >/d' \
   script_rules_test ScriptRules.ARenewalNeverShortens
-script 'a renewal extends' lib/extend_key 's/remaining < ttl + 0 and/remaining < 0 and/' \
+script 'a renewal extends' renew 's/^if remaining_ms > tonumber(ttl_ms)/if true/' \
   script_rules_test ScriptRules.ARenewalNeverShortens
-script 'a renewal that does not extend writes too' lib/extend_key "s/must('PEXPIRE', key.*/if remaining < ttl + 0 then must('PEXPIRE', key, ttl) end/" \
+script 'a renewal that does not extend writes too' renew "s/then ttl_ms = remaining_ms end/then return {'renewed', request_id} end/" \
   script_rules_test ScriptRules.ARenewalAlwaysWrites
-script 'an error of PEXPIRE is reported and not taken for a renewal' lib/extend_key "s/must('PEXPIRE'/call('PEXPIRE'/" \
+script 'an error of PEXPIRE is reported and not taken for a renewal' renew "s/redis.call('PEXPIRE'/redis.pcall('PEXPIRE'/" \
   script_rules_test ScriptRules.ARefusedRenewalIsNoRenewal
-script 'only the holder renews' renew 's/if value == token/if value/' \
+script 'only the holder renews' renew "/return {'taken'/d" \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'a refused renewal says whether the lease is gone or taken' renew 's/return loss_of(.*/return 0/' \
+script 'a refused renewal says whether the lease is gone or taken' renew "/return {'gone'/d" \
   script_rules_test ScriptRules.OnlyTheHolderRenews
-script 'only the holder adopts' adopt '/^if not share and value/d' \
+script 'only the holder adopts' exclusive/adopt "/return {'taken'/d" \
   script_rules_test ScriptRules.OnlyTheHolderAdopts
-script 'nobody adopts what was released' lib/repeat_grant '/if last.spent/d' \
+script 'nobody adopts what was released' lib/extend '/if meta.is_revoked/d' \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'an adopter gets a new fence if that of the grant is lost' lib/repeat_grant '/^  write_meta/d' \
+script 'an adopter gets a new fence if that of the grant is lost' lib/extend '/if not meta.granted_us/d' \
   script_rules_test ScriptRules.AdoptIssuesNewFenceIfOldWasLost
-script 'the expiry is written again as it is' touch "s/must('PEXPIRE', key, left)/must('PEXPIRE', key, 1)/" \
+script 'the expiry is written again as it is' exclusive/touch "s/string.format('%.0f', remaining_ms)/1/" \
   script_rules_test ScriptRules.TouchingChangesNothing
-script 'the expiry is written again only for the holder' touch '/return -2/d' \
+script 'the expiry is written again only for the holder' exclusive/touch "/return {'not_held'/d" \
   script_rules_test ScriptRules.TouchingChangesNothing
 
 # --- Releasing ---
-script 'only the holder releases' release 's/^if value == token then/if value then/' \
+script 'only the holder releases' queue/release "/return 'taken'/d" \
   queue_test QueueHandOver.ALeaseThatIsNotOursIsNotHandedOver
-script 'a release without waiters frees the key' lib/hand_over "/must('DEL'/d" \
+script 'a release without waiters frees the key' queue/release "/redis.call('DEL'/d" \
   queue_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
-script 'a release with waiters does not free the key' lib/hand_over 's/if lease.holders == 0 then/if true then/' \
+script 'a release with waiters does not free the key' queue/release "/if outcome == 'notified'/d" \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that leaves takes its entry out' release '/^  leave_queue/d' \
+script 'a waiter that leaves takes its entry out' queue/release '/then leave_queue/d' \
   queue_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
-script 'a release reports that the next holder could not be notified' lib/hand_over 's/notify_failed and 2 or 1/1/' \
+script 'a release reports that the next holder could not be notified' queue/release "s/'not_notified' then return 'released_unannounced'/'not_notified' then return 'released'/" \
   script_rules_test ScriptRules.ReleaseReportsFailedNotification
-script 'a refused release says whether the lease is gone or taken' release 's/^local reply = loss_of.*/local reply = 0/' \
+script 'a refused release says whether the lease is gone or taken' queue/release "/return 'gone'/d" \
   script_rules_test ScriptRules.OnlyTheHolderReleases
-script 'a lease that is released early stays for its min_hold' lib/keep_for_min_hold 's/if left <= 0/if true/' \
+script 'a lease that is released early stays for its min_hold' lib/ending 's/if remaining_ms <= 0/if true/' \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'the token of a lease that stays for its min_hold is marked' release '/then spend_token/d' \
+script 'the token of a lease that stays for its min_hold is marked' queue/release '/then revoke_token/d' \
   queue_test MinHoldQueue.LateRequestNeitherEnqueuesNorExtendsLease
-script 'the key of a lease that stays for its min_hold expires with the min_hold' lib/keep_for_min_hold '/PEXPIRE/d' \
+script 'the key of a lease that stays for its min_hold expires with the min_hold' lib/ending "/redis.call('PEXPIRE', key/d" \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'the min_hold counts from the grant' lib/keep_for_min_hold 's/(since or now) + minimum/now + minimum/' \
+script 'the min_hold counts from the grant' lib/ending 's/(granted_us or now_us)/now_us/' \
   script_rules_test ScriptRules.AMinHoldCountsFromTheGrant
-script 'the min_hold counts from now if the grant is forgotten' lib/keep_for_min_hold 's/(since or now) + minimum/(since or 0) + minimum/' \
+script 'the min_hold counts from now if the grant is forgotten' lib/ending 's/(granted_us or now_us)/(granted_us or 0)/' \
   queue_test MinHoldQueue.LeaseWithoutMetaKeyLastsAtMostFullMinHold
-script 'a second release is told that it was released' release 's/return 3/return 1/' \
+script 'a second release is told that it was released' queue/release "s/return 'released_before'/return 'released'/" \
   script_rules_test ScriptRules.ReleasedLeaseCannotBeAdopted
-script 'the first waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/publish(channel_id, waiter)/0/' \
+script 'the first waiters are told that a min_hold ends the lease sooner' lib/queue 's/publish(waiter.channel_id, waiter.token)/0/' \
   queue_test MinHoldQueue.EarlyReleaseNotifiesFirstWaitersAndKeepsOrder
-script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/hint_waiters 's/if notified > 2 then break end//' \
+script 'no more than three waiters are told that a min_hold ends the lease sooner' lib/queue '/if woken >= 3/d' \
   queue_test MinHoldQueue.EarlyReleaseCostIsIndependentOfQueueLength
-script 'only the holder frees' free 's/if value == token/if value/' \
+script 'only the holder frees' exclusive/free "/return {'taken'/d" \
   script_rules_test ScriptRules.OnlyTheHolderFrees
-script 'a break does not delete a key that is no lease' break '/return {-4/d' \
+script 'a break does not delete a key that is no lease' common/break "/return {'wrong_size'/d" \
   script_rules_test ScriptRules.BreakLeavesNonLeaseKey
-script 'a break deletes a foreign value only if it is forced' break '/return {-5/d' \
+script 'a break deletes a foreign value only if it is forced' common/break "/return {'foreign'/d" \
   data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/0
-script 'quorum: a break deletes a foreign value only if it is forced' quorum_break '/return {-5/d' \
+script 'quorum: a break deletes a foreign value only if it is forced' quorum/break "/return {'foreign'/d" \
   data_key_test Servers/DataKey.OnlyAForcedBreakRemovesAForeignLock/1
-script 'a break hands the lease to the first waiter' break "s/hand_over(value, retention)/must('DEL', key)/" \
+script 'a break hands the lease to the first waiter' common/break "s/^pass_on(.*/redis.call('DEL', key)/" \
   queue_test QueueHandOver.ABrokenLeaseGoesToTheFirstWaiter
 
 # --- Handing over ---
-script 'a waiter that no longer polls is skipped' lib/admit 's/age >= 0 and age <= waiter.lifetime/true/' \
+script 'a waiter that no longer polls is skipped' lib/queue 's/waiter.arrival_us . 1000 + waiter.lifetime_ms/math.huge/' \
   queue_test QueueDeadWaiters.StaleWaiterIsSkipped
-script 'waiters whose arrival is in the future are skipped' lib/admit 's/age >= 0 and //' \
+script 'waiters whose arrival is in the future are skipped' lib/queue '/if waiter.arrival_us > now_us/d' \
   queue_test QueueDeadWaiters.FutureEntryCountsOnlyWithHeartbeat
-script 'a waiter with a heartbeat is alive' lib/admit '/if alive_until then/d' \
+script 'a waiter with a heartbeat is alive' lib/queue 's/if not alive_until_ms then/if true then/' \
   queue_test QueueDeadWaiters.OldWaiterThatStillPollsIsAlive
-script 'a heartbeat counts until its time' lib/admit 's/alive_until >= now . 1000/true/' \
+script 'a heartbeat counts until its time' lib/queue 's/if now_us . 1000 > alive_until_ms/& and not waiter.has_heartbeat/' \
   queue_test QueueDeadWaiters.WaiterThatStoppedPollingIsSkipped
-script 'the heartbeat of a waiter that is served is removed' lib/admit '/HDEL/d' \
+script 'the heartbeat of a waiter that is served is removed' lib/hand_over '/forget_heartbeat/d' \
   script_rules_test ScriptRules.ServedWaitersHeartbeatIsRemoved
-script 'an entry of the releasing token is dropped' lib/admit 's/ and not is_caller//' \
+script 'an entry of the releasing token is dropped' queue/release 's/waiter.token ~= token and //' \
   queue_test QueueLeave.EntryOfReleasingHolderIsDroppedNotGranted
-script 'an unreachable waiter is skipped' lib/admit 's/return subscribers ~= 0/return true/' \
+script 'an unreachable waiter is skipped' lib/queue 's/return subscribers ~= 0/return true/' \
   queue_test QueueDeadWaiters.UnreachableWaiterIsSkipped
-script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/admit '/if not waiter.subscribed then waiter/d' \
+script 'a lease is reserved for a waiter without a subscription for half its lifetime' lib/hand_over '/then waiter.ttl_ms = reservation_ms/d' \
   queue_test QueueReserve.UnsubscribedWaiterGetsReservationForHalfItsLifetime
-script 'whoever finds the lease reserved for a waiter is told for how long' lib/admit '/^  waiter.remaining = /d' \
+script 'whoever finds the lease reserved for a waiter is told for how long' lib/hand_over '/pcall(set_ttl/d' \
   script_rules_test ScriptRules.UnannouncedTurnReportsItsReservationTime
-script 'no fence above 2^53 - 2 is handed over' lib/admit 's/if ok and written/if written/' \
+script 'no fence above 2^53 - 2 is handed over' lib/hand_over 's/if not has_finished or not fence/if not has_finished/' \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
-script 'the fence is stored before the key' lib/commit_grants '/^  write_meta/d' \
+script 'the fence is stored before the key' lib/meta '/^  write_meta(/d' \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that cannot be served keeps its position' lib/admit 's/do requeue(.*) end/do table.remove(lease.holders) end/' \
+script 'a waiter that cannot be served keeps its position' lib/hand_over "/redis.pcall('ZADD'/d" \
   queue_test QueueReserve.UserDeniedWritesFreesLeaseAndKeepsWaiterOrder
-script 'the queue of a waiter that cannot be served expires' lib/admit "/'PEXPIRE', queue_key/d" \
+script 'the queue of a waiter that cannot be served expires' lib/hand_over "/'PEXPIRE', queue_key/d" \
   queue_test QueueHandOver.ExhaustedFenceLeavesWaiterUngrantedInExpiringQueue
-script 'a waiter keeps its position if the server refuses to tell the time' lib/hand_over 's/lease.now and admit/admit/' \
+script 'a waiter keeps its position if the server refuses to tell the time' queue/release 's/has_time and first_waiter/first_waiter/' \
   queue_test QueueReserve.UserDeniedTimeFreesLeaseAndKeepsWaiters
-script 'a waiter is told its grant' lib/admit 's/if publish(.*) then return true/if true then return true/' \
+script 'a waiter is told its grant' lib/hand_over 's/if publish(waiter.channel_id, message) then/if true then/' \
   queue_test QueueHandOver.OnlyGrantedWaiterIsNotifiedWithFenceAndTime
-script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/admit "/call('PEXPIRE', key,/d" \
+script 'a lease is reserved for a waiter that could not be notified for half its lifetime' lib/hand_over "/redis.call('PEXPIRE', key,/d" \
   queue_test QueueReserve.UserDeniedPublishReservesInOrder
-script 'if the server does not count subscribers, the waiter is told to poll' lib/admit '/^    publish(/d' \
+script 'if the server does not count subscribers, the waiter is told to poll' lib/hand_over '/^    publish(/d' \
   queue_test QueueReserve.UserDeniedSubscriberCountSendsReservationHint
-script 'a waiter leaves the queue whether or not its entry names a subscription' lib/leave_queue 's/, without_channel(entry))/)/' \
+script 'a waiter leaves the queue whether or not its entry names a subscription' lib/queue 's/entry, without_channel(entry))) then/entry)) then/' \
   queue_test QueueLeave.LeaveRemovesEntryInEitherForm
-script 'an error of ZREM is reported when a waiter leaves the queue' lib/leave_queue '/error(refusal)/d' \
+script 'an error of ZREM is reported when a waiter leaves the queue' lib/queue "/redis.call('ZREM'/d" \
   queue_test QueueLeave.RejectedLeaveIsNotTreatedAsDone
-script 'a waiter that leaves the queue removes its heartbeat' lib/leave_queue "/call('HDEL', seen_key, token)/d" \
+script 'a waiter that leaves the queue removes its heartbeat' lib/queue "/'HDEL', seen_key, token)/d" \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 
 # --- Shares ---
-script 'shares: all permits count' lib/totals 's/lease.permits + permits/lease.permits + 1/' \
+script 'shares: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
-script 'shares: the lowest limit binds' lib/commit_grants 's/ and permits <= lease.limit//' \
+script 'shares: the lowest limit binds' lib/grant_share 's/math.min(limit, totals.limit)/limit/' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
-script 'shares: the holders are of one kind' lib/commit_grants 's/lease.kind == holder.kind and //' \
+script 'shares: the holders are of one kind' lib/grant_share 's/kind == totals.kind and //' \
   script_rules_test ShareRules.ReadersAndASemaphoreExcludeEachOther
-script 'shares: a waiter is told when enough has expired' lib/explain_busy '/table.sort/d' \
+mutant 'shares: a waiter is told when enough has expired' backend/redis/holders.ipp '/ranges::sort(holders, std::greater/d' \
   script_rules_test ShareRules.PermitsFitIntoTheLowestLimit
-script 'shares: a waiter behind a blocked one does not poll' lib/explain_busy 's/{request, blocked}/{request}/' \
+script 'shares: a waiter behind a blocked one does not poll' shares/acquire "s/head and head.token or ''/''/" \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: no slot is held twice' lib/slots "s/(slot and '0' or '1')/'0'/" \
+script 'shares: no slot is held twice' lib/totals "s/with_digit(block, index, '1')/with_digit(block, index, '0')/" \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
-script 'shares: fences grow if meta is lost' lib/commit_grants 's/lease.fence > 0 and lease.fence or //' \
+script 'shares: fences grow if meta is lost' lib/grant_share 's/now_us, totals.fence)/now_us)/' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
-script 'shares: meta outlives the longest share' lib/commit_grants "s/who, ttl,/who, '1',/" \
+script 'shares: meta outlives the longest share' lib/grant_share 's/issue_fence(request, key_ttl_ms/issue_fence(request, request.ttl_ms/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: the last release shortens the life of meta' lib/hand_over 's/not shares and token or nil/token/' \
+script 'shares: the last release shortens the life of meta' lib/vacate 's/expire_meta(expected_in_meta/expire_meta(token/' \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: the last release deletes the key' release 's/was_held and lease.holders > 0 and/was_held and/' \
+script 'shares: the last release deletes the key' shares/release_uncontended "/redis.call('DEL'/d" \
   script_rules_test ShareRules.MetaOutlivesAllHoldersAndThenExpiresWithTheRetention
-script 'shares: each expires on its own' lib/sweep 's/if each.remaining >= 0/if true/' \
+script 'shares: each expires on its own' lib/totals 's/if remaining_ms < 0 then/if false then/' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a sweep runs only when it is due' lib/open_lease 's/until_sweep(lease) < 0/true/' \
+script 'shares: a sweep runs only when it is due' lib/totals 's/ms_until_sweep(totals, now_us) < 0/true/' \
   script_rules_test ShareRules.SweepOfManyHoldersWaitsALittle
-script 'shares: the key lasts as long as the longest' lib/commit_grants 's/lease.holders > #granted and covering_ttl(longest) or //' \
+script 'shares: the key lasts as long as the longest' lib/grant_share '/then key_ttl_ms = covering_ttl_ms/d' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a renewal revives nothing' lib/extend_share '/if remaining < 0/d' \
+script 'shares: a renewal revives nothing' lib/extend_share '/if remaining_ms < 0/d' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a renewal never shortens' lib/extend_share 's/math.max(remaining, ttl + 0)/ttl/' \
+script 'shares: a renewal never shortens' lib/extend_share 's/math.max(remaining_ms, ttl_ms)/ttl_ms/' \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a renewal extends the key' lib/extend_share "/must('PEXPIRE'/d" \
+script 'shares: a renewal extends the key' lib/extend_share "/redis.call('PEXPIRE'/d" \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a key that persists gets the longest expiry' lib/covering_ttl '/if remaining < 0/d' \
+script 'shares: a key that persists gets the longest expiry' lib/shares '/then remaining_ms = MAX_TTL_MS/d' \
   script_rules_test ShareRules.RenewalExtendsOnlyItsShareAndNeverShortens
-script 'shares: a release deletes the share' lib/remove_share "/must('HDEL'/d" \
+script 'shares: a release deletes the share' lib/totals "/redis.call('HDEL'/d" \
   script_rules_test ShareRules.FullServerRenewsAndFreesButGrantsNothing
-script 'shares: nobody passes a waiter that does not fit' lib/admit '/not fits(lease, waiter)/,/end/ s/return false/return true/' \
+script 'shares: nobody passes a waiter that does not fit' lib/admit 's/waiter.token) then break end/waiter.token) then result.is_open = true break end/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: a waiter that does not fit keeps its position' lib/admit 's/local is_free = .*/local is_free = true/' \
+script 'shares: a waiter that does not fit keeps its position' lib/admit 's/waiter.token) then break end/waiter.token) then pop_entry() break end/' \
   script_rules_test ShareRules.ReadersWaitBehindAWriterAndEnterTogether
-script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit '/^      heartbeats.* = nil$/d' \
+script 'shares: a waiter that does not fit keeps its heartbeat' lib/admit 's/waiter.token) then break end/waiter.token) then forget_heartbeat(waiter) break end/' \
   script_rules_test ShareRules.BlockedHeadKeepsItsHeartbeatUntilItIsDead
-script 'shares: a waiter gets only one' lib/admit 's/ and not has_share//' \
+script 'shares: a waiter gets only one' lib/admit "/redis.pcall('HGET', key/d" \
   script_rules_test ShareRules.WaiterWithTwoEntriesGetsOneShare
-script 'shares: a withdrawal admits those behind' release 's/hand_over(token, retention, lease)/1/' \
+script 'shares: a withdrawal admits those behind' shares/release "s/pass_on(lease, token, retention_ms, now_us)/'released'/" \
   script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
-script 'shares: a last request admits those behind' lib/request_turn 's/(enters or leaves)/enters/' \
+script 'shares: a last request admits those behind' shares/acquire '/^  if head then admit_waiters/d' \
   script_rules_test ShareRules.WaitersBehindALeavingHeadEnterAtOnce
-script 'shares: a lost entry keeps its position' lib/request_turn 's/ or blocked and arrival > 0.* + 0)/)/' \
+script 'shares: a lost entry keeps its position' shares/acquire 's/admission.is_open or (.*/admission.is_open/' \
   script_rules_test ShareRules.WaiterWhoseEntryWasLostIsStillAheadOfLaterOnes
-script 'shares: a full block is passed over' lib/slots "s/and '0' or '1') .. string.sub(full/and '0' or '0') .. string.sub(full/" \
+script 'shares: a full block is passed over' lib/totals '/if first_zero(block) == SLOTS_IN_BLOCK/d' \
   script_rules_test ShareRules.SlotIsTheLowestFreeOneAcrossBlocks
-script 'shares: a release returns its permits' lib/remove_share 's/lease.permits - permits/lease.permits/' \
+script 'shares: a release returns its permits' lib/totals 's/totals.permits - permits/totals.permits/' \
   script_rules_test ShareRules.ReleaseReturnsItsPermits
-script 'shares: a released slot is free again' lib/remove_share 's/save_totals(lease, field, block)/save_totals(lease)/' \
+script 'shares: a released slot is free again' lib/totals '/if slot then free_slot/d' \
   script_rules_test ShareRules.GrantKeepsItsFenceAndSlotWhileOthersComeAndGo
-script 'shares: a limit goes with its last holder' lib/remove_share '/if lease.at_limit == 0/d' \
+script 'shares: a limit goes with its last holder' lib/totals '/if totals.at_limit == 0/d' \
   script_rules_test ShareRules.LimitRisesWhenItsLastHolderLeaves
-script 'shares: a brief share makes the sweep due sooner' lib/commit_grants 's/if expiry < lease.earliest then/if lease.holders < 2 then/' \
+script 'shares: a brief share makes the sweep due sooner' lib/totals 's/ or expiry_ms < totals.sweep_ms//' \
   script_rules_test ShareRules.EachShareExpiresOnItsOwn
-script 'shares: a sweep cuts the expiry of the key' lib/sweep "/must('PEXPIRE'/d" \
+script 'shares: a sweep cuts the expiry of the key' lib/totals "/redis.call('PEXPIRE'/d" \
   script_rules_test ShareRules.SweepLetsTheKeyEndWithItsLastShare
-script 'shares: an expired share is not released' lib/open_lease 's/share and remaining >= 0/share/' \
+script 'shares: an expired share is not released' lib/totals 's/was_held = remaining_ms >= 0/was_held = true/' \
   script_rules_test ShareRules.ExpiredShareIsNeitherReleasedNorCountedTwice
-script 'shares: waiters beyond one call are told to ask' lib/admit '/^      hint_waiters()/d' \
+script 'shares: waiters beyond one call are told to ask' lib/admit '/then wake_first_waiters/d' \
   script_rules_test ShareRules.WaitersBeyondOneCallAreToldToAsk
-script 'shares: many holders are not read for a busy reply' lib/explain_busy '/lease.holders >= 16/d' \
+script 'shares: many holders are not read for a busy reply' lib/grant_share 's/totals.holders <= MAX_LISTED_SHARES/true/' \
   script_rules_test ShareRules.CommandsDoNotDependOnTheNumberOfHolders
-script 'shares: the shortcut keeps the limit' lib/take_permit 's/permits >= limit or //' \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script 'shares: the shortcut is only for the same limit' lib/take_permit 's/ or string.sub(token, 50).* then/ then/' \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script 'shares: the shortcut is not for a repeated request' lib/take_permit 's/ or fields.2. then/ then/' \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script 'shares: the shortcut extends the key' lib/take_permit "/call('PEXPIRE'/d" \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script 'shares: the shortcut makes the sweep due sooner' lib/take_permit 's/expiry < earliest and expiry or //' \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script 'shares: the shortcut passes no waiter' acquire "s/ or call('ZCARD', queue_key)) == 0/ or 0) == 0/" \
-  script_rules_test ShareRules.ShortcutKeepsTheRulesOfAdmission
-script "shares: another library's hash is not free" lib/read_key "s/>= 0 then return '' end/>= 0 then return end/" \
+script 'shares: the uncontended script keeps the limit' shares/acquire_uncontended '/if not fits/d' \
+  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+script "shares: a request's own limit binds" lib/grant_share 's/math.min(limit, totals.limit)/totals.limit/' \
+  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+script 'shares: the uncontended script is not for a repeated request' shares/acquire_uncontended 's/if lease.own_share or /if /' \
+  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+script 'shares: a grant extends the key' lib/grant_share "/^  redis.call('PEXPIRE'/d" \
+  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+script 'shares: the uncontended release leaves waiters to the other script' shares/release_uncontended "/return {'waiters'/d" \
+  script_rules_test ShareRules.UncontendedReleaseLeavesAShareWithWaitersUntouched
+script 'shares: the uncontended script passes no waiter' shares/acquire_uncontended "/'EXISTS'/d" \
+  script_rules_test ShareRules.UncontendedScriptKeepsTheRulesOfAdmission
+script "shares: another library's hash is not free" lib/shares "s/{type = 'foreign_lock', owner = ''}/{type = 'none'}/" \
   script_rules_test ShareRules.OtherHashesAndSortedSetsAreBusyAndLeftAlone
-script 'shares: no other field passes for one' lib/read_key "s/string.find(token, '+', 1, true) and fields/fields/" \
+script 'shares: no other field passes for one' lib/shares 's/is_share and fields/fields/' \
   script_rules_test ShareRules.FenceIsNoToken
-script 'shares: only our tokens have one' lib/share_of "s/string.find(token, '.', 1, true) == 17/true/" \
+script 'shares: only our tokens have one' lib/totals "s/string.find(token, '.', 1, true) == 17/true/" \
   script_rules_test ShareRules.NothingElsePassesForAShare
-script 'shares: a break by fence spares other grants' break '/^if last and not/d' \
+script 'shares: a break by fence spares other grants' common/break '/meta.fence ~= target_fence/d' \
   script_rules_test ShareRules.BreakEndsOneHolderOrAll
 
 # --- Fenced values ---
-script 'an older fence is refused' fenced_set '/STALE, newest/d' \
+script 'an older fence is refused' fenced/set "/return {'stale'/d" \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
-script 'what is no fenced value is left alone' fenced_set '/EXISTS/d' \
+script 'what is no fenced value is left alone' fenced/set "s/redis.call('EXISTS', key) == 1/false/" \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
-script 'a value whose fence is no number is left alone' fenced_set "s/not string.match(newest, '^%d+\$')/false/" \
+script 'a value whose fence is no number is left alone' fenced/set 's/ or not string.match(highest, [^)]*)//' \
   script_rules_test ScriptRules.AFencedValueIsReplacedOnlyByANewerFence
 
 # --- Formats of a later release ---
-script 'a newer meta grants nothing' lib/next_fence "s/if fence or not string.find(.*) then/if true then/" \
+script 'a newer meta grants nothing' lib/meta "/return nil, 'newer_format'/d" \
   deployment_test NewerFormat.MetaMakesAFreeNameBusyForEveryKind
-script 'a newer meta grants nothing in a quorum' lib/parse_meta "s/return is_newer and/return false and/" \
+script 'a newer meta grants nothing in a quorum' lib/meta 's/local is_newer = .*/local is_newer = false/' \
   deployment_test NewerFormat.MetaMakesAServerOfAQuorumBusy
-script 'a newer waiter is granted nothing' lib/admit "s/ and waiter.is_newer then/ and false then/" \
+script 'a newer waiter is granted nothing' lib/queue "s/is_newer = version ~= '1'/is_newer = false/" \
   deployment_test NewerFormat.LiveWaiterKeepsItsTurnButIsGrantedNothing
-script 'a newer waiter that is dead is dropped' lib/admit "s/is_waiting and waiter.is_newer/waiter and waiter.is_newer/" \
+script 'a newer waiter that is dead is dropped' lib/queue 's/if waiter and is_waiting(waiter)/if waiter and (waiter.is_newer or is_waiting(waiter))/' \
   deployment_test NewerFormat.DeadWaiterHoldsUpNobody
-script 'a newer fenced value is not replaced' fenced_set "s/ or must('HGET', key, 'version') ~= '1'//" \
+script 'a newer fenced value is not replaced' fenced/set "s/version ~= '1' or //" \
   deployment_test NewerFormat.FencedValueIsNeitherReadNorReplaced
 
 # --- Quorums ---
-script 'quorum: a late request is granted nothing' quorum_acquire '/^if not_after/d' \
+script 'quorum: a late request is granted nothing' quorum/acquire "/return {'late'/d" \
   script_rules_test QuorumScripts.LateAcquireIsNotGranted
-script 'quorum: a released token is granted nothing' quorum_acquire '/^if last.spent/d' \
+script 'quorum: a released token is granted nothing' quorum/acquire '/^if meta.is_revoked/d' \
   script_rules_test QuorumScripts.ReleasedTokenIsNotGranted
-script 'quorum: the holder gets its fence again' quorum_acquire '/if last.since/d' \
+script 'quorum: the holder gets its fence again' quorum/acquire '/if meta.granted_us/d' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
-script 'quorum: a fence is made of the common time' quorum_acquire 's/floor, proposed)/floor, now)/' \
+script 'quorum: a fence is made of the common time' quorum/acquire 's/(fence_floor), proposed_us)/(fence_floor), now_us)/' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
-script 'quorum: a time that is far ahead makes no fence' quorum_acquire 's/ or proposed > now + tolerance//' \
+script 'quorum: a time that is far ahead makes no fence' quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
   script_rules_test QuorumScripts.AcquireGrantsOneLeaseWithFenceFromCommonTime
-script 'quorum: only the holder is raised' quorum_raise '/^if value ~= token/d' \
+script 'quorum: only the holder is raised' quorum/raise "/return {'taken'/d" \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
-script 'quorum: no fence is lowered' quorum_raise '/>= wanted + 0/d' \
+script 'quorum: no fence is lowered' quorum/raise '/^if old_fence >= fence/d' \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
-script 'quorum: a raised fence is kept for longer' quorum_raise 's/ + (wanted - old_fence) . 1048.576//' \
+script 'quorum: a raised fence is kept for longer' quorum/raise '/^meta_ttl_ms = meta_ttl_ms +/d' \
   script_rules_test GrantRules.RaisedFenceIsKeptLonger
-script 'quorum: a release notifies the waiters' lib/announce_free 's/channel, numsub.2./channel, 0/' \
+script 'quorum: a release notifies the waiters' lib/announce 's/channel, subscribers)/channel, 0)/' \
   script_rules_test QuorumScripts.NotificationCarriesWaiterCount
-script 'quorum: only the holder releases' quorum_release '/^if value and value ~= token/d' \
+script 'quorum: only the holder releases' quorum/release "/return {'taken'/d" \
   script_rules_test QuorumScripts.OnlyHolderReleases
-script 'quorum: a lost lease is restored' quorum_renew 's/^return must(.*/return 2/' \
+script 'quorum: a lost lease is restored' quorum/renew "/redis.call('SET'/d" \
   script_rules_test QuorumScripts.RenewalRestoresLostLeaseWithItsFence
-script 'quorum: a lease is not restored without a fence' quorum_renew "/^if fence == '0'/d" \
+script 'quorum: a lease is not restored without a fence' quorum/renew '/^if fence == 0/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a lease is not restored after a release or break' quorum_renew '/^if last.spent/d' \
+script 'quorum: a lease is not restored after a release or break' quorum/renew '/^if meta.is_revoked/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a lease is not restored after a newer grant' quorum_renew '/now_text, last.fence}/d' \
+script 'quorum: a lease is not restored after a newer grant' quorum/renew "/return {'granted_since'/d" \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a lease is not restored too late' quorum_renew '/return {0, now_text} end/d' \
+script 'quorum: a lease is not restored too late' quorum/renew "/return {'late'/d" \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
-script 'quorum: a break spends the token' quorum_break '/^spend_token/d' \
+script 'quorum: a break revokes the token' quorum/break '/^revoke_token/d' \
   script_rules_test QuorumScripts.RenewalDoesNotRestorePossiblyEndedLease
 
 # --- The loop ---
@@ -589,7 +601,7 @@ mutant 'a redirection after the grant is a transient error' backend/redis/ack_gr
 mutant 'a grant whose WAIT fails is too_few_acks' backend/redis/redis_queue.ipp '/if (!error->is_final() /d' \
   faults_test ReplicaAckRules.AcquireIsNotRetriedWithReleasedToken
 mutant 'an acknowledgement counts only from a server that has the lease' backend/redis/ack_group.ipp \
-  's/if (!has_its_ttl(.*/if (false) {/' \
+  's/!matches(reply, "touched", remaining_ms) ||/(!matches(reply, "touched", remaining_ms) \&\& false) || false \&\&/' \
   faults_test ReplicaAckRules.AckedRenewalFailsWithoutFullTtl
 
 # --- Quorum ---
@@ -652,14 +664,22 @@ mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---
-script 'kinds: all permits count' lib/totals 's/lease.permits + permits/lease.permits + 1/' simulate single
-script 'kinds: the lowest limit binds' lib/commit_grants 's/ and permits <= lease.limit//' simulate single
-script 'kinds: a writer waits for readers' lib/commit_grants 's/lease.kind == holder.kind and/holder.limit == 1 or/' simulate single
-script 'kinds: a slot has one holder' lib/slots "s/(slot and '0' or '1')/'0'/" simulate single
-script "kinds: a slot's fence grows" lib/commit_grants 's/next_fence(fence,/next_fence(0,/' simulate single
-script 'kinds: nobody passes a waiter' lib/request_turn 's/enters = (is_next.*) and fits/enters = fits/' simulate single
-script 'kinds: a renewal extends the share' lib/extend_share "/must('HSET'/d" simulate single
-script "kinds: a job's record expires" record "s/desired, 'PX', retention/desired/" simulate single
+script 'kinds: all permits count' lib/totals 's/totals.permits + permits/totals.permits + 1/' \
+  simulate single
+script 'kinds: the lowest limit binds' lib/grant_share 's/math.min(limit, totals.limit)/limit/' \
+  simulate single
+script 'kinds: a writer waits for readers' lib/grant_share 's/kind == totals.kind and/limit == 1 or/' \
+  simulate single
+script 'kinds: a slot has one holder' lib/totals "s/with_digit(block, index, '1')/with_digit(block, index, '0')/" \
+  simulate single
+script "kinds: a slot's fence grows" lib/meta 's/next_fence(last_fence, request/next_fence(0, request/' \
+  simulate single
+script 'kinds: nobody passes a waiter' shares/acquire 's/if is_next and fits/if fits/' \
+  simulate single
+script 'kinds: a renewal extends the share' lib/extend_share "/redis.call('HSET'/d" \
+  simulate single
+script "kinds: a job's record expires" common/record "s/desired, 'PX', retention_ms/desired/" \
+  simulate single
 mutant 'kinds: names are sorted' lease/guard_kinds.ipp '/ranges::sort(keys)/d' simulate single
 mutant 'kinds: a leader stands again' lease/leader.ipp 's/return term.stop_requested() .*/return false;/' simulate single
 mutant 'kinds: a period has only its attempts' lease/once_rules.ipp 's/attempt < options.attempts/attempt <= options.attempts/' \
@@ -676,24 +696,22 @@ mutant 'a cluster node is not trusted for its address' backend/redis/cluster_rou
   simulate cluster
 mutant 'one host name may stand for all sentinels' route/sentinel/sentinel_query.ipp \
   's/if (std::ranges::count(sentinels, .* == 0)/if (sentinels.empty())/' simulate sentinel
-script "a quorum's fence does not come from the client's guess of the time" quorum_acquire 's/ or proposed > now + tolerance//' \
+script "a quorum's fence does not come from the client's guess of the time" quorum/acquire 's/ or proposed_us > now_us + TOLERANCE_US//' \
   simulate quorum
 mutant 'hand-overs are fast again after an outage' plan/wait_plan.ipp 's/asked_ = outage_ = true/asked_ = true/' simulate single
 mutant 'a durable server is not quarantined for loading' backend/quorum/quorum_dialer.ipp 's/if (who.loading)/if (false)/' \
   simulate quorum
 mutant 'a reply proves which request it answers' resp/request_id.hpp \
-  's/take_digits(rest) != .*(id))/!take_digits(rest))/; s/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 3
+  's/text) == id;/text).has_value();/; s/return may_answer_script(.*/return true;/' simulate single 2
 mutant 'a withdrawal does not carry the text of its script' backend/redis/commands.ipp '/withdraw/s/out.must_run = true/out.by_text = true/' \
   simulate single
 mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_full() && latency_.admits(.*/!is_full();/' simulate single
 mutant 'attempts to connect back off' resp/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
 mutant 'the health of each server is known separately' backend/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
   simulate cluster
-# The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
-requeue="s/local first = is_free .*/local first = call('ZPOPMIN', queue_key)/; /if not is_free and/d; /local is_free/d"
-requeue+="; s/^      heartbeats.* = nil$/requeue(waiter, lease.retention, heartbeats)"
-requeue+=" if is_caller and call('ZCARD', queue_key) ~= 1 then error({-2, 'ZADD', 'ERR', queue_key}) end/"
-script 'a waiter keeps its position while its slot migrates' lib/admit "$requeue" simulate cluster 4
+# The queue's key is deleted and cannot be created again, so the waiter's request fails.
+script 'a waiter keeps its position while its slot migrates' lib/admit "s/waiter.token) then break end/waiter.token) then pop_entry() redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry) if waiter.token == caller.token and redis.pcall('ZCARD', queue_key) ~= 1 then redis.call('ZADD_', queue_key) end redis.pcall('PEXPIRE', queue_key, 15000) break end/" \
+  simulate cluster
 # The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
 resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
 resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'
@@ -702,7 +720,7 @@ resend+='; s/^ *if (request == nullptr) return;/auto\& text = texts[state_.id % 
 resend+=' auto again = [\&](Encoder\& out) { out.output += text, out.replies = !text.empty(); };'
 resend+=' if (!request \&\& reply.first_word() == "NOSCRIPT") (void)post(again, Deadline::max()); &/'
 mutant 'no resend after NOSCRIPT lands behind its own withdrawal' resp/connection.ipp "$resend" simulate single 3
-mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.adopt, request.late_until}/request.adopt}/' \
+mutant 'a late reply counts on the call loop too' background/renewer_requests.ipp 's/request.late_until, *{}/Deadline::min(), {}/' \
   topology_test Topology/FullServer.LateReplyOnTheConnectionOfTheCallsCounts/single
 mutant 'a stop ends a slow leave' lease/wait.ipp 's/!stopped && brief > max_leave_after_stop/false/' \
   topology_test SlowLink.StopEndsAWaiterThatIsWithdrawing
@@ -714,22 +732,26 @@ mutant 'a lease without a fence does not count from a repeated SET' backend/redi
   's/if (attempt.was_sent) waiter/if (attempt.unacknowledged || !std::holds_alternative<Error>(outcome)) waiter/' simulate single
 mutant 'a lease without a fence does not count from its reply' backend/redis/redis_backend.ipp \
   's/counted_from = first_set;/counted_from = router_->lease_time();/' simulate single
-script 'a try does not overtake a waiter' acquire "s/and type(waiters) == 'number'/and args[7]/" simulate single
-script 'the shortcut for a free lease does not overtake a waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" simulate single
+script 'a try does not overtake a waiter' queue/acquire "s/if first and first.token ~= token and/if first and action ~= 'try' and first.token ~= token and/" \
+  simulate single
+script 'acquire.lua does not overtake a waiter' acquire "s/'EXISTS', key, queue_key/'EXISTS', key/" \
+  simulate single
 mutant 'no renewal keeps a guard beyond its max_hold' plan/renewal_plan.ipp \
   's/std::min(deadline_after(counted_from, term_), cap_)/deadline_after(counted_from, term_)/' simulate single
 mutant 'the work gets all of its stop_before' plan/renewal_plan.ipp 's/-Millis(stop_before_)/-Millis(stop_before_ \/ 2)/' simulate single
 mutant 'a renewal without a reply does not delay the stop signal' background/renewer_requests.ipp \
   's/overdue_at, entry.plan.signal().at}/overdue_at}/; s/if (signal_at <= now) schedule/if (false) schedule/' simulate single 2
-script "a result does not overwrite another run's record" record \
-  "s/^if record == expected .*/if token == '' and desired ~= '' or record == expected and token == holder then/" simulate single
-script 'a stale fence writes no value' fenced_set 's/tonumber(newest) > fence + 0/false/' simulate single
+script "a result does not overwrite another run's record" common/record "s/^if record == expected .*/if token == '' and desired ~= '' or record == expected and token == owner then/" \
+  simulate single
+script 'a stale fence writes no value' fenced/set "/return {'stale'/d" \
+  simulate single
 mutant 'a wait does not end early' plan/wait_plan.ipp 's/deadline_after(config_.give_up, -room_)/deadline_after(config_.give_up, -5 * room_)/' \
   simulate single
 mutant 'work that was told to stop has no result' lease/once.ipp 's/if (must_stop(\*guard))/if (!guard->held())/' simulate single
 mutant "a leader's work is told of a stop" lease/leader.ipp 's/term = state.renewer().stop_source(state.entry)/term/' simulate single
-script 'the key outlives each share after a sweep' lib/sweep 's/longest + 1/shortest/' simulate single
-script 'shares: a sweep leaves the key as long as the longest' lib/sweep 's/math.max(longest, each.remaining)/each.remaining/' \
+script 'the key outlives each share after a sweep' lib/totals 's/digits(longest_ms + 1)/digits(totals.sweep_ms - now_ms + 1)/' \
+  simulate single
+script 'shares: a sweep leaves the key as long as the longest' lib/totals 's/math.max(longest_ms, remaining_ms)/remaining_ms/' \
   script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
-script 'shares: the key outlives a share that is kept for a waiter' lib/admit '/covering_ttl(waiter.remaining)/d' \
+script 'shares: the key outlives a share that is kept for a waiter' lib/extend_share "/redis.call('PEXPIRE'/d" \
   script_rules_test ShareRules.KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified

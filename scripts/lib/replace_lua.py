@@ -2,7 +2,8 @@
 
 replace_lua.py OLD_HEADER NEW_HEADER PROGRAM...
 
-The headers are two versions of lua_text.hpp. A new script must not be longer than the old one.
+The headers are two versions of lua_text.hpp. A new script takes the place of the old one, so it loses its comments to
+make room.
 """
 import hashlib
 import re
@@ -25,7 +26,7 @@ for program in sys.argv[3:]:
         for name, before in old.items():
             if new[name] == before:
                 continue
-            after = new[name].ljust(len(before))  # spaces at the end mean nothing
+            after = re.sub(rb"(?m)^ *--.*$", b"", new[name]).ljust(len(before))  # spaces at the end mean nothing
             if len(after) > len(before):
                 sys.exit(f"error: {name.decode()} is longer than before")
             content = content.replace(before, after).replace(digest(before), digest(after))

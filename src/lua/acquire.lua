@@ -38,7 +38,8 @@ if fence > MAX_FENCE then return {'no_fence_left', request_id} end
 if fence > clock_fence then
   meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-redis.call('SET', meta_key, string.format('v1 %.0f %s %.0f ', fence, token, now_us) .. holder_name, 'PX', meta_ttl_ms)
+local meta = string.format('v1 %.0f ', fence) .. token .. string.format(' %.0f ', now_us) .. holder_name
+redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
 -- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
 if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end

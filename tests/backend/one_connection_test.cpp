@@ -97,7 +97,7 @@ TEST_F(SharedConnection, BrokenSocketLeavesOnlyPendingAcquiresInDoubt) {
   auto release = start([&] { return released.release(); });
 
   // It breaks within a request, and within a reply.
-  constexpr std::uint64_t executed = 12, answered = 5, reply_size = 49;
+  constexpr std::uint64_t executed = 12, answered = 5, reply_size = 69;
   proxy.on_newest({.up = {.cut_after = before.up + executed * request_size + 9},
                    .down = {.cut_after = before.down + answered * reply_size + 9}});
   EXPECT_EQ(renewal.get(), RenewOutcome::renewed);

@@ -56,9 +56,9 @@ TEST_F(Proxy, RequestsThroughProxyStillCarryCutoff) {
   lease_of(client.try_acquire<Lease>(key, limited(10s))).release();
   int acquires = 0;
   for (const auto& line : monitor.lines()) {
-    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 14) continue;
+    if (line.by_script() || !line.name().starts_with("EVAL") || line.argv.size() != 13) continue;
     ++acquires;
-    EXPECT_GT(std::stoll(line.argv.at(9)), 1'600'000'000'000'000) << line.line;
+    EXPECT_GT(std::stoll(line.argv.at(10)), 1'600'000'000'000'000) << line.line;
   }
   EXPECT_GE(acquires, 1);
 }

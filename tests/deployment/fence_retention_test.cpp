@@ -89,18 +89,20 @@ INSTANTIATE_TEST_SUITE_P(Servers, FenceRetention, ::testing::Values(1U, 3U), ::t
 
 TEST_P(FenceRetention, RetentionCountsFromEndOfLease) { expect_retention(url, all); }
 
-TEST_P(FenceRetention, CrashedHolderLeavesNothingAfterADay) {
+TEST_P(FenceRetention, CrashedHolderLeavesNothingAfterTwoRetentions) {
   acquire_everywhere().abandon();
-  advance(24h);
+  advance(LeaseOptions().ttl + 9min);
+  EXPECT_FALSE(nothing_left());
+  advance(11min + 1s);
   EXPECT_TRUE(nothing_left());
 }
 
-TEST_P(FenceRetention, ReleaseAfterExpiryCleansUpToo) {
+TEST_P(FenceRetention, ReleaseAfterExpiryDoesNotProlongMeta) {
   Lease lease = acquire_everywhere();
   advance(1min);
   EXPECT_EQ(lease.release(), ReleaseOutcome::not_held);
   for (RedisServer* server : all) {
-    EXPECT_TRUE(eventually([&] { return Millis(RawClient(server->unix_url()).pttl(meta_of("order"))) <= 10min; }));
+    EXPECT_TRUE(eventually([&] { return Millis(RawClient(server->unix_url()).pttl(meta_of("order"))) < 20min; }));
   }
 }
 
@@ -129,7 +131,6 @@ TEST_P(FenceRetention, FenceOutlastsAClockThatWentBackBeforeABreak) {
   EXPECT_TRUE(nothing_left());
 }
 
-// Without its margin, meta would have just under 12 hours left at the second release, like that of a brief lease.
 TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
   Lease first = acquire_everywhere();
   Lease second = client.adopt("order", first.token(), {.op_timeout = 10s, .min_hold = 1min});
@@ -141,10 +142,15 @@ TEST_P(FenceRetention, FenceAheadOfTheClockSurvivesASecondOwnersRelease) {
 }
 
 TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
-  Lease plain = taken(client, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
-  Lease minimum = taken(client, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});
+  ManualClock clock;
+  ClientOptions options = retaining(ClientOptions().fence_retention);
+  options.clock = &clock;
+  Client leader(url, options);
+  Lease plain = taken(leader, "plain", {.ttl = 24h, .op_timeout = 10s, .label = "leader"});
+  Lease minimum = taken(leader, "min_hold", {.ttl = 24h, .op_timeout = 10s, .min_hold = 1s, .label = "leader"});
   for (int i = 0; i < 120; ++i) {
     advance(8h);
+    clock.advance(8h);
     for (Lease* lease : {&plain, &minimum}) ASSERT_EQ(lease->renew(), RenewOutcome::renewed);
   }
   for (const Lease* lease : {&plain, &minimum}) {
@@ -152,6 +158,25 @@ TEST_P(FenceRetention, LeaseHeldForWeeksShowsItsHolder) {
     EXPECT_EQ(info.holders.at(0).label, "leader");
     EXPECT_EQ(info.fence, lease->fencing_token());
   }
+}
+
+// A waiter that needs no fence still gets one from a hand-over. Its release, however late, must not lose that fence.
+TEST(SingleServerFenceRetention, LeaseWithoutAFenceLeavesTheLastFenceAlone) {
+  RedisServer server;
+  Client client(server.unix_url(), retaining(10min));
+  RawClient raw(server.unix_url());
+  const LeaseOptions unfenced{.wait = 1min, .op_timeout = 10s, .fenced = false};
+  Lease first = taken(client, "order", long_timeout);
+  auto waiter = std::async(std::launch::async, [&] { return client.acquire<Lease>("order", unfenced); });
+  ASSERT_TRUE(eventually([&] { return client.inspect("order").value().waiters == 1; }, 20s));
+  first.release();
+  Lease late = waiter.get();
+  raw.del("order");  // as if it had expired
+  EXPECT_EQ(late.release(), ReleaseOutcome::not_held);
+  EXPECT_GT(Millis(raw.pttl(meta_of("order"))), 9min);
+
+  EXPECT_EQ(client.acquire<Lease>("order", unfenced).release(), ReleaseOutcome::released);
+  EXPECT_GT(Millis(raw.pttl(meta_of("order"))), 9min);
 }
 
 TEST(SingleServerFenceRetention, RetentionAlsoLimitsTheQueue) {

@@ -117,7 +117,7 @@ TEST_P(Overload, UnansweredAcquireCostsOneWithdrawal) {
   ASSERT_GE(arrivals.outcomes[AcquireOutcome::unknown], 30);
   const std::uint64_t handshakes = 6 * (usage().connections - before.connections);
   EXPECT_LE(usage().commands - before.commands, 2 * 40 + handshakes);
-  EXPECT_EQ(usage().script_texts, before.script_texts);
+  EXPECT_LE(usage().script_texts, before.script_texts + 1) << "one text serves all withdrawals";
   EXPECT_EQ(leases_left(), 0U);
 }
 

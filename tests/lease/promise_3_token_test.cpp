@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "promise_support.hpp"
+#include "redlease/detail/backend/redis/scripts.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -12,13 +13,18 @@ using namespace testing_support;
 
 class Promise3OwnerToken : public OverBothWays {
  protected:
-  // EVALSHA or EVAL with so many keys and a token behind them. An acquire has four.
-  static std::vector<std::string> tokens_of(const std::vector<MonitorLine>& lines, const std::string& keys) {
+  static bool is_acquire(const MonitorLine& line) {
+    if (line.by_script() || !line.name().starts_with("EVAL")) return false;
+    const auto runs = [&](const detail::Script& script) {
+      return line.argv[1] == script.sha() || line.argv[1] == script.source();
+    };
+    return runs(detail::Scripts::acquire) || runs(detail::Scripts::queue_acquire);
+  }
+  // The token of an acquire follows its keys.
+  static std::vector<std::string> tokens_of(const std::vector<MonitorLine>& lines) {
     std::vector<std::string> tokens;
     for (const auto& line : lines) {
-      if (line.by_script() || line.argv.size() < 5 || !line.name().starts_with("EVAL") || line.argv[2] != keys)
-        continue;
-      tokens.push_back(line.argv[3 + std::stoul(keys)]);
+      if (is_acquire(line)) tokens.push_back(line.argv.at(3 + std::stoul(line.argv[2])));
     }
     return tokens;
   }
@@ -45,7 +51,7 @@ TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
   truth.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
   for (int i = 0; i < 5; ++i) busy_of(client.try_acquire<Lease>(key));
-  const auto tokens = tokens_of(monitor.lines(), "4");
+  const auto tokens = tokens_of(monitor.lines());
   EXPECT_GE(tokens.size(), 5U);
   EXPECT_EQ(std::set<std::string>(tokens.begin(), tokens.end()).size(), tokens.size());
 }
@@ -55,6 +61,7 @@ TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
+  truth.command({"SCRIPT", "LOAD", std::string(detail::Scripts::queue_acquire.source())});  // for the second request
   proxy.withhold_replies();
   Monitor monitor(server.url());
   std::vector<std::string> second;
@@ -64,9 +71,9 @@ TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
         [&] {
           const std::vector<MonitorLine> lines = monitor.lines();
           for (const MonitorLine& line : lines) {
-            if (!line.by_script() && line.name().starts_with("EVAL") && line.argv[2] == "4") second = line.argv;
+            if (is_acquire(line)) second = line.argv;
           }
-          return tokens_of(lines, "4").size() == 2;
+          return tokens_of(lines).size() == 2;
         },
         10s));
     stop.request_stop();
@@ -125,7 +132,7 @@ TEST_P(Promise3OwnerToken, AWithdrawnTokenIsNeverSentAgain) {
   Client doubtful(proxy.url());
   Monitor monitor(server.url());
   (void)unanswered(doubtful, proxy, key);
-  const std::string token = tokens_of(monitor.lines(), "4").at(0);
+  const std::string token = tokens_of(monitor.lines()).at(0);
   proxy.heal();
   std::this_thread::sleep_for(1s);
   EXPECT_FALSE(truth.exists(key));

@@ -64,7 +64,7 @@ TEST_F(QueueDeadWaiters, OldWaiterTakingFreeLeaseLeavesNoHeartbeat) {
   ask(old);
   ASSERT_TRUE(truth.exists(seen));
   truth.del(key);
-  EXPECT_EQ(ask(old).kind, RawReply::Kind::text);
+  EXPECT_EQ(outcome_in(ask(old)), "granted");
   EXPECT_EQ(holder(), "old");
   EXPECT_FALSE(truth.exists(seen));
   EXPECT_FALSE(truth.exists(queue));

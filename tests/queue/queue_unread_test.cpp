@@ -73,7 +73,7 @@ TEST_F(QueueUnreadReplies, WaiterKeepsPositionAfterLateReply) {
   hold();
   TestWaiter a(far, key, "a"), b(store, key, "b");
   a.subscribe();
-  only<Busy>(a.ask(QueueMode::once));
+  only<Busy>(a.ask(QueueMode::last));  // opens the connection, and gives the server the queue's script
   proxy.withhold_replies();
   const WaitReply reply = a.steps().request(QueueMode::queue, lifetime, {deadline_in(300ms), {}});
   ASSERT_TRUE(std::holds_alternative<InDoubt>(reply.outcome)) << describe(reply);

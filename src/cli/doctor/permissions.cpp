@@ -35,8 +35,8 @@ constexpr std::array<Rule, 8> lease_rules{{
     {"+pttl", "PTTL K", Kind::integer},
     {"+pexpire", "PEXPIRE K 1000", Kind::integer},
 }};
-// Without them, leases cost the server more.
-constexpr std::array<Rule, 3> shortcut_rules{{
+// Without them, leases take more round trips, or leave a helper key for longer.
+constexpr std::array<Rule, 3> efficiency_rules{{
     {"+exists", "EXISTS K", Kind::integer},
     {"+getrange", "GETRANGE K 0 0", Kind::text},
     {"+pexpireat", "PEXPIREAT K 1000", Kind::integer},
@@ -192,9 +192,9 @@ Verdict lease(Exam& exam) {
   const Asked asked = ask(exam, lease_rules);
   exam.may_lease = !asked.short_of_some() && asked.unknown.empty();
   if (!asked.all()) return judged(exam, asked, Status::fail, risk);
-  const Asked shortcuts = ask(exam, shortcut_rules);
-  if (shortcuts.all()) return ok("everything that leases need is allowed");
-  return judged(exam, shortcuts, Status::warn, "leases are safe, but cost the server more time or memory");
+  const Asked efficiency = ask(exam, efficiency_rules);
+  if (efficiency.all()) return ok("everything that leases need is allowed");
+  return judged(exam, efficiency, Status::warn, "leases are safe, but cost the server more time or memory");
 }
 
 // The replies to a user who may touch no keys tell nothing about the commands, and a silent server gives none.

@@ -54,7 +54,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end

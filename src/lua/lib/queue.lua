@@ -58,18 +58,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no

@@ -20,7 +20,7 @@ old_fence = tonumber(old_fence)
 if old_fence >= fence then return {'stored', old_fence, request_id} end
 
 -- Meta must last longer, since the clock needs longer to reach the higher fence.
-local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), tonumber(retention_ms))
+local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), 2 * tonumber(retention_ms))
 meta_ttl_ms = meta_ttl_ms + math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
 redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'PX', digits(meta_ttl_ms))
 return {'stored', fence, request_id}

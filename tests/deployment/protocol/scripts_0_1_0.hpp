@@ -45,7 +45,8 @@ if fence > MAX_FENCE then return {'no_fence_left', request_id} end
 if fence > clock_fence then
   meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-redis.call('SET', meta_key, string.format('v1 %.0f %s %.0f ', fence, token, now_us) .. holder_name, 'PX', meta_ttl_ms)
+local meta = string.format('v1 %.0f ', fence) .. token .. string.format(' %.0f ', now_us) .. holder_name
+redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
 -- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
 if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
@@ -156,7 +157,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -305,18 +309,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -1301,7 +1317,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -1518,7 +1537,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -1658,18 +1680,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -1968,7 +2002,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2102,18 +2139,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -2358,7 +2407,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2551,7 +2603,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2747,7 +2802,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2773,7 +2831,7 @@ old_fence = tonumber(old_fence)
 if old_fence >= fence then return {'stored', old_fence, request_id} end
 
 -- Meta must last longer, since the clock needs longer to reach the higher fence.
-local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), tonumber(retention_ms))
+local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), 2 * tonumber(retention_ms))
 meta_ttl_ms = meta_ttl_ms + math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
 redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'PX', digits(meta_ttl_ms))
 return {'stored', fence, request_id}
@@ -2883,7 +2941,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -3078,7 +3139,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -3293,7 +3357,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -3433,18 +3500,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -4137,7 +4216,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -4857,7 +4939,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -4991,18 +5076,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -5614,7 +5711,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end

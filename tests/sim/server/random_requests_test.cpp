@@ -1,6 +1,8 @@
 // The simulated Redis and a real one get the same bytes at the same times. Replies, messages and data must agree.
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
 
 #include "plan/against_server.hpp"
@@ -33,9 +35,11 @@ std::string describe(const Reply& reply) {
       return fmt::format("error {}", static_cast<int>(classify_refusal(reply.text)));
     case Reply::Kind::array: break;
   }
-  std::string text = "[";
-  for (std::size_t i = 0; i < reply.elements; ++i) text += (i > 0 ? ", " : "") + describe(reply.items[i]);
-  return text + "]";
+  std::vector<std::string> elements;
+  for (const Reply& element : elements_of(reply)) elements.push_back(describe(element));
+  const bool lists_shares = !elements.empty() && elements.front().starts_with("['share'");
+  if (lists_shares) std::ranges::sort(elements);  // they come in no order
+  return fmt::format("[{}]", fmt::join(elements, ", "));
 }
 
 template <class Value>

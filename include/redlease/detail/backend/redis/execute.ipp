@@ -103,7 +103,7 @@ class Attempts {
       execution.delivery = Delivery::not_executed;
       return Next::retry;
     }
-    interpret_error(execution);
+    interpret_error(execution, command_.key);
     Node& node = *execution.node;
     if (const auto redirection = redirection_in(text)) {
       if (Node* const target = router_.on_redirection(node, *redirection)) {

@@ -45,13 +45,14 @@ if fence > MAX_FENCE then return {'no_fence_left', request_id} end
 if fence > clock_fence then
   meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-redis.call('SET', meta_key, string.format('v1 %.0f %s %.0f ', fence, token, now_us) .. holder_name, 'PX', meta_ttl_ms)
+local meta = string.format('v1 %.0f ', fence) .. token .. string.format(' %.0f ', now_us) .. holder_name
+redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
 -- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
 if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
 return {'granted', fence, now_us, request_id}
 )lua";
-inline constexpr std::string_view acquire_sha = "4ef724ffb72897aee6f28284322f2ae99a538bb7";
+inline constexpr std::string_view acquire_sha = "025c50b1154c52864ade3bf07e0fa3d9384d2eb0";
 
 inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
 --
@@ -157,7 +158,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -306,18 +310,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -849,7 +865,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "3cfc1b05d758983bfc8db3e59b45132fff0b239c";
+inline constexpr std::string_view common_break_sha = "6180f6eb8758732f1c1d5b9e3eed6cdd6d4cd7e3";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1307,7 +1323,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -1360,7 +1379,7 @@ if reason == 'revoked' then return {'gone', request_id} end
 if not fence then return {'no_fence_left', request_id} end
 return {'adopted', fence, request_id}
 )lua";
-inline constexpr std::string_view exclusive_adopt_sha = "ff7cf4022de4ff85694b9b0e0643be6a7d2517eb";
+inline constexpr std::string_view exclusive_adopt_sha = "71ff369eae9bff21653b5b19b5ed293b74e469d8";
 
 inline constexpr std::string_view exclusive_free_script = R"lua(-- Deletes a lease that the caller holds, without looking at the queue. It is sent while a cluster moves the lease's
 -- slot, when only scripts with a single key can run. The first waiter finds the lease free with its next request.
@@ -1529,7 +1548,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -1669,18 +1691,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -1871,7 +1905,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "b67efd3f1744e83317a9b6afe9887b22e770384d";
+inline constexpr std::string_view queue_acquire_sha = "5858fb7e67220a4f1048ab5732807b6db0190fb6";
 
 inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive. A waiter that gives up sends this script
 -- too: it leaves the queue, and releases the lease in case that has just been handed to it.
@@ -1980,7 +2014,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2114,18 +2151,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -2265,7 +2314,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "0ae9993bd7d9f23c29cc03c3bd18a811c2d8cd42";
+inline constexpr std::string_view queue_release_sha = "fafd78f79a6c8de3a6bd5b73cdaea4449a9d0813";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -2371,7 +2420,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2464,7 +2516,7 @@ if not owner and not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) t
 end
 return {'granted', fence, now_us, fence_time_us, request_id}
 )lua";
-inline constexpr std::string_view quorum_acquire_sha = "4c4b9643f18a5eb5f2ea04037b78d6d4c3add2b4";
+inline constexpr std::string_view quorum_acquire_sha = "8a74a4700f46d51f8833ee5fba328a1eba2fb780";
 
 inline constexpr std::string_view quorum_break_script = R"lua(-- Takes a lease at one server of a quorum away from its holder, whose next renewal must not restore it.
 --
@@ -2565,7 +2617,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2660,7 +2715,7 @@ announce_free()
 expire_meta(owner, remaining_ms, retention_ms)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view quorum_break_sha = "c488a5009a2cfb664460367e7dcffc67baeb7c7f";
+inline constexpr std::string_view quorum_break_sha = "4e6d1b0bea8844f2440ab6fb2ed21b0bd519fcec";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
 -- while the lease is still the caller's there, since two holders could otherwise get the same fence.
@@ -2762,7 +2817,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2788,12 +2846,12 @@ old_fence = tonumber(old_fence)
 if old_fence >= fence then return {'stored', old_fence, request_id} end
 
 -- Meta must last longer, since the clock needs longer to reach the higher fence.
-local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), tonumber(retention_ms))
+local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), 2 * tonumber(retention_ms))
 meta_ttl_ms = meta_ttl_ms + math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
 redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'PX', digits(meta_ttl_ms))
 return {'stored', fence, request_id}
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "1cfbfb927a14af15955b77a4790a0963a7321105";
+inline constexpr std::string_view quorum_raise_sha = "31c5855563c455684b0e43eba5df43930eb6844c";
 
 inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a lease at one server of a quorum.
 --
@@ -2899,7 +2957,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -2987,7 +3048,7 @@ redis.call('DEL', key)
 if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
 return {'released', request_id}
 )lua";
-inline constexpr std::string_view quorum_release_sha = "8885af30d0780564171a90be51a0339e61f3b069";
+inline constexpr std::string_view quorum_release_sha = "cb0401882f3012a92c9a67fe697e5940d488c686";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
 --
@@ -3095,7 +3156,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -3162,7 +3226,7 @@ write_meta(grant, ttl_ms, retention_ms, now_us)
 if not redis.call('SET', key, token, 'NX', 'PX', digits(ttl_ms)) then return {'taken', request_id} end
 return {'restored', request_id}
 )lua";
-inline constexpr std::string_view quorum_renew_sha = "8d14337d4e32db0ead9a6a5d6cb61e139c677f10";
+inline constexpr std::string_view quorum_renew_sha = "1e87c3eebbca3c345f090bdd8c687c0b6b44d5e2";
 
 inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but only if the caller still holds it.
 --
@@ -3313,7 +3377,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -3453,18 +3520,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -4057,7 +4136,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "8fe7102330e8526e1b5231548689683f858884cb";
+inline constexpr std::string_view shares_acquire_sha = "1bd3384e7280cbeb1a73593976ba570f3effa8d4";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -4158,7 +4237,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -4494,7 +4576,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "a37fcc146abac3ae93508ae58db272946579b1ee";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "e1a082db3034976ff8985e2e328e8a1bf41654ad";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the room with its next request.
@@ -4880,7 +4962,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -5014,18 +5099,30 @@ local function forget_heartbeat(waiter)
 end
 
 -- Returns the first waiter for which is_waiting(waiter) is true, and removes the entries in front of it. The waiter
--- itself stays in the queue. Returns nil if there is none, and nil, 'gave_up' if this request may look at no more.
+-- itself stays in the queue. Returns nil if there is none, and nil, true if this request may look at no more entries.
 local function first_waiter(is_waiting)
-  while entries_left > 0 do
+  local found, gave_up
+  local removed = {}
+  while not found do
+    gave_up = entries_left == 0
+    if gave_up then break end
     entries_left = entries_left - 1
     local first = redis.pcall('ZRANGE', queue_key, '0', '0', 'WITHSCORES')
-    if not first[1] then return nil end
+    if not first[1] then break end
     local waiter = parse_entry(first[1], first[2])
-    if waiter and is_waiting(waiter) then return waiter end
-    if not pop_entry() then return nil end
-    if waiter then forget_heartbeat(waiter) end
+    if waiter and is_waiting(waiter) then
+      found = waiter
+    elseif pop_entry() then
+      removed[#removed + 1] = waiter
+    else
+      break
+    end
   end
-  return nil, 'gave_up'
+  -- After a cluster's slot has moved, a waiter may have a dead entry in front of its live one. They share a heartbeat.
+  for _, waiter in ipairs(removed) do
+    if not found or waiter.token ~= found.token then forget_heartbeat(waiter) end
+  end
+  return found, gave_up
 end
 
 -- Returns how long the queue and the heartbeats last after a request. That must cover the other waiters too, and no
@@ -5536,7 +5633,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "bfa15116c9207699ff30b7efa443ae088f5ec2e2";
+inline constexpr std::string_view shares_release_sha = "8a2de77ef84e4e72310b492c519547ff8056c586";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -5638,7 +5735,10 @@ end
 -- `last_fence` saves reading meta, if the caller knows it. Returns the fence, or else nil and the reason.
 local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence)
   if not last_fence then
-    local meta = parse_meta(redis.call('GET', meta_key))
+    -- If meta has another type, the caller is told. A waiter is served by somebody else's request, so it is replaced.
+    local text = redis.pcall('GET', meta_key)
+    if is_error(text) and not request.entry then redis.call('GET', meta_key) end
+    local meta = parse_meta(text)
     if meta.is_newer then return nil, 'newer_format' end
     last_fence = meta.fence
   end
@@ -5934,7 +6034,7 @@ if lease.totals.holders == 0 then
 end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_release_uncontended_sha = "19089da7ca34c2ad8f3802ee865435cee9491385";
+inline constexpr std::string_view shares_release_uncontended_sha = "70ae9a7c3ee135a1934ff6e967217ce9d6c0fe03";
 
 inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
 --

@@ -40,8 +40,9 @@ std::string_view refused_command(const Response&) noexcept;
 // result.
 std::string_view error_text_of(const Reply&) noexcept;
 
-// If the reply is an error, sets `error`, and `delivery` to what that proves.
-void interpret_error(Response&);
+// If the reply is an error, sets `error`, and `delivery` to what that proves. `key` is that of the lease, if it is
+// known.
+void interpret_error(Response&, std::string_view key = {});
 
 // For a reply that is none of its script's results. Such a reply proves nothing, so this puts the response in doubt. It
 // leaves a response alone that has failed already.

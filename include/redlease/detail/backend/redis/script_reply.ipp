@@ -35,27 +35,28 @@ std::string_view refused_call(const Response& response) noexcept {
 }
 
 // Names the helper key that a refused call is about, since the user knows only the name of the lease.
-std::string helper_key_in(std::string_view call) {
+std::string helper_key_in(std::string_view call, std::string_view key) {
   constexpr std::pair<std::string_view, std::string_view> helpers[]{{"', meta_key", meta_suffix},
                                                                     {"', queue_key", queue_suffix},
                                                                     {"', seen_key", seen_suffix},
                                                                     {"', record_key", once_suffix}};
   for (const auto& [variable, suffix] : helpers) {
-    if (call.find(variable) != std::string_view::npos)
-      return fmt::format(" of the helper key that ends with \"{}\"", suffix);
+    if (call.find(variable) == std::string_view::npos) continue;
+    if (key.empty()) return fmt::format(" of the helper key that ends with \"{}\"", suffix);
+    return " " + in_quotes(helper_name(key, suffix));
   }
   return {};
 }
 
 // The scripts are written so that nothing has been granted, extended or released when a redis.call fails. Only leaving
 // the queue comes after a release.
-Error refused_in_script(const Response& response, std::string_view reason) {
+Error refused_in_script(const Response& response, std::string_view reason, std::string_view key) {
   const std::string_view command = refused_command(response);
   const std::string_view effect =
       command == "ZREM" ? "a place in the queue may be left" : "nothing was granted, changed or released";
   std::string detail =
       fmt::format("{} refused {}{} inside the script ({}); {}", response.server,
-                  command.empty() ? "a command" : command, helper_key_in(refused_call(response)), reason, effect);
+                  command.empty() ? "a command" : command, helper_key_in(refused_call(response), key), reason, effect);
   return advised({classify_refusal(reason), std::move(detail)}, reason);
 }
 
@@ -87,11 +88,11 @@ std::string_view error_text_of(const Reply& reply) noexcept {
   return quotable(reply.text);
 }
 
-void interpret_error(Response& response) {
+void interpret_error(Response& response, std::string_view key) {
   if (!response.reply.is_error()) return;
   if (const std::optional<ScriptRefusal> refusal = script_refusal_in(response.reply)) {
     response.delivery = Delivery::not_executed;
-    response.error = refused_in_script(response, refusal->reason);
+    response.error = refused_in_script(response, refusal->reason, key);
     return;
   }
   const std::string_view text = quotable(response.reply.text);
