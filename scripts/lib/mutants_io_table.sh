@@ -60,7 +60,7 @@ script 'nobody overtakes waiters that one call of the script did not look at' qu
   queue_test QueueDeadWaiters.TryAtSkipLimitIsBusyAndNextTryContinues
 script 'a waiter behind more dead ones than one call skips asks again at once' lib/busy "s/return {'free'}/return {'newer_format', 1000}/" \
   queue_test QueueDeadWaiters.WaiterAtSkipLimitRetriesImmediatelyAndAcquires
-script 'a waiter that is granted the lease leaves the queue' queue/acquire "/if first and action ~= 'try'/d" \
+script 'a waiter that is granted the lease leaves the queue' queue/acquire "/if may_have_entry and/d" \
   queue_test QueueDeadWaiters.OldWaiterTakingFreeLeaseLeavesNoHeartbeat
 script 'an error of SET is reported and not taken for a grant' acquire "s/redis.call('SET', key,/select(2, pcall(redis.call, 'SET', key,/; s/'PX', ttl_ms) then/'PX', ttl_ms)) then/" \
   script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
@@ -74,7 +74,7 @@ script 'acquire.lua grants nothing if its fence cannot be stored' acquire "s/^re
   script_rules_test GrantRules.NothingIsGrantedUnlessMetaAndKeyAreWritten
 script 'a repeated grant never shortens' lib/extend 's/math.max(remaining_ms, ttl_ms)/ttl_ms/' \
   script_rules_test ScriptRules.AGrantThatIsRepeatedNeverShortens
-script 'a busy reply carries no large value' acquire 's/string.sub(owner, 1, MAX_TOKEN_SIZE + 1)/owner/' \
+script 'a busy reply carries no large value' acquire 's/string.sub(stored_token, 1, MAX_VALUE_IN_REPLY)/stored_token/' \
   script_rules_test ScriptRules.BusyReplyCarriesNoLargeValue
 script 'acquire.lua does not overwrite a newer meta' acquire "s/return {'unknown_meta', request_id}/last_fence = 0/" \
   script_rules_test ScriptRules.UncontendedAcquireLeavesOtherCasesUntouched
@@ -150,7 +150,7 @@ script 'a release without waiters frees the key' queue/release "/redis.call('DEL
   queue_test QueueHandOver.AReleaseWithNobodyWaitingFreesTheKey
 script 'a release with waiters does not free the key' queue/release "/if outcome == 'notified'/d" \
   queue_test QueueHandOver.AReleaseGrantsToTheFirstWaiterWithItsOwnTtlFloorAndLabel
-script 'a waiter that leaves takes its entry out' queue/release '/then leave_queue/d' \
+script 'a waiter that leaves takes its entry out' shares/release 's/ or pcall(leave_queue, token, entry)/ or true/' \
   queue_test QueueLeave.LeaveRemovesOnlyTheQueueEntry
 script 'a release reports that the next holder could not be notified' queue/release "s/'not_notified' then return 'released_unannounced'/'not_notified' then return 'released'/" \
   script_rules_test ScriptRules.ReleaseReportsFailedNotification

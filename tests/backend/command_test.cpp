@@ -64,7 +64,7 @@ TEST(Commands, CommandsEncodeKeysAndArguments) {
   };
   EXPECT_TRUE(
       release({"k", "t", ReleaseKind::release}).ends_with("$15 k:{k}lease:seen $1 t $4 9000 $0  $4 none $1 0 "));
-  EXPECT_TRUE(release({"k", "t", ReleaseKind::withdraw, {}, "entry"}).ends_with("$1 t $4 9000 $5 entry $4 none $1 0 "));
+  EXPECT_TRUE(release({"k", "t", ReleaseKind::withdraw, {}, "entry"}).ends_with("$1 t $4 9000 $5 entry $1 0 "));
   EXPECT_TRUE(release({"k", "t", ReleaseKind::release, 5s}).ends_with("$1 t $4 9000 $0  $4 5000 $1 0 "));
   const FencingToken at_ten_seconds{10 << 20};
   EXPECT_TRUE(release({.key = "k", .token = "t", .fence = at_ten_seconds, .held_for = 3s})

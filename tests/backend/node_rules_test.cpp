@@ -75,6 +75,14 @@ TEST_F(Retry, RefusedResendLeavesFirstAttemptInDoubt) {
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::unknown);
 }
 
+// The first copy of release.lua may still arrive, and delete the key once the waiters are gone.
+TEST_F(Retry, ReleaseStaysInDoubtIfItsSecondScriptIsRefused) {
+  set_replies({closed, script_result({"waiters"}), "-LOADING the data\r\n"});
+  const ReleaseRequest release{.key = "key", .token = "token", .fence = FencingToken{7}};
+  EXPECT_EQ(store.release(release, within(10s)).outcome, ReleaseOutcome::unknown);
+  EXPECT_EQ(scripts(), 3);
+}
+
 TEST_F(Retry, ScriptTextIsResentIfItsConnectionBreaks) {
   set_replies({"-NOSCRIPT none\r\n", closed, "-NOSCRIPT none\r\n", renewed});
   EXPECT_EQ(store.renew("key", "token", 30s, within(10s)).outcome, RenewOutcome::renewed);

@@ -179,6 +179,43 @@ TEST_F(QueueReserve, UserDeniedQueueReadsReleasesAndKeepsWaiters) {
   only<Granted>(a.ask());
 }
 
+TEST_F(QueueReserve, WaiterThatCannotReadTheQueueLeavesNoEntryWhenItIsGranted) {
+  hold();
+  const BlockingStore blind = limited({"-zrange"});
+  TestWaiter a(blind, key, "a");
+  a.enqueue();
+  truth.del(key);
+  only<Granted>(a.ask());
+  EXPECT_TRUE(members().empty());
+}
+
+TEST_F(QueueReserve, WaiterThatCannotReadSharesStillLeavesTheQueue) {
+  hold();
+  const BlockingStore exclusive_only = limited({"-hmget"});
+  TestWaiter a(exclusive_only, key, "a");
+  a.enqueue();
+  truth.del(key);
+  truth.command({"HSET", key, "field", "value"});
+  a.steps().leave(ample());
+  EXPECT_TRUE(members().empty());
+}
+
+// The process may end before it has read any reply.
+TEST_F(QueueReserve, WithdrawalHandsOverToAReaderInOneRequest) {
+  hold();
+  TestWaiter a(store, key, "a");
+  a.enqueue();
+  const std::string reader = "0123456789abcdef.0123456789abcdef0123456789abcdef+r";
+  plant(RawAcquire{.token = reader}.member(), seconds_ago(0));
+  release();
+  ASSERT_EQ(holder(), a.token());
+  Monitor monitor(server.url());
+  EXPECT_EQ(a.steps().leave(ample()).outcome, ReleaseOutcome::released);
+  const auto is_script = [](const MonitorLine& line) { return line.name().starts_with("EVAL"); };
+  EXPECT_EQ(std::ranges::count_if(monitor.lines(), is_script), 1);
+  EXPECT_EQ(truth.command({"HEXISTS", key, reader}).integer, 1);
+}
+
 TEST_F(QueueReserve, UserDeniedEnqueuePollsAndIsNotifiedOnce) {
   const auto observer = std::make_shared<PollingObserver>();
   const auto refused = limited({"-zadd"}, observer);

@@ -4,8 +4,9 @@
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))

@@ -145,6 +145,13 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end

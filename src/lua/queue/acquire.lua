@@ -44,7 +44,8 @@ elseif not owner then
   elseif not gave_up then
     -- Nobody is ahead of the caller. Or the first waiter could not be served, and this attempt will report why.
     if first and first.token == token then pop_entry() end
-    if first and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = first or arrival_us ~= '0'
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     fence, reason = grant_exclusive(request, 'NX', retention_ms, now_us)
   end
 end

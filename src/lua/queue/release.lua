@@ -1,8 +1,7 @@
--- Releases an exclusive lease, and hands it to the first waiter that is alive. A waiter that gives up sends this script
--- too: it leaves the queue, and releases the lease in case that has just been handed to it.
+-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
--- `entry` is the waiter's queue entry, or empty. `min_hold_ms` is how long after its grant the key must remain, or
--- 'none'. A min_hold of 0 differs from 'none': it respects the min_hold with which the lease was released before.
+-- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
+-- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified

@@ -55,7 +55,8 @@ if not lease.owner then
   -- A waiter whose entry was lost is still ahead of those that arrived after it.
   local is_next = admission.is_open or (head and arrival_us > 0 and arrival_us < head.arrival_us)
   if is_next and fits(lease.totals, token) then
-    if head and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = head or arrival_us > 0
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     local fence, slot_or_reason = grant_request(lease, request, retention_ms, now_us)
     if fence then
       if head then admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us) end

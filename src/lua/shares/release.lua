@@ -1,5 +1,6 @@
--- Releases a share, and admits the waiters that fit then. A waiter that gives up sends this script too, with its queue
--- `entry`. An exclusive holder comes here if the first waiter wants a share.
+-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
+-- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
+-- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
 -- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
 
@@ -33,6 +34,9 @@ local function release()
   return 'taken'
 end
 
+-- A waiter must leave the queue even if the release fails, and the release must happen even if it cannot leave. So a
+-- refusal to leave is reported only at the end, by trying again.
+local has_left = entry == '' or pcall(leave_queue, token, entry)
 local outcome = release()
-if entry ~= '' then leave_queue(token, entry) end
+if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}

@@ -5,51 +5,52 @@
 
 namespace redlease::lua_0_1_0 {
 
-inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fencing token.
+inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fence (fencing token).
 --
--- Redis runs one script at a time, so no other client can act between the first line and the last. A command that
--- fails ends the script. The lease's key is written last, so after an error nothing has been granted.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
-local meta_key = KEYS[2]   -- describes the last grant, and outlives it: "v1 FENCE TOKEN TIME HOLDER"
+-- Redis runs one script at a time, so nobody can take the lease between the check and the SET. There is thus one holder
+-- for as long as the server keeps its data: docs/guarantees.md covers failovers and eviction. A command that fails ends
+-- the script. The lease's key is written last, so after an error nothing has been granted.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
+local meta_key = KEYS[2]   -- the last grant, "v1 FENCE OWNER_TOKEN TIME HOLDER". meta_ttl_ms is longer than ttl_ms
 local queue_key = KEYS[3]  -- exists while clients wait for the lease
-local token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
 
-local MAX_TOKEN_SIZE = 256  -- a longer value is somebody's data, which the reply must not carry in full
-local FENCES_PER_SECOND = 2^20
-local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+local MAX_VALUE_IN_REPLY = 257  -- one byte more than a token can have. The key might hold an application's large value
+local FENCES_PER_SECOND = 2^20  -- so a fence is the seconds in its high bits, and the microseconds in its low ones
+local MAX_FENCE = 2^53 - 2      -- Lua counts exactly only below 2^53, and must still be able to add 1
 
+-- If the lease is not simply free, nothing changes. For waiters, or if the client finds its own token because it has
+-- lost an earlier reply, the client goes on with queue/acquire.lua.
 if redis.call('EXISTS', key, queue_key) > 0 then
-  local owner = redis.call('GET', key)
-  if not owner then return {'waiters', request_id} end  -- they come first, and queue/acquire.lua serves them
+  local stored_token = redis.call('GET', key)
+  if not stored_token then return {'waiters', request_id} end
   local remaining_ms = redis.call('PTTL', key)
   local meta = redis.call('GET', meta_key) or ''
-  return {'held', remaining_ms, string.sub(owner, 1, MAX_TOKEN_SIZE + 1), meta, request_id}
+  return {'held', remaining_ms, string.sub(stored_token, 1, MAX_VALUE_IN_REPLY), meta, request_id}
 end
 
--- The client stops waiting for the reply at not_after_us. Nobody would use or release a lease that is granted later.
+-- not_after_us is the client's timeout, converted to this server's clock. Nobody would use a lease granted after that.
 local time = redis.call('TIME')
 local seconds, micros = tonumber(time[1]), tonumber(time[2])
 local now_us = seconds * 1000000 + micros
 if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
--- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the server's
--- clock, so fences go on growing after meta has expired, or after the server has lost its data.
+-- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the clock, and
+-- meta expires only after the clock has passed its fence. So fences grow without meta too, unless the clock goes back.
 local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
 if not last_fence then return {'unknown_meta', request_id} end
 local clock_fence = seconds * FENCES_PER_SECOND + micros
 local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
 if fence > MAX_FENCE then return {'no_fence_left', request_id} end
-
--- If the fence is ahead of the clock, meta must also last until the clock has caught up.
-if fence > clock_fence then
+if fence > clock_fence then  -- meta must also last for the time that the clock needs to catch up
   meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-local meta = string.format('v1 %.0f ', fence) .. token .. string.format(' %.0f ', now_us) .. holder_name
+local meta = string.format('v1 %.0f ', fence) .. owner_token .. string.format(' %.0f ', now_us) .. holder_name
 redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
--- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
-if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+-- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
+if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
 return {'granted', fence, now_us, request_id}
 )lua";
 
@@ -177,8 +178,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -673,7 +675,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -1137,7 +1146,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -1875,7 +1891,8 @@ elseif not owner then
   elseif not gave_up then
     -- Nobody is ahead of the caller. Or the first waiter could not be served, and this attempt will report why.
     if first and first.token == token then pop_entry() end
-    if first and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = first or arrival_us ~= '0'
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     fence, reason = grant_exclusive(request, 'NX', retention_ms, now_us)
   end
 end
@@ -1895,11 +1912,10 @@ local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
 
-inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive. A waiter that gives up sends this script
--- too: it leaves the queue, and releases the lease in case that has just been handed to it.
+inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
--- `entry` is the waiter's queue entry, or empty. `min_hold_ms` is how long after its grant the key must remain, or
--- 'none'. A min_hold of 0 differs from 'none': it respects the min_hold with which the lease was released before.
+-- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
+-- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
@@ -2022,8 +2038,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -2623,8 +2640,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -2961,8 +2979,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -3214,42 +3233,44 @@ inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but
 --
 -- A holder that was paused may release its lease after it has expired and passed to somebody else. The comparison
 -- keeps it from deleting that lease. Redis runs one script at a time, so nothing can happen between it and DEL.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
-local meta_key = KEYS[2]   -- has the last fencing token, from which the next one counts on
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
+local meta_key = KEYS[2]   -- stores the last fence (fencing token), which the next one must exceed
 local queue_key = KEYS[3]  -- exists while clients wait for the lease
-local token, meta_expiry_ms, request_id = unpack(ARGV)
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, meta_expiry_ms, request_id = unpack(ARGV)
 
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
+local stored_token = redis.call('GET', key)
+if not stored_token then return {'gone', request_id} end
+if stored_token ~= owner_token then return {'taken', request_id} end
 
 -- If somebody waits, nothing changes here. The client then sends queue/release.lua, which hands the lease over.
 if redis.call('EXISTS', queue_key) == 1 then return {'waiters', request_id} end
 
 redis.call('DEL', key)
 
--- Meta was made to outlast the whole ttl, and can go sooner now. The client has chosen a Unix time at which the
--- server's clock is well past the fence, so the next fence is higher even without meta. A lease without a fence sends
--- 'keep'. With pcall, a refusal of this command does not turn the release into an error.
+-- Meta was given time for the whole ttl, and can expire sooner now. A fence is a reading of this server's clock, so the
+-- client computes the Unix time meta_expiry_ms as: its fence + the time held + a retention, of 10 minutes by default.
+-- By then the clock alone gives a higher fence. A caller that took the lease with a plain SET NX has no fence, and
+-- sends 'keep'. The lease is released already, so pcall keeps an ACL that forbids PEXPIREAT from making this an error.
 if meta_expiry_ms ~= 'keep' then redis.pcall('PEXPIREAT', meta_key, meta_expiry_ms) end
 return {'released', request_id}
 )lua";
 
 inline constexpr std::string_view renew_script = R"lua(-- Extends a lease, but only if the caller still holds it.
 --
--- The key contains the holder's random token. Redis runs one script at a time, so the lease cannot pass to somebody
--- else between the comparison and PEXPIRE. A lease that has expired is never revived, and its fence stays the same.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]
-local token, ttl_ms, request_id = unpack(ARGV)
+-- Redis runs one script at a time, so the lease cannot pass to somebody else between the comparison and PEXPIRE. A
+-- lease that has expired is never revived, and a renewal keeps its fence (fencing token). The helper key that stores
+-- that fence needs extending only every few minutes, which the client does with common/keep_meta.lua.
+local key = KEYS[1]  -- exists while the lease is held, and contains the holder's random owner token
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, ttl_ms, request_id = unpack(ARGV)
 
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
+local stored_token = redis.call('GET', key)
+if not stored_token then return {'gone', request_id} end
+if stored_token ~= owner_token then return {'taken', request_id} end
 
--- A renewal never shortens the lease, since the holder may count on the longer time that it was given before.
--- The expiry is written even then: a client that waits for replicas needs a write that they can confirm.
+-- A renewal never shortens the lease, since the holder may rely on the longer time that it was given before.
+-- The expiry is written even if it is unchanged, because a client that uses WAIT needs a write for replicas to confirm.
 local remaining_ms = redis.call('PTTL', key)
 if remaining_ms > tonumber(ttl_ms) then ttl_ms = remaining_ms end
 redis.call('PEXPIRE', key, ttl_ms)
@@ -3913,7 +3934,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4081,7 +4109,8 @@ if not lease.owner then
   -- A waiter whose entry was lost is still ahead of those that arrived after it.
   local is_next = admission.is_open or (head and arrival_us > 0 and arrival_us < head.arrival_us)
   if is_next and fits(lease.totals, token) then
-    if head and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = head or arrival_us > 0
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     local fence, slot_or_reason = grant_request(lease, request, retention_ms, now_us)
     if fence then
       if head then admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us) end
@@ -4474,7 +4503,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4825,7 +4861,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4839,8 +4882,9 @@ if lease.totals.holders == 0 then redis.call('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
 
-inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. A waiter that gives up sends this script too, with its queue
--- `entry`. An exclusive holder comes here if the first waiter wants a share.
+inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
+-- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
+-- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
 -- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
 
@@ -4959,8 +5003,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -5440,7 +5485,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -5606,8 +5658,11 @@ local function release()
   return 'taken'
 end
 
+-- A waiter must leave the queue even if the release fails, and the release must happen even if it cannot leave. So a
+-- refusal to leave is reported only at the end, by trying again.
+local has_left = entry == '' or pcall(leave_queue, token, entry)
 local outcome = release()
-if entry ~= '' then leave_queue(token, entry) end
+if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
 
@@ -5731,8 +5786,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -5992,7 +6048,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 

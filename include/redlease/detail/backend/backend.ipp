@@ -44,8 +44,7 @@ Task<Released> Backend::leave(Waiter& waiter, const Limits& limits) {
                                   .token = waiter.request.token,
                                   .kind = ReleaseKind::withdraw,
                                   .queue_entry = waiter.doubt.queue_entry,
-                                  .doubt = &waiter.doubt,
-                                  .among_shares = waiter.among_shares};
+                                  .doubt = &waiter.doubt};
   Released left = co_await release(withdrawal, limits);
   waiter.in_queue = !nothing_left(left.outcome);
   waiter.mailbox.reset();

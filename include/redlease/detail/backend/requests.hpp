@@ -102,7 +102,6 @@ struct ReleaseRequest {
   // What the holder knows of an exclusive lease that it has acquired itself. The server then need not look it up.
   std::optional<FencingToken> fence{};  // of Granted
   Millis held_for{};
-  bool among_shares{false};  // see Waiter
 };
 
 struct Released {

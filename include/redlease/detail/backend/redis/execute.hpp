@@ -36,4 +36,7 @@ struct Execution : Response {
 // It fills in the caller's Execution, which is too large to be passed up from frame to frame.
 Task<void> execute(Router&, const Command&, const Limits&, Execution&);
 
+// Records that an earlier attempt got no reply. Whatever became of this one, the request may then have been executed.
+void mark_as_resent(Execution&);
+
 }  // namespace redlease::inline v0::detail

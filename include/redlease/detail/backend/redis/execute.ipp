@@ -88,14 +88,7 @@ class Attempts {
     return Next::retry;
   }
 
-  // What all attempts together prove.
-  void conclude(Execution& execution) const {
-    execution.resent = in_doubt_;
-    if (!in_doubt_ || execution.delivery != Delivery::not_executed) return;
-    execution.delivery = Delivery::in_doubt;
-    execution.error.detail.insert(
-        0, "the connection broke after the request was sent, so it may have been executed; the retry was not: ");
-  }
+  bool was_in_doubt() const noexcept { return in_doubt_; }
 
  private:
   Next on_error_reply(Execution& execution, std::string_view text) {
@@ -240,7 +233,15 @@ Task<void> execute(Router& router, const Command& command, const Limits& limits,
     }
   }
   if (refusal) execution.error = *std::move(refusal);
-  attempts.conclude(execution);
+  if (attempts.was_in_doubt()) mark_as_resent(execution);
+}
+
+void mark_as_resent(Execution& execution) {
+  execution.resent = true;
+  if (execution.delivery != Delivery::not_executed) return;
+  execution.delivery = Delivery::in_doubt;
+  execution.error.detail.insert(
+      0, "the connection broke after the request was sent, so it may have been executed; the retry was not: ");
 }
 
 }  // namespace redlease::inline v0::detail

@@ -5,54 +5,55 @@
 
 namespace redlease::inline v0::detail::lua {
 
-inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fencing token.
+inline constexpr std::string_view acquire_script = R"lua(-- Takes a lease that nobody holds or waits for, and issues its fence (fencing token).
 --
--- Redis runs one script at a time, so no other client can act between the first line and the last. A command that
--- fails ends the script. The lease's key is written last, so after an error nothing has been granted.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
-local meta_key = KEYS[2]   -- describes the last grant, and outlives it: "v1 FENCE TOKEN TIME HOLDER"
+-- Redis runs one script at a time, so nobody can take the lease between the check and the SET. There is thus one holder
+-- for as long as the server keeps its data: docs/guarantees.md covers failovers and eviction. A command that fails ends
+-- the script. The lease's key is written last, so after an error nothing has been granted.
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
+local meta_key = KEYS[2]   -- the last grant, "v1 FENCE OWNER_TOKEN TIME HOLDER". meta_ttl_ms is longer than ttl_ms
 local queue_key = KEYS[3]  -- exists while clients wait for the lease
-local token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, ttl_ms, holder_name, fence_floor, not_after_us, meta_ttl_ms, request_id = unpack(ARGV)
 
-local MAX_TOKEN_SIZE = 256  -- a longer value is somebody's data, which the reply must not carry in full
-local FENCES_PER_SECOND = 2^20
-local MAX_FENCE = 2^53 - 2  -- Lua counts exactly only up to 2^53
+local MAX_VALUE_IN_REPLY = 257  -- one byte more than a token can have. The key might hold an application's large value
+local FENCES_PER_SECOND = 2^20  -- so a fence is the seconds in its high bits, and the microseconds in its low ones
+local MAX_FENCE = 2^53 - 2      -- Lua counts exactly only below 2^53, and must still be able to add 1
 
+-- If the lease is not simply free, nothing changes. For waiters, or if the client finds its own token because it has
+-- lost an earlier reply, the client goes on with queue/acquire.lua.
 if redis.call('EXISTS', key, queue_key) > 0 then
-  local owner = redis.call('GET', key)
-  if not owner then return {'waiters', request_id} end  -- they come first, and queue/acquire.lua serves them
+  local stored_token = redis.call('GET', key)
+  if not stored_token then return {'waiters', request_id} end
   local remaining_ms = redis.call('PTTL', key)
   local meta = redis.call('GET', meta_key) or ''
-  return {'held', remaining_ms, string.sub(owner, 1, MAX_TOKEN_SIZE + 1), meta, request_id}
+  return {'held', remaining_ms, string.sub(stored_token, 1, MAX_VALUE_IN_REPLY), meta, request_id}
 end
 
--- The client stops waiting for the reply at not_after_us. Nobody would use or release a lease that is granted later.
+-- not_after_us is the client's timeout, converted to this server's clock. Nobody would use a lease granted after that.
 local time = redis.call('TIME')
 local seconds, micros = tonumber(time[1]), tonumber(time[2])
 local now_us = seconds * 1000000 + micros
 if now_us > tonumber(not_after_us) then return {'late', now_us, request_id} end
 
--- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the server's
--- clock, so fences go on growing after meta has expired, or after the server has lost its data.
+-- The fence is above the last one, and above a floor that the caller may ask for. It is also at least the clock, and
+-- meta expires only after the clock has passed its fence. So fences grow without meta too, unless the clock goes back.
 local last_fence = tonumber(string.match(redis.call('GET', meta_key) or 'v1 0', '^v1 (%d+)'))
 if not last_fence then return {'unknown_meta', request_id} end
 local clock_fence = seconds * FENCES_PER_SECOND + micros
 local fence = math.max(last_fence + 1, tonumber(fence_floor) + 1, clock_fence)
 if fence > MAX_FENCE then return {'no_fence_left', request_id} end
-
--- If the fence is ahead of the clock, meta must also last until the clock has caught up.
-if fence > clock_fence then
+if fence > clock_fence then  -- meta must also last for the time that the clock needs to catch up
   meta_ttl_ms = string.format('%.0f', tonumber(meta_ttl_ms) + (fence - clock_fence) / FENCES_PER_SECOND * 1000)
 end
-local meta = string.format('v1 %.0f ', fence) .. token .. string.format(' %.0f ', now_us) .. holder_name
+local meta = string.format('v1 %.0f ', fence) .. owner_token .. string.format(' %.0f ', now_us) .. holder_name
 redis.call('SET', meta_key, meta, 'PX', meta_ttl_ms)
 
--- NX writes only if the key is missing. After the check above, it can fail only on a server that interleaves scripts.
-if not redis.call('SET', key, token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
+-- NX cannot fail on Redis or Valkey after the check above. It keeps a server without atomic scripts from overwriting.
+if not redis.call('SET', key, owner_token, 'NX', 'PX', ttl_ms) then return {'raced', request_id} end
 return {'granted', fence, now_us, request_id}
 )lua";
-inline constexpr std::string_view acquire_sha = "025c50b1154c52864ade3bf07e0fa3d9384d2eb0";
+inline constexpr std::string_view acquire_sha = "48f398d038ce0e74d517ae48716c1811361f4d2a";
 
 inline constexpr std::string_view common_break_script = R"lua(-- Takes a name of any kind away from its holders, and admits the next waiters.
 --
@@ -178,8 +179,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -674,7 +676,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -865,7 +874,7 @@ lease.totals = empty_totals()
 pass_on(lease, owner, retention_ms, now_us)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view common_break_sha = "6180f6eb8758732f1c1d5b9e3eed6cdd6d4cd7e3";
+inline constexpr std::string_view common_break_sha = "6445e97714b62bafcb767b3200e4266abe7e3c10";
 
 inline constexpr std::string_view common_inspect_script = R"lua(-- Reports what is stored for a name of any kind, and changes nothing. The client works out what it means.
 --
@@ -1139,7 +1148,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -1170,7 +1186,7 @@ if is_error(entries) then entries = {} end
 
 return {state, now_us, remaining_ms, shortened(lease.owner or ''), meta, waiters, entries, shares, request_id}
 )lua";
-inline constexpr std::string_view common_inspect_sha = "b99b9f3fb26a3be4b4db23e4699e1ac99a8fa404";
+inline constexpr std::string_view common_inspect_sha = "30a2eb9db0bbd08c9875155b399134c6108c5b3b";
 
 inline constexpr std::string_view common_keep_meta_script = R"lua(-- Lets meta outlive a lease that is being renewed. The client sends this in front of a renewal now and then: see
 -- meta_refresh.hpp. It is a script of its own so that the renewal has only one key, and works while a slot moves.
@@ -1886,7 +1902,8 @@ elseif not owner then
   elseif not gave_up then
     -- Nobody is ahead of the caller. Or the first waiter could not be served, and this attempt will report why.
     if first and first.token == token then pop_entry() end
-    if first and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = first or arrival_us ~= '0'
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     fence, reason = grant_exclusive(request, 'NX', retention_ms, now_us)
   end
 end
@@ -1905,13 +1922,12 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view queue_acquire_sha = "5858fb7e67220a4f1048ab5732807b6db0190fb6";
+inline constexpr std::string_view queue_acquire_sha = "bffad59a25aa64cc3eadd6e6b75d65522e91c68c";
 
-inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive. A waiter that gives up sends this script
--- too: it leaves the queue, and releases the lease in case that has just been handed to it.
+inline constexpr std::string_view queue_release_script = R"lua(-- Releases an exclusive lease, and hands it to the first waiter that is alive.
 --
--- `entry` is the waiter's queue entry, or empty. `min_hold_ms` is how long after its grant the key must remain, or
--- 'none'. A min_hold of 0 differs from 'none': it respects the min_hold with which the lease was released before.
+-- `entry` is a queue entry of this token to remove, or empty. `min_hold_ms` is how long after its grant the key must
+-- remain, or 'none'. A min_hold of 0 differs from 'none': it respects the min_hold of an earlier release.
 -- The replies are:
 --   released
 --   released_unannounced   released, but the next waiter could not be notified
@@ -2034,8 +2050,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -2314,7 +2331,7 @@ local outcome = release()
 if entry ~= '' then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view queue_release_sha = "fafd78f79a6c8de3a6bd5b73cdaea4449a9d0813";
+inline constexpr std::string_view queue_release_sha = "3a410963e16a699f4c3fd025641aec42c6fe6d8b";
 
 inline constexpr std::string_view quorum_acquire_script = R"lua(-- Grants a lease at one server of a quorum, or says who holds it there. A quorum has no queue.
 --
@@ -2637,8 +2654,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -2715,7 +2733,7 @@ announce_free()
 expire_meta(owner, remaining_ms, retention_ms)
 return {'broken', request_id}
 )lua";
-inline constexpr std::string_view quorum_break_sha = "4e6d1b0bea8844f2440ab6fb2ed21b0bd519fcec";
+inline constexpr std::string_view quorum_break_sha = "6d3177cd8a7a94d49218bf93c96a4aa146e2e9c3";
 
 inline constexpr std::string_view quorum_raise_script = R"lua(-- Raises the fence at one server of a quorum to the one that the client has chosen for all of them. It does so only
 -- while the lease is still the caller's there, since two holders could otherwise get the same fence.
@@ -2977,8 +2995,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -3048,7 +3067,7 @@ redis.call('DEL', key)
 if waiters == 'announce' and announce_free() then return {'released_to_waiters', request_id} end
 return {'released', request_id}
 )lua";
-inline constexpr std::string_view quorum_release_sha = "cb0401882f3012a92c9a67fe697e5940d488c686";
+inline constexpr std::string_view quorum_release_sha = "a5c78ecad44f067d9f0ef91e1a6902db0f6634e8";
 
 inline constexpr std::string_view quorum_renew_script = R"lua(-- Extends a lease at one server of a quorum. If that server lacks the lease, it is restored there with its fence.
 --
@@ -3232,49 +3251,51 @@ inline constexpr std::string_view release_script = R"lua(-- Deletes a lease, but
 --
 -- A holder that was paused may release its lease after it has expired and passed to somebody else. The comparison
 -- keeps it from deleting that lease. Redis runs one script at a time, so nothing can happen between it and DEL.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random token
-local meta_key = KEYS[2]   -- has the last fencing token, from which the next one counts on
+local key = KEYS[1]        -- exists while the lease is held, and contains the holder's random owner token
+local meta_key = KEYS[2]   -- stores the last fence (fencing token), which the next one must exceed
 local queue_key = KEYS[3]  -- exists while clients wait for the lease
-local token, meta_expiry_ms, request_id = unpack(ARGV)
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, meta_expiry_ms, request_id = unpack(ARGV)
 
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
+local stored_token = redis.call('GET', key)
+if not stored_token then return {'gone', request_id} end
+if stored_token ~= owner_token then return {'taken', request_id} end
 
 -- If somebody waits, nothing changes here. The client then sends queue/release.lua, which hands the lease over.
 if redis.call('EXISTS', queue_key) == 1 then return {'waiters', request_id} end
 
 redis.call('DEL', key)
 
--- Meta was made to outlast the whole ttl, and can go sooner now. The client has chosen a Unix time at which the
--- server's clock is well past the fence, so the next fence is higher even without meta. A lease without a fence sends
--- 'keep'. With pcall, a refusal of this command does not turn the release into an error.
+-- Meta was given time for the whole ttl, and can expire sooner now. A fence is a reading of this server's clock, so the
+-- client computes the Unix time meta_expiry_ms as: its fence + the time held + a retention, of 10 minutes by default.
+-- By then the clock alone gives a higher fence. A caller that took the lease with a plain SET NX has no fence, and
+-- sends 'keep'. The lease is released already, so pcall keeps an ACL that forbids PEXPIREAT from making this an error.
 if meta_expiry_ms ~= 'keep' then redis.pcall('PEXPIREAT', meta_key, meta_expiry_ms) end
 return {'released', request_id}
 )lua";
-inline constexpr std::string_view release_sha = "7f81740bdc433a40933bc83945a4b77f8e4c1088";
+inline constexpr std::string_view release_sha = "7c292760ce90394d0c5556059a6d9bbcd70659c1";
 
 inline constexpr std::string_view renew_script = R"lua(-- Extends a lease, but only if the caller still holds it.
 --
--- The key contains the holder's random token. Redis runs one script at a time, so the lease cannot pass to somebody
--- else between the comparison and PEXPIRE. A lease that has expired is never revived, and its fence stays the same.
--- Each reply repeats request_id, which proves to the client that it answers this request and no other.
-local key = KEYS[1]
-local token, ttl_ms, request_id = unpack(ARGV)
+-- Redis runs one script at a time, so the lease cannot pass to somebody else between the comparison and PEXPIRE. A
+-- lease that has expired is never revived, and a renewal keeps its fence (fencing token). The helper key that stores
+-- that fence needs extending only every few minutes, which the client does with common/keep_meta.lua.
+local key = KEYS[1]  -- exists while the lease is held, and contains the holder's random owner token
+-- Each reply repeats request_id, so that the client would notice if a proxy gave it the reply to another request.
+local owner_token, ttl_ms, request_id = unpack(ARGV)
 
-local owner = redis.call('GET', key)
-if not owner then return {'gone', request_id} end
-if owner ~= token then return {'taken', request_id} end
+local stored_token = redis.call('GET', key)
+if not stored_token then return {'gone', request_id} end
+if stored_token ~= owner_token then return {'taken', request_id} end
 
--- A renewal never shortens the lease, since the holder may count on the longer time that it was given before.
--- The expiry is written even then: a client that waits for replicas needs a write that they can confirm.
+-- A renewal never shortens the lease, since the holder may rely on the longer time that it was given before.
+-- The expiry is written even if it is unchanged, because a client that uses WAIT needs a write for replicas to confirm.
 local remaining_ms = redis.call('PTTL', key)
 if remaining_ms > tonumber(ttl_ms) then ttl_ms = remaining_ms end
 redis.call('PEXPIRE', key, ttl_ms)
 return {'renewed', request_id}
 )lua";
-inline constexpr std::string_view renew_sha = "ac60dff829ea70c76eb84b2ff6303643f4144983";
+inline constexpr std::string_view renew_sha = "52fd0d7399acdca71ced1c2913c32bb542f16858";
 
 inline constexpr std::string_view shares_acquire_script = R"lua(-- Asks for a share in the order of the queue: permits of a semaphore, or a reader's place. An exclusive request comes
 -- here too if the name has shares, or if the first waiter wants one.
@@ -3933,7 +3954,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4101,7 +4129,8 @@ if not lease.owner then
   -- A waiter whose entry was lost is still ahead of those that arrived after it.
   local is_next = admission.is_open or (head and arrival_us > 0 and arrival_us < head.arrival_us)
   if is_next and fits(lease.totals, token) then
-    if head and action ~= 'try' then leave_queue(token, entry) end
+    local may_have_entry = head or arrival_us > 0
+    if may_have_entry and action ~= 'try' then leave_queue(token, entry) end
     local fence, slot_or_reason = grant_request(lease, request, retention_ms, now_us)
     if fence then
       if head then admit_waiters(lease, {token = token, is_asking = false}, retention_ms, now_us) end
@@ -4136,7 +4165,7 @@ local waiter = {
 local arrived_us, ahead = join_queue(waiter, retention_ms, now_us)
 return {'queued', state, now_us, arrived_us, ahead, subscription_state(channel_id, action), request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_sha = "1bd3384e7280cbeb1a73593976ba570f3effa8d4";
+inline constexpr std::string_view shares_acquire_sha = "0967878c62e79530eab6ec64f770cdf4cd65e092";
 
 inline constexpr std::string_view shares_acquire_uncontended_script = R"lua(-- Grants a share of a name that nobody waits for: permits of a semaphore, or a reader's place.
 --
@@ -4495,7 +4524,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4576,7 +4612,7 @@ if not fence then return {'contended', request_id} end
 if not slot then return {'granted', fence, now_us, request_id} end
 return {'granted', fence, now_us, slot, request_id}
 )lua";
-inline constexpr std::string_view shares_acquire_uncontended_sha = "e1a082db3034976ff8985e2e328e8a1bf41654ad";
+inline constexpr std::string_view shares_acquire_uncontended_sha = "bc5a42947731bcf33b977e6c95e1beb63681d982";
 
 inline constexpr std::string_view shares_free_script = R"lua(-- Releases a share without looking at the queue. It is sent while a cluster moves the lease's slot, when only scripts
 -- with a single key can run. The first waiter finds the room with its next request.
@@ -4847,7 +4883,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -4860,10 +4903,11 @@ local was_held = open_totals(lease, token, server_time_us())
 if lease.totals.holders == 0 then redis.call('DEL', key) end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_free_sha = "dee7c744a91c79a3da65a046b630d10bc21bfef8";
+inline constexpr std::string_view shares_free_sha = "e5b24d64d8796d8ec65ed35d8e6f73ed3a6b86db";
 
-inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. A waiter that gives up sends this script too, with its queue
--- `entry`. An exclusive holder comes here if the first waiter wants a share.
+inline constexpr std::string_view shares_release_script = R"lua(-- Releases a share, and admits the waiters that fit then. An exclusive holder comes here if the first waiter wants a
+-- share. A withdrawal of any kind comes here too, because this one request is enough whatever it finds. If that is a
+-- waiter that gives up, `entry` is its queue entry, and it releases the lease in case that has just been handed to it.
 --
 -- The replies are released, released_unannounced, gone and taken, as in queue/release.lua.
 
@@ -4982,8 +5026,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -5463,7 +5508,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -5629,11 +5681,14 @@ local function release()
   return 'taken'
 end
 
+-- A waiter must leave the queue even if the release fails, and the release must happen even if it cannot leave. So a
+-- refusal to leave is reported only at the end, by trying again.
+local has_left = entry == '' or pcall(leave_queue, token, entry)
 local outcome = release()
-if entry ~= '' then leave_queue(token, entry) end
+if not has_left then leave_queue(token, entry) end
 return {outcome, request_id}
 )lua";
-inline constexpr std::string_view shares_release_sha = "8a2de77ef84e4e72310b492c519547ff8056c586";
+inline constexpr std::string_view shares_release_sha = "c2a1adefde0f6b5a427c8f4ed756734c4e5e280b";
 
 inline constexpr std::string_view shares_release_uncontended_script = R"lua(-- Releases a share of a name that nobody waits for.
 --
@@ -5755,8 +5810,9 @@ end
 -- reached its fence, if that is later. Nothing changes if `token` is given and meta describes another grant.
 -- Refusals are ignored, since the lease has been released already and meta only lives longer.
 local function expire_meta(token, ends_in_ms, retention_ms)
-  local meta = parse_meta(redis.pcall('GET', meta_key), token)
-  if meta.is_newer or (token and not meta.granted_us) then return end
+  local text = redis.pcall('GET', meta_key)
+  local meta = parse_meta(text, token)
+  if type(text) ~= 'string' or meta.is_newer or (token and not meta.granted_us) then return end
   local has_time, now_us = pcall(server_time_us)
   if not has_time then return end
   local needed_ms = math.max(ends_in_ms, ms_until_fence(meta.fence, now_us))
@@ -6016,7 +6072,14 @@ local function open_totals(lease, token, now_us)
     if totals.at_limit == 0 then totals.sweep_ms = math.min(totals.sweep_ms, math.floor(now_us / 1000) - 1) end
     redis.call('HSET', key, TOTALS_FIELD, format_totals(totals))
   end
-  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then sweep(totals, now_us) end
+
+  if totals.holders > 0 and ms_until_sweep(totals, now_us) < 0 then
+    if was_held then
+      pcall(sweep, totals, now_us)  -- the share has been released, and an error would tell the client otherwise
+    else
+      sweep(totals, now_us)
+    end
+  end
   return was_held
 end
 
@@ -6034,7 +6097,7 @@ if lease.totals.holders == 0 then
 end
 return {was_held and 'released' or 'gone', request_id}
 )lua";
-inline constexpr std::string_view shares_release_uncontended_sha = "70ae9a7c3ee135a1934ff6e967217ce9d6c0fe03";
+inline constexpr std::string_view shares_release_uncontended_sha = "3d90dc900966be43924d655b3051aadafd316f88";
 
 inline constexpr std::string_view shares_renew_script = R"lua(-- Extends a share, but only if it has not expired. Like renew.lua, it never shortens one.
 --

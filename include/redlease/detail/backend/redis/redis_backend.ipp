@@ -161,15 +161,19 @@ Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits
     command.single_key_from =
         now + std::min<LeaseClock::duration>(time_left(limits.deadline, now) / 2, max_hand_over_delay);
   }
+  const LeaseClock::duration timeout = time_left(limits.deadline, loop().cached_now());
   Execution execution;
   co_await execute(*router_, command, limits, execution);
   while (const std::optional<ScriptKind> next = next_release_script(script, execution)) {
     script = *next;
     const bool was_resent = execution.resent;
     if (request.doubt != nullptr) settle_doubt(*request.doubt, execution);
+    // If the caller accepts late replies, the first one may have come after the deadline.
+    const Deadline late_deadline = std::min(request.late_until, deadline_after(loop().now(), timeout));
+    const Limits next_limits{std::max(limits.deadline, late_deadline), limits.stop};
     execution = {};
-    co_await execute(*router_, command, limits, execution);
-    execution.resent = execution.resent || was_resent;
+    co_await execute(*router_, command, next_limits, execution);
+    if (was_resent) mark_as_resent(execution);
   }
   Released released = decode_release(execution, request.kind);
   recycle_reply(execution);

@@ -27,11 +27,11 @@ bool is_held_by(const Reply& reply, std::string_view token) noexcept {
 bool is_share_token(std::string_view token) noexcept { return share_of(token).kind != Share::Kind::exclusive; }
 
 ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
-  // The uncontended scripts know neither min_hold nor the queue. And a withdrawal should take effect even if nobody
-  // reads its reply, so it must not depend on a second request.
-  const bool is_simple = request.kind == ReleaseKind::release && !request.min_hold && request.queue_entry.empty();
+  if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;  // only that script keeps one
+  // A withdrawal must take effect even if nobody reads its reply, so it must not depend on a second request.
+  if (request.kind == ReleaseKind::withdraw) return ScriptKind::shares;
+  const bool is_simple = request.kind == ReleaseKind::release && request.queue_entry.empty();
   if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
-  if (request.among_shares) return ScriptKind::shares;
   // release.lua needs the fence to be told when meta may expire.
   return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
 }
