@@ -350,7 +350,7 @@ script 'quorum: only the holder is raised' quorum/raise "/return {'taken'/d" \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
 script 'quorum: no fence is lowered' quorum/raise '/^if old_fence >= fence/d' \
   script_rules_test QuorumScripts.FenceIsRaisedOnlyForHolderAndNeverLowered
-script 'quorum: a raised fence is kept for longer' quorum/raise '/^meta_ttl_ms = meta_ttl_ms +/d' \
+script 'quorum: a raised fence is kept for longer' quorum/raise 's/remaining_ms + catch_up_ms/remaining_ms/' \
   script_rules_test GrantRules.RaisedFenceIsKeptLonger
 script 'quorum: a release notifies the waiters' lib/announce 's/channel, subscribers)/channel, 0)/' \
   script_rules_test QuorumScripts.NotificationCarriesWaiterCount
@@ -709,9 +709,12 @@ mutant 'what cannot be answered in time is not sent' resp/connection.ipp 's/!is_
 mutant 'attempts to connect back off' resp/reconnect_backoff.hpp 's/std::max(loop.now(), next_)/loop.now()/' simulate single
 mutant 'the health of each server is known separately' backend/redis/redis_backend.hpp 's/return router_->node_for(key);/return {};/' \
   simulate cluster
-# The queue's key is deleted and cannot be created again, so the waiter's request fails.
-script 'a waiter keeps its position while its slot migrates' lib/admit "s/waiter.token) then break end/waiter.token) then pop_entry() redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry) if waiter.token == caller.token and redis.pcall('ZCARD', queue_key) ~= 1 then redis.call('ZADD_', queue_key) end redis.pcall('PEXPIRE', queue_key, 15000) break end/" \
-  simulate cluster
+# The queue's key is deleted and cannot be created again, and the waiter takes that for a missing permission.
+requeue="pop_entry() redis.pcall('ZADD', queue_key, digits(waiter.arrival_us), waiter.entry)"
+requeue+=" redis.pcall('PEXPIRE', queue_key, 15000) if waiter.token == caller.token and redis.pcall('ZCARD', queue_key) ~= 1"
+requeue+=" then error({err = 'NOPERM script: on @user_script:' .. debug.getinfo(1, 'l').currentline}) redis.call('ZADD') end"
+script 'a waiter keeps its position while its slot migrates' lib/admit \
+  "s/waiter.token) then break end/waiter.token) then $requeue break end/" simulate cluster
 # The connection keeps each acquire with its script's text, and sends that after NOSCRIPT even if its caller has given up.
 resend='s/^constexpr std::size_t max_in_flight.*/& std::string texts[4096][16];/'
 resend+='; s/^ *request.encode_(encoder);/& auto\& text = texts[state_.id % 4096][(completed_ + in_flight_.size()) % 16] = "";'

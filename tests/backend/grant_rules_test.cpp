@@ -45,7 +45,7 @@ class GrantRules : public QueueTest {
   // `hook`: Lua that runs before each command of the script.
   std::string run(const Path& path, std::uint64_t last, std::uint64_t floor, const std::string& hook = "") {
     truth.command({"DEL", key, meta, queue});
-    if (last != 0) truth.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "60000"});
+    if (last != 0) truth.command({"SET", meta, "v1 " + std::to_string(last) + " old 1 host:0 ", "PX", "1260000"});
     if (!path.holder.empty()) truth.command({"SET", key, path.holder, "PX", "60000"});
     if (path.queued) plant("v1 t 60000 60000 " + std::to_string(floor) + " - host:1 ", now);
     const std::string shim = "local function hooked(run) return function(command, ...) " + hook +
@@ -97,8 +97,7 @@ TEST_F(GrantRules, MetaOutlivesTheLeaseByTwoRetentions) {
 }
 
 TEST_F(GrantRules, RaisedFenceIsKeptLonger) {
-  run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days), retention}, "old"}, clock_fence,
-      0);
+  run({"raise", Scripts::quorum_raise, {"old", std::to_string(clock_fence + ten_days)}, "old"}, clock_fence, 0);
   EXPECT_GT(Millis(truth.pttl(meta)), 240h + 10min);
   EXPECT_LT(Millis(truth.pttl(meta)), 264h);
 }

@@ -407,7 +407,7 @@ TEST_F(QuorumScripts, AcquireGrantsOneLeaseWithFenceFromCommonTime) {
 
 TEST_F(QuorumScripts, FenceIsRaisedOnlyForHolderAndNeverLowered) {
   const auto raise = [&](const std::string& token, std::uint64_t to) {
-    return reply_of(Scripts::quorum_raise, {token, std::to_string(to), retention});
+    return reply_of(Scripts::quorum_raise, {token, std::to_string(to)});
   };
   EXPECT_EQ(raise("t", 7), "[gone]");
   acquire("t");

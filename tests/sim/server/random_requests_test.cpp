@@ -162,7 +162,7 @@ class RedisModel {
 
     if (seed_ % 4 == 1) {
       switch (dice.one_of(6)) {
-        case 0: return encode_quorum_raise(out_, retention, key, token, fence);
+        case 0: return encode_quorum_raise(out_, key, token, fence);
         case 1: return encode_quorum_renew(out_, retention, {key, token, ttl, flag}, {}, {fence, deadline}, deadline);
         case 2:
           return encode_quorum_release(

@@ -12,7 +12,7 @@ namespace redlease::inline v0::detail {
 Task<void> FencedRound::run(FanOut::Encode encode, FunctionRef<void(FanOut::Result&)> on_result, bool contended) {
   std::array<FencingToken, max_nodes> raised_to{};
   const auto encode_raise = [&](Encoder& out, std::size_t server) {
-    encode_quorum_raise(out, servers_[server].config().retention, key_, token_, raised_to[server]);
+    encode_quorum_raise(out, key_, token_, raised_to[server]);
   };
   requests.send_all(encode);
   while (!votes.decided(Deadline::min()) || requests.has_result()) {

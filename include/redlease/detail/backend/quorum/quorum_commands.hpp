@@ -13,7 +13,7 @@ namespace redlease::inline v0::detail {
 // `proposed_time`: of the fence, the same for all servers.
 void encode_quorum_acquire(Encoder&, Millis retention, const AcquireRequest&, Deadline deadline,
                            std::int64_t proposed_time);
-void encode_quorum_raise(Encoder&, Millis retention, std::string_view key, std::string_view token, FencingToken);
+void encode_quorum_raise(Encoder&, std::string_view key, std::string_view token, FencingToken);
 
 // A server that lacks the lease gets it back with this fence, if the request arrives by then.
 struct Repair {

@@ -18,10 +18,9 @@ void encode_quorum_acquire(Encoder& out, Millis retention, const AcquireRequest&
               Decimal(request.floor.value_or(FencingToken{})), not_after, Decimal(retention), Decimal(proposed_time)});
 }
 
-void encode_quorum_raise(Encoder& out, Millis retention, std::string_view key, std::string_view token,
-                         FencingToken fence) {
+void encode_quorum_raise(Encoder& out, std::string_view key, std::string_view token, FencingToken fence) {
   const HelperNames names(key);
-  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence), Decimal(retention)});
+  out.script(Scripts::quorum_raise, 2, {key, names.meta(), token, Decimal(fence)});
 }
 
 void encode_quorum_renew(Encoder& out, Millis retention, const RenewRequest& request, const QuorumGrants::Grant& grant,

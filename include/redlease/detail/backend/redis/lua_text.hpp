@@ -2850,7 +2850,7 @@ local function issue_fence(request, key_ttl_ms, retention_ms, now_us, last_fence
 end
 
 
-local token, fence, retention_ms, request_id = unpack(ARGV)
+local token, fence, request_id = unpack(ARGV)
 fence = tonumber(fence)
 
 local owner = redis.call('GET', key)
@@ -2864,12 +2864,13 @@ old_fence = tonumber(old_fence)
 if old_fence >= fence then return {'stored', old_fence, request_id} end
 
 -- Meta must last longer, since the clock needs longer to reach the higher fence.
-local meta_ttl_ms = math.max(redis.call('PTTL', meta_key), 2 * tonumber(retention_ms))
-meta_ttl_ms = meta_ttl_ms + math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
-redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'PX', digits(meta_ttl_ms))
+local remaining_ms = redis.call('PTTL', meta_key)
+local catch_up_ms = math.ceil((fence - old_fence) / FENCES_PER_SECOND * 1000)
+if remaining_ms >= 0 then redis.call('PEXPIRE', meta_key, digits(remaining_ms + catch_up_ms)) end
+redis.call('SET', meta_key, 'v1 ' .. digits(fence) .. rest, 'KEEPTTL')
 return {'stored', fence, request_id}
 )lua";
-inline constexpr std::string_view quorum_raise_sha = "31c5855563c455684b0e43eba5df43930eb6844c";
+inline constexpr std::string_view quorum_raise_sha = "b3b7cbef079f3de87bd2c0a49ce5f45e8a2c80bb";
 
 inline constexpr std::string_view quorum_release_script = R"lua(-- Releases a lease at one server of a quorum.
 --
