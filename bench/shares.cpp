@@ -2,6 +2,7 @@
 #include <deque>
 #include <limits>
 #include <redlease/async.hpp>
+#include <thread>
 
 #include "event_loop.hpp"
 #include "harness.hpp"
@@ -99,6 +100,28 @@ void shares_idle(State& state) {
   state.counters["failed"] = static_cast<double>(holding.tally.failed + waiting.tally.failed);
 }
 BENCHMARK(shares_idle)->Iterations(1)->Repetitions(1);
+
+// Times the one request that finds a sweep due, and so reads all shares. The server does nothing else meanwhile.
+void shares_sweep(State& state) {
+  const RedisServer server;
+  const Client client(server.unix_url());
+  const redlease::Target<redlease::Lease> permit(redlease::semaphore("bench:sweep", {.limit = 1'000'000}));
+  const redlease::LeaseOptions lasting{.ttl = 1h, .op_timeout = 1min};
+  for (std::int64_t holder = 0; holder < state.range(0); ++holder) client.acquire(permit, lasting).abandon();
+
+  // The sweep is due after a share has expired, and 1 ms later for each 16 holders.
+  client.acquire(permit, {.ttl = 1s}).abandon();
+  std::this_thread::sleep_for(1'100ms + Millis(state.range(0) / 16));
+  while (state.KeepRunning()) client.acquire(permit, lasting).abandon();
+}
+BENCHMARK(shares_sweep)
+    ->ArgName("holders")
+    ->RangeMultiplier(10)
+    ->Range(1'000, 100'000)
+    ->Iterations(1)
+    ->Repetitions(1)
+    ->Unit(benchmark::kMillisecond)
+    ->UseRealTime();
 
 }  // namespace
 }  // namespace bench
