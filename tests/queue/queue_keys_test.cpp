@@ -45,6 +45,11 @@ class QueueKeys : public QueueTest {
     for (const RawReply& each : truth.command(argv).elements) keys.push_back(each.text);  // an error for those without
     return keys;
   }
+  // MONITOR in Valkey 8.1.1 does not escape all quotation marks, and the comments of our scripts have some. So the
+  // line is parsed again from the end of the text, which is a line break.
+  static MonitorLine without_script_text(const MonitorLine& eval) {
+    return parse_monitor_line(R"([0 client] "EVAL" ")" + eval.line.substr(eval.line.rfind(R"(\n" ")")));
+  }
   struct Seen {
     int checked{0}, undeclared{0};
     std::vector<std::string> lines;
@@ -54,7 +59,8 @@ class QueueKeys : public QueueTest {
     std::vector<std::string> declared;
     for (const MonitorLine& line : monitor.lines()) {
       if (!line.by_script()) {
-        if (line.name() == "EVAL" || line.name() == "EVALSHA") declared = keys_in(line.argv);
+        if (line.name() == "EVALSHA") declared = keys_in(line.argv);
+        if (line.name() == "EVAL") declared = keys_in(without_script_text(line).argv);
         continue;
       }
       for (const std::string& each : keys_in(line.argv)) {
