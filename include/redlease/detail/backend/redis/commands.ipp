@@ -36,7 +36,8 @@ std::string_view word_for(QueueRequest::Action action) noexcept {
   return "try";
 }
 
-// Nobody reads its reply, so it cannot be sent again after NOSCRIPT. The renewal behind it cannot afford that either.
+// This script goes in front of a renewal, and nobody reads its reply. A NOSCRIPT would go unnoticed, so its text is
+// sent unless the server is known to have it.
 void encode_keep_meta(Encoder& out, Millis retention, const RenewRequest& request) {
   out.must_run = true;
   out.script(Scripts::keep_meta, 1, {HelperNames(request.key).meta(), Decimal(meta_ttl(request.ttl, retention))});

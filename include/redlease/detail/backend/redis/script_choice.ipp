@@ -27,12 +27,12 @@ bool is_held_by(const Reply& reply, std::string_view token) noexcept {
 bool is_share_token(std::string_view token) noexcept { return share_of(token).kind != Share::Kind::exclusive; }
 
 ScriptKind first_release_script(const ReleaseRequest& request) noexcept {
-  if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;  // only that script keeps one
+  if (request.min_hold && !is_share_token(request.token)) return ScriptKind::queue;  // only it knows min_hold
   // A withdrawal must take effect even if nobody reads its reply, so it must not depend on a second request.
   if (request.kind == ReleaseKind::withdraw) return ScriptKind::shares;
   const bool is_simple = request.kind == ReleaseKind::release && request.queue_entry.empty();
   if (is_share_token(request.token)) return is_simple ? ScriptKind::uncontended_share : ScriptKind::shares;
-  // release.lua needs the fence to be told when meta may expire.
+  // release.lua must be told when meta may expire, and the client can compute that only if it knows the fence.
   return is_simple && request.fence ? ScriptKind::uncontended : ScriptKind::queue;
 }
 
