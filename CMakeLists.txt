@@ -9,20 +9,21 @@ if(NOT UNIX)
   message(FATAL_ERROR "redlease needs a POSIX system, and this is ${CMAKE_SYSTEM_NAME}.")
 endif()
 # Only the library is portable. The tool and the test kit need Linux, and so does all that uses them.
-set(build_all OFF)
+set(top_level_on_linux OFF)
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
-  set(build_all ON)
+  set(top_level_on_linux ON)
 endif()
 
-option(REDLEASE_BUILD_TESTS "Build redlease's tests" ${build_all})
+# By default only what a user installs is built. The presets and the scripts turn the rest on.
+option(REDLEASE_BUILD_TESTS "Build redlease's tests" OFF)
 option(REDLEASE_TEST_ALL "Add the tests that take long or need further packages" OFF)
 option(REDLEASE_TEST_ASAN "Link some test programs to a copy of the library with AddressSanitizer" OFF)
-option(REDLEASE_BUILD_BENCH "Build redlease's benchmarks" ${build_all})
-option(REDLEASE_BUILD_EXAMPLES "Build redlease's examples" ${build_all})
+option(REDLEASE_BUILD_BENCH "Build redlease's benchmarks" OFF)
+option(REDLEASE_BUILD_EXAMPLES "Build redlease's examples" OFF)
 option(REDLEASE_INSTALL "Install redlease" ${PROJECT_IS_TOP_LEVEL})
 option(REDLEASE_PORTABLE "Use the POSIX fallback of other systems on Linux too" OFF)
 # AUTO goes without what is missing; ON makes that an error.
-if(build_all)
+if(top_level_on_linux)
   set(tool_default AUTO)
 else()
   set(tool_default OFF)
@@ -41,8 +42,7 @@ if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   endforeach()
 endif()
 
-if(PROJECT_IS_TOP_LEVEL)  # most of the compiler's time goes into headers
-  option(CMAKE_UNITY_BUILD "Compile sources in groups" ON)
+if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE 24 CACHE STRING "Sources in a group")
   # By default g++ collects its garbage from 128 MB on, which costs a tenth of its time.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
@@ -80,21 +80,17 @@ include(cmake/embed_lua.cmake)
 
 add_library(redlease)
 add_library(redlease::redlease ALIAS redlease)
-target_sources(redlease PRIVATE src/background.cpp src/base.cpp src/lease.cpp src/quorum.cpp src/redis.cpp src/resp.cpp)
+# There is one source file for each layer. The largest come first, so that a parallel build does not end by waiting for one.
+target_sources(redlease PRIVATE
+  src/lease.cpp src/resp.cpp src/redis.cpp src/quorum.cpp src/base.cpp src/route.cpp src/background.cpp src/backend.cpp
+  src/io.cpp src/plan.cpp src/os.cpp)
 target_include_directories(redlease PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_compile_features(redlease PUBLIC cxx_std_20)
 # cmake/redlease-config.cmake.in defines redlease::fmt.
 target_link_libraries(redlease PRIVATE $<BUILD_INTERFACE:fmt::fmt> $<INSTALL_INTERFACE:redlease::fmt>)
 target_link_libraries(redlease PRIVATE hiredis::hiredis ${tls_libraries} PUBLIC Threads::Threads)
 target_compile_definitions(redlease PRIVATE ${tls_definitions} INTERFACE REDLEASE_LIBRARY)
-# Inlining across the layers saves instructions in each call. Without optimization, two halves build in parallel.
-set(sources_in_a_unit 3)
-if(CMAKE_BUILD_TYPE MATCHES "Rel")
-  set(sources_in_a_unit 6)
-endif()
 set_target_properties(redlease PROPERTIES
-  UNITY_BUILD ON
-  UNITY_BUILD_BATCH_SIZE ${sources_in_a_unit}
   CXX_EXTENSIONS OFF
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
@@ -121,6 +117,12 @@ target_compile_definitions(redlease_header_only PUBLIC ${tls_definitions} $<$<BO
 target_link_libraries(redlease_header_only PUBLIC fmt::fmt hiredis::hiredis ${tls_libraries} Threads::Threads)
 set_target_properties(redlease_header_only PROPERTIES POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
 
+# The tool and the tests consist of many small files, for which the compiler would mostly read the same headers again. So the
+# targets from here on are compiled in groups, unless the user has chosen otherwise.
+if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+
 if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
   add_subdirectory(src/testing)
 endif()
@@ -131,7 +133,7 @@ endif()
 if(REDLEASE_BUILD_TOOL)
   add_subdirectory(src/cli)
 endif()
-if(REDLEASE_INSTALL AND build_all)
+if(REDLEASE_INSTALL AND top_level_on_linux)
   include(cmake/packages.cmake)
 endif()
 if(REDLEASE_BUILD_TESTS OR REDLEASE_BUILD_EXAMPLES)

@@ -1,2 +1,2 @@
-// One of the parts of the library that are compiled in parallel.
+// Compiles the layer `background`. Each layer has a file like this one, so that the layers are compiled in parallel.
 #include "redlease/detail/background.ipp"

@@ -1,5 +1,2 @@
-// One of the parts of the library that are compiled in parallel.
+// Compiles the layer `base`. Each layer has a file like this one, so that the layers are compiled in parallel.
 #include "redlease/detail/base.ipp"
-#include "redlease/detail/io.ipp"
-#include "redlease/detail/os.ipp"
-#include "redlease/detail/plan.ipp"

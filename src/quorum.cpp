@@ -1,2 +1,2 @@
-// One of the parts of the library that are compiled in parallel.
+// Compiles the backend for a quorum, which is large enough for a file of its own.
 #include "redlease/detail/backend/quorum.ipp"

@@ -1,3 +1,2 @@
-// One of the parts of the library that are compiled in parallel.
+// Compiles the backend for one server, Sentinel and Cluster, which is large enough for a file of its own.
 #include "redlease/detail/backend/redis.ipp"
-#include "redlease/detail/backend.ipp"

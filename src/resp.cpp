@@ -1,3 +1,2 @@
-// One of the parts of the library that are compiled in parallel.
+// Compiles the layer `resp`. Each layer has a file like this one, so that the layers are compiled in parallel.
 #include "redlease/detail/resp.ipp"
-#include "redlease/detail/route.ipp"
