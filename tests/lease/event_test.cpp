@@ -19,6 +19,7 @@ class LatestEvents final : public Observer {
   struct Copy {
     std::string key, server, holder, label, error;
     std::optional<FencingToken> fence;
+    std::chrono::nanoseconds elapsed;
   };
 
   void on_event(const Event& e) noexcept override {
@@ -28,7 +29,8 @@ class LatestEvents final : public Observer {
                        std::string(e.holder),
                        std::string(e.label),
                        e.error != nullptr ? e.error->detail : "",
-                       e.fence};
+                       e.fence,
+                       e.elapsed};
   }
   // Waits for an event of this kind, and forgets it.
   Copy take(Event::Kind kind) {
@@ -108,6 +110,29 @@ TEST_F(EventContents, LossOfAGuardNamesServerTtlAndLastRenewalError) {
   }
   EXPECT_EQ(guard.release(), ReleaseOutcome::not_held);
   expect_reason(guard.last_error().detail);
+}
+
+TEST_F(EventContents, FailedRenewalReportsTheTimeThatItTook) {
+  FaultProxy proxy(server.url());
+  proxy.delay(20ms);
+  const LeaseGuard guard(Client(proxy.url(), {.observer = events}), "job", {.ttl = 3s, .op_timeout = 1s});
+  refuse_renewals();
+  const auto elapsed = events->take(Event::Kind::renew_failed).elapsed;
+  EXPECT_GE(elapsed, 40ms);
+  EXPECT_LT(elapsed, 500ms);
+}
+
+// The stop signal is due while the renewal is in flight, and from then on the lease's own timer ends the renewal.
+TEST_F(EventContents, RenewalThatIsInFlightAtTheStopSignalIsReportedWhenItTimesOut) {
+  LeaseOptions options{.ttl = 3s, .op_timeout = 1s};
+  options.stop_before = 1500ms;
+  const LeaseGuard guard(client, "job", options);
+  events->take(Event::Kind::renewed);
+  server.pause();
+  const LatestEvents::Copy failure = events->take(Event::Kind::renew_failed);
+  EXPECT_TRUE(contains(failure.error, "did not reply in time")) << failure.error;
+  EXPECT_GE(failure.elapsed, 1s);
+  EXPECT_TRUE(guard.held()) << "this is the failure of a later renewal";
 }
 
 TEST_F(EventContents, LossOfALeaseNamesServerTtlAndLastRenewalError) {

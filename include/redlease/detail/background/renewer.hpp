@@ -106,9 +106,10 @@ class Renewer {
   Deadline window_ends() const noexcept;
   void send(RenewalEntry&, Deadline now);
   Task<void> renew(RenewalEntry&, Deadline now);
-  void on_renewal(RenewalEntry&, std::uint32_t number, const Renewal&) noexcept;
+  void on_renewal(InFlight&, const Renewal&) noexcept;
+  void on_failure(RenewalEntry&, const Error&, Deadline sent_at, Deadline now) noexcept;
   void remember_failure(RenewalEntry&, const Error&);
-  void on_overdue(RenewalEntry&, std::uint32_t number) noexcept;
+  Renewal unanswered() const;
   void expire_in_flight(Deadline now) noexcept;
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);
   Task<void> withdraw_lost(const RenewalEntry&);

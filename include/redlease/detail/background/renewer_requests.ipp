@@ -74,8 +74,13 @@ class WithdrawOperation final : public Dispatcher::Operation {
 
 // A renewal that is not overdue. Its lease has no timer meanwhile, since nearly all get their reply in time.
 struct Renewer::InFlight : ListHook<> {
-  InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline limit) noexcept
-      : renewer(by), entry(of), number(sent), overdue_at(limit + timeout_grace), window(by.window_began_) {
+  InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline now, Deadline limit) noexcept
+      : renewer(by),
+        entry(of),
+        number(sent),
+        sent_at(now),
+        overdue_at(limit + timeout_grace),
+        window(by.window_began_) {
     renewer.in_flight_.push_back(*this);
     ++renewer.window_used_;
     renewer.in_flight_alarm_ = std::min({renewer.in_flight_alarm_, overdue_at, entry.plan.signal().at});
@@ -90,6 +95,7 @@ struct Renewer::InFlight : ListHook<> {
   Renewer& renewer;
   RenewalEntry& entry;
   const std::uint32_t number;
+  const Deadline sent_at;  // by the lease's clock, while the next two are by the loop's
   const Deadline overdue_at, window;
 };
 
@@ -121,11 +127,8 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
 Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const auto left = entry.plan.deadline() - now;
   const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left), {}};
-  InFlight in_flight(*this, entry, entry.plan.sent(now), limits.deadline);
-  const auto on_result = [&](const Renewal& renewal) {
-    in_flight.end();
-    on_renewal(entry, in_flight.number, renewal);
-  };
+  InFlight in_flight(*this, entry, entry.plan.sent(now), now, limits.deadline);
+  const auto on_result = [&](const Renewal& renewal) { on_renewal(in_flight, renewal); };
   // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
   RenewRequest request{entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left,
                        on_result};
@@ -139,7 +142,10 @@ Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
 }
 
 // The plan ignores a result that it has had before.
-void Renewer::on_renewal(RenewalEntry& entry, std::uint32_t number, const Renewal& renewal) noexcept {
+void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
+  request.end();
+  RenewalEntry& entry = request.entry;
+  const std::uint32_t number = request.number;
   const Deadline before = entry.plan.deadline();
   // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
   const Deadline now =
@@ -155,11 +161,18 @@ void Renewer::on_renewal(RenewalEntry& entry, std::uint32_t number, const Renewa
     const LossCause cause = renewal.cause.value_or(LossCause::gone);
     if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause);
   } else if (entry.plan.on_failed(number, now)) {
-    remember_failure(entry, renewal.error);
-    report(entry, {.kind = Event::Kind::renew_failed, .elapsed = entry.plan.op_timeout(), .error = &renewal.error});
+    on_failure(entry, renewal.error, request.sent_at, now);
   }
   schedule(entry);
   if (!stepping_) wakeup_->set();
+}
+
+void Renewer::on_failure(RenewalEntry& entry, const Error& error, Deadline sent_at, Deadline now) noexcept {
+  // The last renewal before a loss often has only a moment left, and then fails for lack of time. The failure before
+  // it says what is really wrong, so that one remains the reason of the loss.
+  const bool was_cut_short = now >= entry.plan.deadline();
+  if (!was_cut_short || !entry.failure) remember_failure(entry, error);
+  report(entry, {.kind = Event::Kind::renew_failed, .elapsed = now - sent_at, .error = &error});
 }
 
 // The text is kept without the key that named() has put before it, so that a million leases can share it.
@@ -176,8 +189,8 @@ void Renewer::expire_in_flight(Deadline now) noexcept {
   in_flight_alarm_ = Deadline::max();
   in_flight_.for_each([&](InFlight& each) {
     if (each.overdue_at <= loop_.cached_now()) {
-      each.end();
-      return on_overdue(each.entry, each.number);
+      on_renewal(each, unanswered());
+      return;
     }
     const Deadline signal_at = each.entry.plan.signal().at;
     if (signal_at <= now) schedule(each.entry);
@@ -185,10 +198,11 @@ void Renewer::expire_in_flight(Deadline now) noexcept {
   });
 }
 
-void Renewer::on_overdue(RenewalEntry& entry, std::uint32_t number) noexcept {
+// The result of a renewal that the Renewer has stopped waiting for, before the backend had a result of its own.
+Renewal Renewer::unanswered() const {
   Error error{Errc::unknown_outcome,
               fmt::format("{} did not reply in time; the request may still be executed", backend_.server())};
-  on_renewal(entry, number, {.outcome = RenewOutcome::unknown, .error = std::move(error)});
+  return {.outcome = RenewOutcome::unknown, .error = std::move(error)};
 }
 
 Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
@@ -206,7 +220,8 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Lim
   }
   const Limits late{request.late_until, {}};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
-  co_return std::move(renewal).value_or(Renewal{.outcome = RenewOutcome::unknown});
+  if (!renewal) co_return unanswered();
+  co_return *std::move(renewal);
 }
 
 // The server drops the key one margin after the deadline, unless a renewal was on its way. Until then the work has time

@@ -65,7 +65,11 @@ void Renewer::fire(Deadline now) {
         early_ = entry->plan.early();
         send(*entry, now);
       } else {
-        if (next.step == RenewalPlan::Step::give_up && next.at <= now) entry->plan.gave_up(now);
+        if (next.step == RenewalPlan::Step::give_up && next.at <= now) {
+          const Deadline sent_at = next.at - entry->plan.op_timeout();
+          entry->plan.gave_up(now);
+          on_failure(*entry, unanswered().error, sent_at, now);
+        }
         schedule(*entry);  // its time was moved
         more = more && node.at <= now;
       }
