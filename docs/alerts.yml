@@ -2,29 +2,39 @@
 groups:
   - name: redlease
     rules:
+      # The series of a group appear with its first lease. If that lease is lost before the next scrape, the counter starts at 1,
+      # and increase() sees nothing. So the two rules for losses also look for a value that was not known ten minutes ago.
       - alert: LeaseLostByDeadline
-        expr: sum by (job, instance) (increase(redlease_losses_total{cause="deadline"}[10m])) > 0
+        expr: >-
+          sum by (job, instance, group) (
+            increase(redlease_losses_total{cause="deadline"}[10m]) > 0
+            or (redlease_losses_total{cause="deadline"} > 0
+              unless redlease_losses_total == last_over_time(redlease_losses_total[6h] offset 10m)))
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} could not keep a lease that it was working under"
+          summary: "{{ $labels.instance }} could not keep a lease that it was working under{{ with $labels.group }} (group {{ . }}){{ end }}"
       - alert: LeaseVanished
-        expr: sum by (job, instance) (increase(redlease_losses_total{cause=~"gone|taken"}[10m])) > 0
+        expr: >-
+          sum by (job, instance, group) (
+            increase(redlease_losses_total{cause=~"gone|taken"}[10m]) > 0
+            or (redlease_losses_total{cause=~"gone|taken"} > 0
+              unless redlease_losses_total == last_over_time(redlease_losses_total[6h] offset 10m)))
         labels: {severity: critical}
         annotations:
-          summary: "The server no longer had a lease of {{ $labels.instance }}: evicted, flushed, failed over, or broken by hand"
+          summary: "The server no longer had a lease of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }}: evicted, flushed, failed over, or broken by hand"
       - alert: RenewalsComeLate
         # Half a second of the default ttl's 30 s: the next hiccup loses leases.
-        expr: histogram_quantile(0.01, sum by (job, le) (rate(redlease_renewal_slack_seconds_bucket[10m]))) < 0.5
+        expr: histogram_quantile(0.01, sum by (job, group, le) (rate(redlease_renewal_slack_seconds_bucket[10m]))) < 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "1 % of the renewals of {{ $labels.job }} come less than 0.5 s before the deadline"
+          summary: "1 % of the renewals of {{ $labels.job }}{{ with $labels.group }} (group {{ . }}){{ end }} come less than 0.5 s before the deadline"
       - alert: LeaseOutcomesUnknown
-        expr: sum by (job) (rate(redlease_unknown_outcomes_total[10m])) > 0.01
+        expr: sum by (job, group) (rate(redlease_unknown_outcomes_total[10m])) > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} sends requests that are never answered"
+          summary: "{{ $labels.job }} sends requests that are never answered{{ with $labels.group }} (group {{ . }}){{ end }}"
       - alert: LeaseServerAway
         # A quorum goes on without it, so nobody else notices.
         expr: >-
@@ -40,6 +50,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Waiters of {{ $labels.job }} can not be woken (see docs/acl.md), so each hand-over takes as long as they pause"
+      - alert: LeaseServerMayEvict
+        # A Client checks this when it first connects, so the alert ends only after the policy is fixed and the service restarts.
+        expr: sum by (job) (redlease_eviction_risks_total) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A server of {{ $labels.job }} may evict leases that are held. Run redlease doctor, and set maxmemory-policy to noeviction"
       - alert: LeaseProcessStalls
         # Each Client counts the same pause: with several in a process, raise the 5 s.
         expr: sum by (job, instance) (increase(redlease_stalled_seconds_total[10m])) > 5

@@ -1,9 +1,13 @@
 #pragma once
 #include <chrono>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "redlease/export.hpp"
@@ -11,8 +15,8 @@
 
 namespace redlease::inline v0 {
 
-/// What a Metrics has counted so far. docs/metrics.md explains each number.
-struct MetricsSnapshot {
+/// What has happened to all leases of a process, or to one group of them. docs/metrics.md explains each number.
+struct LeaseMetrics {
   /// A histogram of durations, with cumulative buckets as in Prometheus.
   struct Histogram {
     /// The durations up to one bound.
@@ -23,13 +27,6 @@ struct MetricsSnapshot {
     std::vector<Bucket> buckets{};   ///< with the bounds ascending
     std::uint64_t count{};           ///< of all, those above the last bound too
     std::chrono::nanoseconds sum{};  ///< of all durations
-  };
-
-  /// The attempts to connect to one server.
-  struct ServerConnects {
-    std::string server{};       ///< as in Event::server: "redis://host:6379/0"
-    std::uint64_t connected{};  ///< attempts that succeeded
-    std::uint64_t failed{};     ///< attempts that did not
   };
 
   std::uint64_t acquired{};     ///< tries to acquire with this outcome
@@ -63,26 +60,66 @@ struct MetricsSnapshot {
   /// Such tokens that the Client could not remove. If one is on the server, its name stays busy until the ttl ends.
   std::uint64_t withdraw_failed{};
 
-  std::uint64_t connected{};                ///< connections made
-  std::uint64_t connect_failed{};           ///< attempts that failed
-  std::vector<ServerConnects> servers{};    ///< the same by server, for the first 32 that were seen
-  std::uint64_t polling{};                  ///< Clients whose waiters cannot be woken; see Event::Kind::polling
-  std::uint64_t stalls{};                   ///< times that this process did not run, although it should have
-  std::chrono::nanoseconds stalled_time{};  ///< their total length
-  std::uint64_t dropped_events{};           ///< not counted here, because the observers were too slow
-
   std::uint64_t runs_succeeded{};    ///< runs of run_once() in this process that ended with 0
   std::uint64_t runs_failed{};       ///< those that ended with another code, or threw
   std::uint64_t runs_interrupted{};  ///< those that were told to stop, or lost their lease
 };
 
+/// What a Metrics has counted so far. The members of LeaseMetrics are the totals over all leases.
+struct MetricsSnapshot : LeaseMetrics {
+  /// The numbers of the leases in one group.
+  struct Group : LeaseMetrics {
+    std::string name{};  ///< what the function that was given to Metrics has returned, or "other"
+  };
+
+  /// The attempts to connect to one server.
+  struct ServerConnects {
+    std::string server{};       ///< as in Event::server: "redis://host:6379/0"
+    std::uint64_t connected{};  ///< attempts that succeeded
+    std::uint64_t failed{};     ///< attempts that did not
+  };
+
+  /// The groups, sorted by name. It is empty if the Metrics has no function for groups, and always has "other" if it
+  /// has one.
+  std::vector<Group> groups{};
+
+  std::uint64_t connected{};                ///< connections made
+  std::uint64_t connect_failed{};           ///< attempts that failed
+  std::vector<ServerConnects> servers{};    ///< the same by server, for the first 32 that were seen
+  std::uint64_t polling{};                  ///< Clients whose waiters cannot be woken; see Event::Kind::polling
+  std::uint64_t eviction_risks{};           ///< Clients that have found a server which may evict their leases
+  std::uint64_t stalls{};                   ///< times that this process did not run, although it should have
+  std::chrono::nanoseconds stalled_time{};  ///< their total length
+  std::uint64_t dropped_events{};           ///< not counted here, because the observers were too slow
+};
+
 /// Counts what happens, for Prometheus or for reading it in the program. Hand one to ClientOptions::observer, the same
 /// one to all Clients of a process.
 ///
-/// Thread-safe. An event costs a few atomic additions: no lock, no allocation. A forked child starts from zero.
+/// Thread-safe. A forked child starts from zero.
 class REDLEASE_EXPORT Metrics : public Observer {
  public:
+  /// Counts all leases together. An event then costs a few atomic additions, without a lock or an allocation.
   Metrics();
+
+  /// Also counts each group of leases by itself, which to_prometheus() shows with the label `group`:
+  ///
+  ///     // "order:42" and "order:43" are in the group "order".
+  ///     Metrics metrics([](std::string_view name) { return name.substr(0, name.rfind(':')); });
+  ///
+  /// `group_of` gets a lease's name without ClientOptions::key_prefix, and returns a std::string, a std::string_view or
+  /// a string literal. It is called for each event of a lease, from several threads at once, and must always give the
+  /// same group for the same name. Looking the group up takes a lock for a moment.
+  ///
+  /// The first `max_groups` groups keep their names. All further ones are counted as the group "other", and so are the
+  /// leases for which `group_of` returns an empty text or throws.
+  template <std::invocable<std::string_view> Function>
+  explicit Metrics(Function group_of, std::size_t max_groups = 32) : Metrics() {
+    // The result is copied at once, so a function may return a view as well as a temporary string.
+    group_by([function = std::move(group_of)](std::string_view name) { return std::string(function(name)); },
+             max_groups);
+  }
+
   ~Metrics() override;
 
   /// Events may be counted while the snapshot is taken, so two numbers may differ by a few events. Within a histogram,
@@ -99,6 +136,8 @@ class REDLEASE_EXPORT Metrics : public Observer {
   void on_event(const Event&) noexcept override;
 
  private:
+  void group_by(std::function<std::string(std::string_view)> group_of, std::size_t max_groups);
+
   struct State;
   std::unique_ptr<State> state_;
 };

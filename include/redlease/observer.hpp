@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -90,11 +91,21 @@ class REDLEASE_EXPORT Observer {
   virtual void on_event(const Event&) noexcept = 0;  ///< handles one event
 };
 
-/// An Observer that turns each event into one line for the program's log:
+/// An Observer that turns events into lines for the program's log:
 ///
 ///     acquired key="invoices" server=redis://db:6379/0 fence=1887436801996618 holder=web-1:4242 elapsed=0.214ms
 ///
 /// A line has the event's kind, then `name=value` pairs as in logfmt. It has no line end and no password.
+///
+/// **Repeated failures.** In an outage, many requests fail in the same way. The first one gets a line at once. Further
+/// failures of the same kind, with the same server and error, are counted, and get one line about every 10 s:
+///
+///     renew_failed server=redis://db:6379/0 repeats=1628 since_last=7012.400ms error="..."
+///
+/// A Logger has no thread of its own. It writes that line when it next gets an event of any level, or when it is
+/// destroyed before the process has begun to exit. Every lost lease and every run of a job has a line of its own.
+///
+/// Thread-safe. Copies of a Logger share their sink and their counts.
 class REDLEASE_EXPORT Logger final : public Observer {
  public:
   /// How much an event matters.
@@ -104,7 +115,8 @@ class REDLEASE_EXPORT Logger final : public Observer {
     warning,  ///< all failures, polling, eviction_risk, tls_reload_failed, stalled and dropped
     error,    ///< a lease was lost
   };
-  /// Writes one line. It is called from several threads at once. Exceptions are ignored.
+  /// Writes one line. It is called from several threads at once. Exceptions are ignored. What it refers to must
+  /// outlive the Logger, whose destructor may call it.
   using Sink = std::function<void(Level, std::string_view line)>;
 
   /// Events below `threshold` are not formatted. Throws std::invalid_argument if `sink` is empty.
@@ -112,8 +124,8 @@ class REDLEASE_EXPORT Logger final : public Observer {
   void on_event(const Event&) noexcept override;
 
  private:
-  const Sink sink_;
-  const Level threshold_;
+  class State;
+  const std::shared_ptr<State> state_;
 };
 
 /// The enumerator's name, for logs; "?" for any other value.

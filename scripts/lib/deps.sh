@@ -13,7 +13,7 @@ cookbook_packages="libpq-dev:- libuv1-dev:- postgresql:-"
 boost_package=$(grep -qsx VERSION_CODENAME=bookworm /etc/os-release && echo libboost1.81-dev || echo libboost-dev)
 asio_packages="libasio-dev:- $boost_package:-"
 optional_test_packages="$asio_packages $peer_packages $packaging_packages $example_packages $cookbook_packages ccache:ccache binutils:nm
-  libbenchmark-dev:- libspdlog-dev:- prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
+  libbenchmark-dev:- libspdlog-dev:- prometheus:prometheus prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 # The static OpenSSL of Debian 13 needs zlib and zstd, which CMake learns from pkg-config.
 static_packages="pkg-config:pkg-config zlib1g-dev:- libzstd-dev:-"
 count_packages="valgrind:valgrind strace:strace"

@@ -17,6 +17,46 @@ tests:
             exp_annotations:
               summary: "Waiters of shop can not be woken (see docs/acl.md), so each hand-over takes as long as they pause"
 
+  - name: A loss names its group, also if it is the first that Prometheus hears of that group. Its alert ends.
+    interval: 1m
+    input_series:
+      - series: redlease_losses_total{job="shop", instance="a", group="new", cause="deadline"}
+        values: _x30 1x60
+      - series: redlease_losses_total{job="shop", instance="a", group="well", cause="deadline"}
+        values: 0x90
+      - series: redlease_losses_total{job="shop", instance="without-groups", cause="deadline"}
+        values: 0x30 1x60
+      - series: redlease_losses_total{job="shop", instance="old-loss-and-missed-scrapes", cause="deadline"}
+        values: 3x15 stale _x15 3x60
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: LeaseLostByDeadline
+        exp_alerts:
+          - exp_labels: {severity: critical, job: shop, instance: a, group: new}
+            exp_annotations:
+              summary: "a could not keep a lease that it was working under (group new)"
+          - exp_labels: {severity: critical, job: shop, instance: without-groups}
+            exp_annotations:
+              summary: "without-groups could not keep a lease that it was working under"
+      - eval_time: 45m
+        alertname: LeaseLostByDeadline
+        exp_alerts: []
+
+  - name: Only the service whose server may evict is told so.
+    interval: 1m
+    input_series:
+      - series: redlease_eviction_risks_total{job="shop", instance="a"}
+        values: 1x240
+      - series: redlease_eviction_risks_total{job="bank", instance="a"}
+        values: 0x240
+    alert_rule_test:
+      - eval_time: 3h
+        alertname: LeaseServerMayEvict
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop}
+            exp_annotations:
+              summary: "A server of shop may evict leases that are held. Run redlease doctor, and set maxmemory-policy to noeviction"
+
   - name: An instance that connects does not hide one that is cut off.
     interval: 1m
     input_series:

@@ -13,10 +13,10 @@ namespace {
 using namespace testing_support;
 using Json = nlohmann::json;
 
-TEST_F(ToolRun, RunWarnsOfAServerThatEvicts) {
+TEST_F(ToolRun, RunWarnsOfAServerThatEvictsEvenIfQuiet) {
   raw_.config_set("maxmemory", "100mb");
   raw_.config_set("maxmemory-policy", "volatile-lru");
-  const auto result = script("true");
+  const auto result = script("true", {"-q"});
   EXPECT_EQ(result.exit, 0);
   EXPECT_NE(result.err.find("has maxmemory-policy \"volatile-lru\""), std::string::npos) << result.err;
 }

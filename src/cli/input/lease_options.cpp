@@ -34,8 +34,9 @@ std::string busy_text(const std::string& key, const Busy& busy, const Error& err
 bool reports_busy(int busy_exit) { return busy_exit != 0 || Screen(STDERR_FILENO).terminal; }
 
 void AcquireReport::on_event(const Event& event) noexcept {
-  const bool is_warning = event.kind == Event::Kind::eviction_risk || event.kind == Event::Kind::tls_reload_failed;
-  if (is_warning) context_.remark("warning: " + user_message(*event.error));
+  // A server that evicts can let a job run twice. Most crontabs have --quiet, so that must not hide this warning.
+  if (event.kind == Event::Kind::eviction_risk) print_error("warning: " + user_message(*event.error));
+  if (event.kind == Event::Kind::tls_reload_failed) context_.remark("warning: " + user_message(*event.error));
   if (event.kind == Event::Kind::busy) key_ = event.key;
   if (event.kind == Event::Kind::wait_ended) progress_.reset();
   if (event.kind != Event::Kind::wait_started) return;

@@ -2,15 +2,20 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <cstdlib>
 #include <iterator>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "redlease/detail/base/helper_names.hpp"
+#include "redlease/detail/base/repeated_failures.hpp"
+#include "redlease/detail/os/fork.hpp"
 #include "redlease/observer.hpp"
 
 namespace redlease::inline v0 {
@@ -67,6 +72,28 @@ Logger::Level level_of(const Event& event) noexcept {
   return event_row(event.kind).level;
 }
 
+// Whether this is one of the warnings that an outage causes for every request, and whose repeats are only counted.
+bool is_failed_request(const Event& event) noexcept {
+  if (event.error == nullptr || level_of(event) != Logger::Level::warning) return false;
+  // If a lease expires while it is being released, this event is the only one that tells of the loss.
+  if (event.error->code == Errc::lost && !event.loss) return false;
+  using enum Event::Kind;
+  constexpr std::array kinds{unknown, unavailable, renew_failed, release_failed, withdraw_failed, connect_failed};
+  return std::ranges::find(kinds, event.kind) != kinds.end();
+}
+
+// A Logger in a global variable is destroyed during exit(), possibly after the logging library that its sink calls. So
+// once the process is exiting, a Logger's destructor no longer writes its remaining counts.
+std::atomic<bool> process_is_exiting{false};
+
+// exit() runs handlers and destructors in the reverse order of their registration. This function is called after a
+// sink has written a line, so the flag is set before anything that the sink has created on first use is destroyed.
+void watch_for_exit() noexcept {
+  static std::atomic<bool> is_registered{false};
+  if (is_registered.exchange(true)) return;
+  std::atexit([] { process_is_exiting = true; });
+}
+
 // Builds one line. A pair without a value is left out.
 class LogLine {
  public:
@@ -112,6 +139,15 @@ LogLine line_of(const Event& event) {
   return line;
 }
 
+LogLine line_of(const detail::RepeatedFailures::Summary& summary) {
+  LogLine line(to_string(summary.kind));
+  line.add_word("server", summary.server);
+  line.add("repeats", summary.repeats);
+  line.add_duration("since_last", LeaseClock::now() - summary.last_at);
+  line.add_quoted("error", summary.last_error);
+  return line;
+}
+
 }  // namespace
 
 std::string_view to_string(Event::Kind kind) noexcept { return event_row(kind).name; }
@@ -126,17 +162,59 @@ std::string_view to_string(Logger::Level level) noexcept {
   return "?";
 }
 
-Logger::Logger(Sink sink, Level threshold) : sink_(std::move(sink)), threshold_(threshold) {
-  if (!sink_) throw std::invalid_argument("redlease: a Logger needs a sink, and this function is empty");
-}
+class Logger::State {
+ public:
+  State(Sink sink, Level threshold) : sink_(std::move(sink)), threshold_(threshold) {
+    if (!sink_) throw std::invalid_argument("redlease: a Logger needs a sink, and this function is empty");
+  }
+
+  ~State() {
+    if (process_is_exiting) return;
+    try {
+      write_summaries(Deadline::max());
+    } catch (...) {
+      // There is nowhere to report that the log has failed.
+    }
+  }
+
+  void log(const Event& event) {
+    detail::RepeatedFailures& failures = failures_.get();
+    if (!failures.empty()) write_summaries(LeaseClock::now());
+
+    const Level level = level_of(event);
+    if (level < threshold_) return;
+    const bool counts_repeats = is_failed_request(event);
+    if (counts_repeats && failures.count_if_repeated(event, LeaseClock::now())) return;
+    write(level, line_of(event));
+    if (counts_repeats) watch_for_exit();
+  }
+
+ private:
+  void write_summaries(Deadline due_by) {
+    for (const auto& summary : failures_.get().take_due(due_by)) write(Level::warning, line_of(summary));
+  }
+
+  void write(Level level, const LogLine& line) const noexcept {
+    try {
+      sink_(level, line.text());
+    } catch (...) {
+      // A sink that fails for one line still gets the next one.
+    }
+  }
+
+  const Sink sink_;
+  const Level threshold_;
+  // A forked child counts anew. It must neither report its parent's failures, nor wait for its parent's mutex.
+  detail::PerProcess<detail::RepeatedFailures> failures_{[] { return new detail::RepeatedFailures; }};
+};
+
+Logger::Logger(Sink sink, Level threshold) : state_(std::make_shared<State>(std::move(sink), threshold)) {}
 
 void Logger::on_event(const Event& event) noexcept {
-  const Level level = level_of(event);
-  if (level < threshold_) return;
   try {
-    sink_(level, line_of(event).text());
+    state_->log(event);
   } catch (...) {
-    // A log that fails must not end the work, and there is nowhere to report it.
+    // There was no memory for the line. That must not end the work, and there is nowhere to report it.
   }
 }
 

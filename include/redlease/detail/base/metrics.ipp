@@ -4,7 +4,9 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <map>
 
+#include "redlease/detail/base/mutex.hpp"
 #include "redlease/detail/base/server_counts.hpp"
 #include "redlease/detail/os/fork.hpp"
 
@@ -54,8 +56,8 @@ class Histogram {
     bins_[bin].fetch_add(1, std::memory_order_release);
   }
 
-  MetricsSnapshot::Histogram read() const {
-    MetricsSnapshot::Histogram all;
+  LeaseMetrics::Histogram read() const {
+    LeaseMetrics::Histogram all;
     all.buckets.reserve(bounds.size());
     for (std::size_t i = 0; i < bounds.size(); ++i) {
       all.count += bins_[i].load(std::memory_order_acquire);
@@ -71,144 +73,251 @@ class Histogram {
   std::atomic<nanoseconds::rep> sum_{0};
 };
 
-struct Tally {
-  Counter acquired, busy, unknown, unavailable;
-  Histogram acquire_time;
-  Gauge waiting;
-  Histogram wait_time;
-  Counter wait_attempts;
-  Gauge held;
-  Histogram hold_time;
-  Counter renewed, renew_failed;
-  Histogram renew_slack;
-  std::array<Counter, 4> lost;  // by LossCause
-  Counter released, release_failed;
-  Counter unknown_outcomes;
-  Counter withdrawn, withdraw_failed;
-  Counter connected, connect_failed;
-  ServerCounts servers;
-  Counter polling;
-  Counter stalls;
-  Counter stalled_time;  // ns
-  Counter dropped_events;
-  Counter runs_succeeded, runs_failed, runs_interrupted;
+// Counts the events of all leases, or those of one group.
+class LeaseTally {
+ public:
+  void add(const Event& event) noexcept {
+    using enum Event::Kind;
+    switch (event.kind) {
+      case acquired:
+        held_.up();
+        add_attempt(acquired_, event);
+        break;
+      case busy: add_attempt(busy_, event); break;
+      case unknown:
+        unknown_outcomes_.add();
+        add_attempt(unknown_, event);
+        break;
+      case unavailable: add_attempt(unavailable_, event); break;
+      case wait_started: waiting_.up(); break;
+      case wait_ended:
+        waiting_.down();
+        wait_time_.add(event.elapsed);
+        wait_attempts_.add(event.attempts);
+        break;
+      case renewed: add_renewal(event); break;
+      case renew_failed:
+        renew_failed_.add();
+        add_if_unknown(event);
+        break;
+      case lost:
+        add_loss(event.loss.value_or(LossCause::deadline));
+        end_hold(event);
+        break;
+      case released: add_release(released_, event); break;
+      case release_failed:
+        add_release(release_failed_, event);
+        add_if_unknown(event);
+        break;
+      case abandoned: end_hold(event); break;
+      case withdrawn: withdrawn_.add(); break;
+      case withdraw_failed: withdraw_failed_.add(); break;
+      case run_succeeded: runs_succeeded_.add(); break;
+      case run_failed: runs_failed_.add(); break;
+      case run_interrupted: runs_interrupted_.add(); break;
+      default: break;  // the other events belong to no lease, and Metrics::on_event counts them
+    }
+  }
 
-  void tried(Counter& outcome, const Event& event) noexcept {
+  LeaseMetrics read() const {
+    const auto lost = [&](LossCause cause) { return lost_[static_cast<std::size_t>(cause)].read(); };
+    return {
+        .acquired = acquired_.read(),
+        .busy = busy_.read(),
+        .unknown = unknown_.read(),
+        .unavailable = unavailable_.read(),
+        .acquire_time = acquire_time_.read(),
+        .waiting = waiting_.read(),
+        .wait_time = wait_time_.read(),
+        .wait_attempts = wait_attempts_.read(),
+        .held = held_.read(),
+        .hold_time = hold_time_.read(),
+        .renewed = renewed_.read(),
+        .renew_failed = renew_failed_.read(),
+        .renew_slack = renew_slack_.read(),
+        .lost_by_deadline = lost(LossCause::deadline),
+        .lost_gone = lost(LossCause::gone),
+        .lost_taken = lost(LossCause::taken),
+        .lost_by_max_hold = lost(LossCause::max_hold),
+        .released = released_.read(),
+        .release_failed = release_failed_.read(),
+        .unknown_outcomes = unknown_outcomes_.read(),
+        .withdrawn = withdrawn_.read(),
+        .withdraw_failed = withdraw_failed_.read(),
+        .runs_succeeded = runs_succeeded_.read(),
+        .runs_failed = runs_failed_.read(),
+        .runs_interrupted = runs_interrupted_.read(),
+    };
+  }
+
+ private:
+  void add_attempt(Counter& outcome, const Event& event) noexcept {
     outcome.add();
-    acquire_time.add(event.elapsed);
+    acquire_time_.add(event.elapsed);
   }
-  void lose(LossCause why) noexcept {
+
+  void add_renewal(const Event& event) noexcept {
+    renewed_.add();
+    if (event.slack == 0ns) {
+      held_.up();  // an adopted lease is held from its first renewal on
+    } else {
+      renew_slack_.add(event.slack);
+    }
+  }
+
+  void add_loss(LossCause why) noexcept {
     const auto cause = static_cast<std::size_t>(why);
-    if (cause < lost.size()) lost[cause].add();
+    if (cause < lost_.size()) lost_[cause].add();
   }
-  void ended(const Event& event) noexcept {
-    held.down();
-    hold_time.add(event.held);
+
+  void end_hold(const Event& event) noexcept {
+    held_.down();
+    hold_time_.add(event.held);
   }
-  void on_release(Counter& outcome, const Event& event) noexcept {
+
+  void add_release(Counter& outcome, const Event& event) noexcept {
     outcome.add();
     if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold)
       return;  // the event `lost` has counted it
     // An adopted lease that was never renewed was not counted as held. But if a test's clock stands still, all
     // durations are 0.
     if (event.held == 0ns && event.elapsed != 0ns) return;
-    if (event.loss) lose(*event.loss);  // nobody noticed the loss before the release
-    ended(event);
+    if (event.loss) add_loss(*event.loss);  // nobody noticed the loss before the release
+    end_hold(event);
   }
-  void doubted(const Event& event) noexcept {
-    if (event.error != nullptr && event.error->code == Errc::unknown_outcome) unknown_outcomes.add();
+
+  void add_if_unknown(const Event& event) noexcept {
+    if (event.error != nullptr && event.error->code == Errc::unknown_outcome) unknown_outcomes_.add();
   }
+
+  Counter acquired_, busy_, unknown_, unavailable_;
+  Histogram acquire_time_;
+  Gauge waiting_;
+  Histogram wait_time_;
+  Counter wait_attempts_;
+  Gauge held_;
+  Histogram hold_time_;
+  Counter renewed_, renew_failed_;
+  Histogram renew_slack_;
+  std::array<Counter, 4> lost_;  // by LossCause
+  Counter released_, release_failed_;
+  Counter unknown_outcomes_;
+  Counter withdrawn_, withdraw_failed_;
+  Counter runs_succeeded_, runs_failed_, runs_interrupted_;
+};
+
+// Has a LeaseTally for each group. No group is ever removed, because the end of a lease must be counted in the same
+// group as its grant.
+class GroupTallies {
+ public:
+  GroupTallies() : other_(groups_["other"]) {}
+
+  LeaseTally& other() noexcept { return other_; }
+
+  // Returns the tally of "other" if the group is new, and there are `max_groups` besides "other" already.
+  LeaseTally& find_or_add(const std::string& group, std::size_t max_groups) {
+    if (group.empty()) return other_;
+    const MutexLock lock(mutex_);
+    const bool is_full = groups_.size() > max_groups;
+    if (is_full && !groups_.contains(group)) return other_;
+    return groups_[group];
+  }
+
+  std::vector<MetricsSnapshot::Group> read() const {
+    std::vector<MetricsSnapshot::Group> all;
+    const MutexLock lock(mutex_);
+    all.reserve(groups_.size());
+    for (const auto& [name, tally] : groups_) all.push_back({tally.read(), name});
+    return all;
+  }
+
+ private:
+  mutable Mutex mutex_;
+  std::map<std::string, LeaseTally> groups_ REDLEASE_GUARDED_BY(mutex_);
+  LeaseTally& other_;
+};
+
+// All that a Metrics has counted in one process.
+struct Tally {
+  LeaseTally all_leases;
+  GroupTallies groups;
+  Counter connected, connect_failed;
+  ServerCounts servers;
+  Counter polling;
+  Counter eviction_risks;
+  Counter stalls;
+  Counter stalled_time;  // ns
+  Counter dropped_events;
 };
 
 }  // namespace detail
 using namespace detail;
 
 struct Metrics::State {
+  LeaseTally& group_tally(std::string_view name) noexcept {
+    GroupTallies& groups = tally.get().groups;
+    try {
+      return groups.find_or_add(group_of(name), max_groups);
+    } catch (...) {
+      return groups.other();  // the program's function has thrown, and the event must still be counted
+    }
+  }
+
+  std::function<std::string(std::string_view)> group_of;  // empty if there are no groups
+  std::size_t max_groups{0};
   PerProcess<Tally> tally{[] { return new Tally; }};
 };
 
 Metrics::Metrics() : state_(std::make_unique<State>()) {
-  (void)state_->tally.get();  // so that no event allocates
+  (void)state_->tally.get();  // so that no event has to allocate it
 }
 
 Metrics::~Metrics() = default;
+
+void Metrics::group_by(std::function<std::string(std::string_view)> group_of, std::size_t max_groups) {
+  state_->group_of = std::move(group_of);
+  state_->max_groups = max_groups;
+}
 
 void Metrics::on_event(const Event& event) noexcept {
   using enum Event::Kind;
   Tally& tally = state_->tally.get();
   switch (event.kind) {
-    case acquired: tally.held.up(); return tally.tried(tally.acquired, event);
-    case busy: return tally.tried(tally.busy, event);
-    case unknown: tally.unknown_outcomes.add(); return tally.tried(tally.unknown, event);
-    case unavailable: return tally.tried(tally.unavailable, event);
-    case wait_started: return tally.waiting.up();
-    case wait_ended:
-      tally.waiting.down();
-      tally.wait_time.add(event.elapsed);
-      return tally.wait_attempts.add(event.attempts);
-    case renewed:
-      tally.renewed.add();
-      if (event.slack == 0ns) return tally.held.up();  // an adopted lease is held from its first renewal on
-      return tally.renew_slack.add(event.slack);
-    case renew_failed: tally.renew_failed.add(); return tally.doubted(event);
-    case lost: tally.lose(event.loss.value_or(LossCause::deadline)); return tally.ended(event);
-    case released: return tally.on_release(tally.released, event);
-    case release_failed: tally.on_release(tally.release_failed, event); return tally.doubted(event);
-    case abandoned: return tally.ended(event);
-    case withdrawn: return tally.withdrawn.add();
-    case withdraw_failed: return tally.withdraw_failed.add();
-    case connected: tally.connected.add(); return tally.servers.add(event.server, true);
-    case connect_failed: tally.connect_failed.add(); return tally.servers.add(event.server, false);
-    case polling: return tally.polling.add();
-    case eviction_risk:              // a setting of the server, which its own exporter shows
-    case tls_reload_failed: return;  // its reason matters, and only a log can show that
+    case connected:
+      tally.connected.add();
+      tally.servers.add(event.server, /*connected=*/true);
+      break;
+    case connect_failed:
+      tally.connect_failed.add();
+      tally.servers.add(event.server, /*connected=*/false);
+      break;
+    case polling: tally.polling.add(); break;
+    case eviction_risk: tally.eviction_risks.add(); break;
+    case tls_reload_failed: break;  // its reason matters, and only a log can show that
     case stalled:
       tally.stalls.add();
-      return tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));
-    case dropped: return tally.dropped_events.add(event.count);
-    case run_succeeded: return tally.runs_succeeded.add();
-    case run_failed: return tally.runs_failed.add();
-    case run_interrupted: return tally.runs_interrupted.add();
+      tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));
+      break;
+    case dropped: tally.dropped_events.add(event.count); break;
+    default:  // all other events belong to a lease
+      tally.all_leases.add(event);
+      if (state_->group_of) state_->group_tally(event.key).add(event);
   }
 }
 
 MetricsSnapshot Metrics::snapshot() const {
-  const Tally& t = state_->tally.get();
-  const auto lost = [&](LossCause cause) { return t.lost[static_cast<std::size_t>(cause)].read(); };
-  MetricsSnapshot s;
-  s.acquired = t.acquired.read();
-  s.busy = t.busy.read();
-  s.unknown = t.unknown.read();
-  s.unavailable = t.unavailable.read();
-  s.acquire_time = t.acquire_time.read();
-  s.waiting = t.waiting.read();
-  s.wait_time = t.wait_time.read();
-  s.wait_attempts = t.wait_attempts.read();
-  s.held = t.held.read();
-  s.hold_time = t.hold_time.read();
-  s.renewed = t.renewed.read();
-  s.renew_failed = t.renew_failed.read();
-  s.renew_slack = t.renew_slack.read();
-  s.lost_by_deadline = lost(LossCause::deadline);
-  s.lost_gone = lost(LossCause::gone);
-  s.lost_taken = lost(LossCause::taken);
-  s.lost_by_max_hold = lost(LossCause::max_hold);
-  s.released = t.released.read();
-  s.release_failed = t.release_failed.read();
-  s.unknown_outcomes = t.unknown_outcomes.read();
-  s.withdrawn = t.withdrawn.read();
-  s.withdraw_failed = t.withdraw_failed.read();
-  s.connected = t.connected.read();
-  s.connect_failed = t.connect_failed.read();
-  s.servers = t.servers.read();
-  s.polling = t.polling.read();
-  s.stalls = t.stalls.read();
-  s.stalled_time = nanoseconds(t.stalled_time.read());
-  s.dropped_events = t.dropped_events.read();
-  s.runs_succeeded = t.runs_succeeded.read();
-  s.runs_failed = t.runs_failed.read();
-  s.runs_interrupted = t.runs_interrupted.read();
-  return s;
+  const Tally& tally = state_->tally.get();
+  MetricsSnapshot snapshot{tally.all_leases.read()};
+  if (state_->group_of) snapshot.groups = tally.groups.read();
+  snapshot.connected = tally.connected.read();
+  snapshot.connect_failed = tally.connect_failed.read();
+  snapshot.servers = tally.servers.read();
+  snapshot.polling = tally.polling.read();
+  snapshot.eviction_risks = tally.eviction_risks.read();
+  snapshot.stalls = tally.stalls.read();
+  snapshot.stalled_time = nanoseconds(tally.stalled_time.read());
+  snapshot.dropped_events = tally.dropped_events.read();
+  return snapshot;
 }
 
 }  // namespace redlease::inline v0

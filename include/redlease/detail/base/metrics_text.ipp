@@ -1,7 +1,7 @@
+// Writes a MetricsSnapshot in Prometheus' text format, for Metrics::to_prometheus().
 #include <array>
 #include <charconv>
 #include <cstdint>
-#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,58 +16,66 @@ using namespace detail;
 
 namespace {
 
+// Appends one label to a list such as a="1",b="2". The value must need no escaping.
+std::string with_label(std::string_view labels, std::string_view name, std::string_view value) {
+  const std::string_view comma = labels.empty() ? "" : ",";
+  return fmt::format(R"({}{}{}="{}")", labels, comma, name, value);
+}
+
+// If a label has one byte that Prometheus refuses, it drops the whole text. So such bytes are written as %XX, as in
+// URLs. A server's name is a URL already, and keeps its percent signs.
+std::string server_label(std::string_view server) { return Url::encoded(server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~"); }
+std::string group_label(std::string_view group) { return Url::encoded(group, " !#$&'()*+,-./:;<=>?@[]^_`{|}~"); }
+
+// Builds the text. Call family() for each metric, and then the functions that add its samples.
 class Exposition {
  public:
-  // With `labels` (a="1",b="2") in every sample.
-  explicit Exposition(std::string_view labels) {
-    if (labels.empty()) return;
-    first_.append(labels).append(",");
-    alone_.append("{").append(labels).append("}");
+  // `labels` are added to every sample. The snapshot must outlive this object.
+  Exposition(const MetricsSnapshot& snapshot, std::string_view labels) {
+    if (snapshot.groups.empty()) groups_.push_back({std::string(labels), &snapshot});
+    for (const MetricsSnapshot::Group& group : snapshot.groups)
+      groups_.push_back({with_label(labels, "group", group_label(group.name)), &group});
   }
 
+  void family(std::string_view name, std::string_view type, std::string_view help) {
+    family_ = fmt::format("redlease_{}", name);
+    text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", family_, help, type);
+  }
+
+  // `suffix` is appended to the name of the family, as histograms need it.
   template <class Value>
-  void single(std::string_view name, std::string_view type, std::string_view help, Value value) {
-    family(name, type, help);
-    sample(value, "{}{}", name, alone_);
+  void sample(std::string_view labels, Value value, std::string_view suffix = "") {
+    text_ += family_;
+    text_ += suffix;
+    if (!labels.empty()) text_ += fmt::format("{{{}}}", labels);
+    text_ += fmt::format(" {}\n", number(value));
   }
 
-  using Labelled = std::pair<std::string_view, std::uint64_t>;
-  void counters(std::string_view name, std::string_view help, std::string_view label,
-                std::initializer_list<Labelled> all) {
-    family(name, "counter", help);
-    for (const auto& [value, n] : all) sample(n, R"({}{{{}{}="{}"}})", name, first_, label, value);
+  // These three functions add the samples of one member for each group, or for all leases if there are no groups.
+  void by_group(std::uint64_t LeaseMetrics::*member) {
+    for (const Group& group : groups_) sample(group.labels, group.metrics->*member);
   }
-
-  void connects(std::string_view name, std::string_view help,
-                const std::vector<MetricsSnapshot::ServerConnects>& servers) {
-    family(name, "counter", help);
-    for (const MetricsSnapshot::ServerConnects& each : servers) {
-      // One byte that Prometheus refuses would cost the whole text. URLs write such bytes as %XX.
-      const std::string server = Url::encoded(each.server, "!#$%&'()*+,-./:;<=>?@[]^_`{|}~");
-      sample(each.connected, R"({}{{{}server="{}",outcome="ok"}})", name, first_, server);
-      sample(each.failed, R"({}{{{}server="{}",outcome="failed"}})", name, first_, server);
+  void by_group(std::uint64_t LeaseMetrics::*member, std::string_view label, std::string_view value) {
+    for (const Group& group : groups_) sample(with_label(group.labels, label, value), group.metrics->*member);
+  }
+  void by_group(LeaseMetrics::Histogram LeaseMetrics::*member) {
+    for (const Group& group : groups_) {
+      const LeaseMetrics::Histogram& histogram = group.metrics->*member;
+      for (const auto& bucket : histogram.buckets)
+        sample(with_label(group.labels, "le", number(bucket.le)), bucket.count, "_bucket");
+      sample(with_label(group.labels, "le", "+Inf"), histogram.count, "_bucket");
+      sample(group.labels, histogram.sum, "_sum");
+      sample(group.labels, histogram.count, "_count");
     }
-  }
-
-  void histogram(std::string_view name, std::string_view help, const MetricsSnapshot::Histogram& all) {
-    family(name, "histogram", help);
-    for (const auto& bucket : all.buckets)
-      sample(bucket.count, R"({}_bucket{{{}le="{}"}})", name, first_, number(bucket.le));
-    sample(all.count, R"({}_bucket{{{}le="+Inf"}})", name, first_);
-    sample(all.sum, "{}_sum{}", name, alone_);
-    sample(all.count, "{}_count{}", name, alone_);
   }
 
   std::string text() && { return std::move(text_); }
 
  private:
-  void family(std::string_view name, std::string_view type, std::string_view help) {
-    text_ += fmt::format("# HELP redlease_{0} {1}\n# TYPE redlease_{0} {2}\n", name, help, type);
-  }
-  template <class Value, class... Args>
-  void sample(Value value, fmt::format_string<Args...> series, Args&&... args) {
-    text_ += fmt::format("redlease_{} {}\n", fmt::format(series, std::forward<Args>(args)...), number(value));
-  }
+  struct Group {
+    std::string labels;
+    const LeaseMetrics* metrics;
+  };
 
   static std::uint64_t number(std::uint64_t n) { return n; }
   // Seconds in the shortest fixed notation, which fmt does not offer.
@@ -77,61 +85,93 @@ class Exposition {
     return {digits.begin(), std::to_chars(digits.begin(), digits.end(), seconds, std::chars_format::fixed).ptr};
   }
 
-  std::string first_, alone_;  // the labels, before others and without any
+  std::vector<Group> groups_;
+  std::string family_;
   std::string text_;
 };
+
+void add_lease_metrics(Exposition& out) {
+  out.family("acquires_total", "counter", "Tries to acquire a lease; one that waits makes several.");
+  out.by_group(&LeaseMetrics::acquired, "outcome", "acquired");
+  out.by_group(&LeaseMetrics::busy, "outcome", "busy");
+  out.by_group(&LeaseMetrics::unknown, "outcome", "unknown");
+  out.by_group(&LeaseMetrics::unavailable, "outcome", "unavailable");
+  out.family("acquire_duration_seconds", "histogram", "How long each try to acquire took, whatever its outcome.");
+  out.by_group(&LeaseMetrics::acquire_time);
+
+  out.family("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.");
+  out.by_group(&LeaseMetrics::waiting);
+  out.family("wait_duration_seconds", "histogram", "How long each acquire() took, however it ended.");
+  out.by_group(&LeaseMetrics::wait_time);
+  out.family("wait_attempts_total", "counter", "Tries made by acquire() calls that are over.");
+  out.by_group(&LeaseMetrics::wait_attempts);
+
+  out.family("leases_held", "gauge", "Leases that are held now.");
+  out.by_group(&LeaseMetrics::held);
+  out.family("hold_duration_seconds", "histogram", "How long each lease was held, until it was released or lost.");
+  out.by_group(&LeaseMetrics::hold_time);
+
+  out.family("renewals_total", "counter",
+             "Renewals that succeeded, and those that failed and are tried again. A lost lease counts as neither.");
+  out.by_group(&LeaseMetrics::renewed, "outcome", "ok");
+  out.by_group(&LeaseMetrics::renew_failed, "outcome", "failed");
+  out.family("renewal_slack_seconds", "histogram", "How far before the old deadline each renewal came.");
+  out.by_group(&LeaseMetrics::renew_slack);
+
+  out.family("losses_total", "counter", "Leases that were lost while held.");
+  out.by_group(&LeaseMetrics::lost_by_deadline, "cause", "deadline");
+  out.by_group(&LeaseMetrics::lost_gone, "cause", "gone");
+  out.by_group(&LeaseMetrics::lost_taken, "cause", "taken");
+  out.by_group(&LeaseMetrics::lost_by_max_hold, "cause", "max_hold");
+
+  out.family("releases_total", "counter", "Releases, by their outcome.");
+  out.by_group(&LeaseMetrics::released, "outcome", "ok");
+  out.by_group(&LeaseMetrics::release_failed, "outcome", "failed");
+
+  out.family("unknown_outcomes_total", "counter", "Acquires, renewals and releases sent and never answered.");
+  out.by_group(&LeaseMetrics::unknown_outcomes);
+  out.family("withdrawals_total", "counter", "Withdrawals of tokens that may have stayed on the server.");
+  out.by_group(&LeaseMetrics::withdrawn, "outcome", "withdrawn");
+  out.by_group(&LeaseMetrics::withdraw_failed, "outcome", "failed");
+
+  out.family("job_runs_total", "counter", "Runs of jobs that run once per period, by their result.");
+  out.by_group(&LeaseMetrics::runs_succeeded, "result", "succeeded");
+  out.by_group(&LeaseMetrics::runs_failed, "result", "failed");
+  out.by_group(&LeaseMetrics::runs_interrupted, "result", "interrupted");
+}
+
+void add_process_metrics(Exposition& out, const MetricsSnapshot& snapshot, std::string_view labels) {
+  out.family("connects_total", "counter", "Attempts to connect to a server.");
+  out.sample(with_label(labels, "outcome", "ok"), snapshot.connected);
+  out.sample(with_label(labels, "outcome", "failed"), snapshot.connect_failed);
+  out.family("server_connects_total", "counter", "Attempts to connect, for each of the first 32 servers.");
+  for (const MetricsSnapshot::ServerConnects& each : snapshot.servers) {
+    const std::string with_server = with_label(labels, "server", server_label(each.server));
+    out.sample(with_label(with_server, "outcome", "ok"), each.connected);
+    out.sample(with_label(with_server, "outcome", "failed"), each.failed);
+  }
+
+  out.family("polling_total", "counter", "Clients whose waiters cannot be woken by the server, and ask instead.");
+  out.sample(labels, snapshot.polling);
+  out.family("eviction_risks_total", "counter", "Clients that have found a server which may evict their leases.");
+  out.sample(labels, snapshot.eviction_risks);
+
+  out.family("stalls_total", "counter", "Times that this process did not run when it should have.");
+  out.sample(labels, snapshot.stalls);
+  out.family("stalled_seconds_total", "counter", "How long this process did not run when it should have.");
+  out.sample(labels, snapshot.stalled_time);
+
+  out.family("dropped_events_total", "counter", "Background events that are missing in these numbers.");
+  out.sample(labels, snapshot.dropped_events);
+}
 
 }  // namespace
 
 std::string Metrics::to_prometheus(std::string_view labels) const {
-  const MetricsSnapshot s = snapshot();
-  Exposition out(labels);
-  out.counters("acquires_total", "Tries to acquire a lease; one that waits makes several.", "outcome",
-               {{"acquired", s.acquired}, {"busy", s.busy}, {"unknown", s.unknown}, {"unavailable", s.unavailable}});
-  out.histogram("acquire_duration_seconds", "How long each try to acquire took, whatever its outcome.", s.acquire_time);
-
-  out.single("waits_in_progress", "gauge", "Acquires that are waiting for a lease now.", s.waiting);
-  out.histogram("wait_duration_seconds", "How long each acquire() took, however it ended.", s.wait_time);
-  out.single("wait_attempts_total", "counter", "Tries made by acquire() calls that are over.", s.wait_attempts);
-
-  out.single("leases_held", "gauge", "Leases that are held now.", s.held);
-  out.histogram("hold_duration_seconds", "How long each lease was held, until it was released or lost.", s.hold_time);
-
-  out.counters("renewals_total",
-               "Renewals that succeeded, and those that failed and are tried again. A lost lease counts as neither.",
-               "outcome", {{"ok", s.renewed}, {"failed", s.renew_failed}});
-  out.histogram("renewal_slack_seconds", "How far before the old deadline each renewal came.", s.renew_slack);
-
-  out.counters("losses_total", "Leases that were lost while held.", "cause",
-               {{"deadline", s.lost_by_deadline},
-                {"gone", s.lost_gone},
-                {"taken", s.lost_taken},
-                {"max_hold", s.lost_by_max_hold}});
-
-  out.counters("releases_total", "Releases, by their outcome.", "outcome",
-               {{"ok", s.released}, {"failed", s.release_failed}});
-
-  out.single("unknown_outcomes_total", "counter", "Acquires, renewals and releases sent and never answered.",
-             s.unknown_outcomes);
-  out.counters("withdrawals_total", "Withdrawals of tokens that may have stayed on the server.", "outcome",
-               {{"withdrawn", s.withdrawn}, {"failed", s.withdraw_failed}});
-
-  out.counters("connects_total", "Attempts to connect to a server.", "outcome",
-               {{"ok", s.connected}, {"failed", s.connect_failed}});
-  out.connects("server_connects_total", "The same by server, for the first 32 servers.", s.servers);
-
-  out.single("polling_total", "counter", "Clients whose waiters cannot be woken by the server, and ask instead.",
-             s.polling);
-
-  out.single("stalls_total", "counter", "Times that this process did not run when it should have.", s.stalls);
-  out.single("stalled_seconds_total", "counter", "How long this process did not run when it should have.",
-             s.stalled_time);
-
-  out.single("dropped_events_total", "counter", "Background events that are missing in these numbers.",
-             s.dropped_events);
-
-  out.counters("job_runs_total", "Runs of jobs that run once per period, by their result.", "result",
-               {{"succeeded", s.runs_succeeded}, {"failed", s.runs_failed}, {"interrupted", s.runs_interrupted}});
+  const MetricsSnapshot numbers = snapshot();
+  Exposition out(numbers, labels);
+  add_lease_metrics(out);
+  add_process_metrics(out, numbers, labels);
   return std::move(out).text();
 }
 

@@ -1,0 +1,155 @@
+"""Lets a real Prometheus scrape troubled_service, with the rules of docs/alerts.yml as they are.
+
+Every alert must come up and name the right group, and every query of the dashboard must return a number.
+"""
+import argparse
+import http.server
+import json
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import urllib.parse
+import urllib.request
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+GROUP_OF_ALERT = {
+    "LeaseLostByDeadline": "report",
+    "LeaseVanished": "order",
+    "RenewalsComeLate": "leader",
+    "LeaseOutcomesUnknown": "payment",
+}
+HEALTHY_GROUP = "invoice"
+# What Grafana puts in for the dashboard's variables if "All" is selected.
+VARIABLES = {"$job": ".*", "$instance": ".*", "$group": ".*", "$__rate_interval": "1m", "$__range": "5m"}
+
+
+class Exporter(http.server.BaseHTTPRequestHandler):
+    """Serves the metrics of the service's latest round."""
+
+    text = ""
+
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header("Content-Type", "text/plain; version=0.0.4")
+        self.end_headers()
+        self.wfile.write(Exporter.text.encode())
+
+    def log_message(self, *_):
+        pass
+
+
+class Prometheus:
+    """A Prometheus server on a free port, which scrapes one target and evaluates the rules every second."""
+
+    def __init__(self, folder, target_port):
+        config = folder / "prometheus.yml"
+        config.write_text(json.dumps({
+            "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+            "rule_files": [str(DOCS / "alerts.yml")],
+            "scrape_configs": [{"job_name": "shop", "static_configs": [{"targets": [f"127.0.0.1:{target_port}"]}]}],
+        }))
+        self.log = folder / "log"
+        self.address = None
+        command = ["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder / 'data'}",
+                   "--web.listen-address=127.0.0.1:0"]
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(command, stderr=log)
+
+    def wait_for_first_scrape(self):
+        for _ in range(600):
+            log = self.log.read_text()
+            listening = re.search(r"address=(127\.0\.0\.1:[1-9]\d*)", log)
+            if listening and "Server is ready" in log:
+                self.address = listening.group(1)
+                if self.query("redlease_leases_held"):
+                    return
+            time.sleep(0.2)
+        sys.exit("Prometheus has scraped no metrics:\n" + self.log.read_text())
+
+    def query(self, expression):
+        without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        url = f"http://{self.address}/api/v1/query?query={urllib.parse.quote(expression)}"
+        with without_proxy.open(url, timeout=60) as reply:
+            return json.load(reply)["data"]["result"]
+
+
+def run_round(service):
+    print(file=service.stdin, flush=True)
+    text = ""
+    for line in service.stdout:
+        if line == "\n":
+            return text
+        text += line
+    sys.exit("The service has ended.")
+
+
+def alert_names():
+    return re.findall(r"- alert: (\w+)", (DOCS / "alerts.yml").read_text())
+
+
+def dashboard_queries():
+    text = (DOCS / "grafana-dashboard.json").read_text()
+    for variable, value in VARIABLES.items():
+        text = text.replace(variable, value)
+    return [target["expr"] for panel in json.loads(text)["panels"] for target in panel["targets"]]
+
+
+def find_problems(prometheus, states):
+    problems = []
+    for alert in alert_names():
+        group = GROUP_OF_ALERT.get(alert, "")
+        if not prometheus.query(f'ALERTS{{alertname="{alert}", group="{group}", alertstate=~"{states}"}}'):
+            problems.append(f'The alert {alert} has not come up with group="{group}".')
+    for alert in prometheus.query(f'ALERTS{{group="{HEALTHY_GROUP}"}}'):
+        problems.append(f"An alert names the healthy group: {alert}")
+    for query in dashboard_queries():
+        if all(series["value"][1] == "NaN" for series in prometheus.query(query)):
+            problems.append(f"This query returns no number: {query}")
+    return problems
+
+
+def check(service, prometheus, states):
+    Exporter.text = run_round(service)
+    prometheus.wait_for_first_scrape()
+    # The rule LeaseProcessStalls needs a pause of more than five seconds.
+    service.send_signal(signal.SIGSTOP)
+    try:
+        time.sleep(8)
+    finally:
+        service.send_signal(signal.SIGCONT)
+
+    deadline = time.monotonic() + 420
+    while problems := find_problems(prometheus, states):
+        if time.monotonic() > deadline:
+            sys.exit("\n".join(problems))
+        Exporter.text = run_round(service)
+    print(f"{len(alert_names())} alerts are {states}, and {len(dashboard_queries())} queries return numbers.")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("service", help="the path of troubled_service")
+    parser.add_argument("--until-firing", action="store_true",
+                        help="wait the five minutes for which some alerts are only pending")
+    arguments = parser.parse_args()
+    states = "firing" if arguments.until_firing else "pending|firing"
+
+    exporter = http.server.HTTPServer(("127.0.0.1", 0), Exporter)
+    threading.Thread(target=exporter.serve_forever, daemon=True).start()
+    service = subprocess.Popen([arguments.service], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    # The end of this block closes the service's input, which ends the service and its server.
+    with service, tempfile.TemporaryDirectory() as folder:
+        prometheus = Prometheus(pathlib.Path(folder), exporter.server_port)
+        try:
+            check(service, prometheus, states)
+        finally:
+            prometheus.process.kill()
+            prometheus.process.wait()
+
+
+main()
