@@ -11,6 +11,24 @@ if(NOT TARGET peer_redlease)  # the tests have it too
   target_link_libraries(peer_redlease PRIVATE redlease::redlease)
 endif()
 
+set(REDLEASE_REDIS_PLUS_PLUS "" CACHE PATH "The prefix of an installed redis-plus-plus, for scripts/bench peers")
+if(REDLEASE_REDIS_PLUS_PLUS)
+  # Only this prefix is searched, and the result is not cached, so that we never measure another copy by accident.
+  set(prefix "${REDLEASE_REDIS_PLUS_PLUS}")
+  find_library(redis_plus_plus redis++ PATHS "${prefix}/lib" "${prefix}/lib64" "${prefix}/lib/${CMAKE_LIBRARY_ARCHITECTURE}"
+    NO_DEFAULT_PATH NO_CACHE)
+  if(NOT redis_plus_plus OR NOT EXISTS "${prefix}/include/sw/redis++/version.h")
+    message(FATAL_ERROR "There is no usable redis-plus-plus in ${prefix}: include/sw/redis++/version.h or the library "
+      "libredis++ is missing. Build and install a recent version as its README says. Then give the prefix that you "
+      "installed it into, such as /usr/local, and not the checkout.")
+  endif()
+  find_package(Threads REQUIRED)
+  add_executable(peer_redis_plus_plus peers/redis_plus_plus.cpp)
+  target_compile_features(peer_redis_plus_plus PRIVATE cxx_std_20)
+  target_include_directories(peer_redis_plus_plus SYSTEM PRIVATE "${prefix}/include")
+  target_link_libraries(peer_redis_plus_plus PRIVATE "${redis_plus_plus}" fmt::fmt hiredis::hiredis Threads::Threads)
+endif()
+
 add_executable(cycles cycles.cpp)
 target_link_libraries(cycles PRIVATE redlease::redlease fmt::fmt hiredis::hiredis)
 

@@ -1,7 +1,8 @@
-"""compare_peers.py PROGRAMS MACHINE ROUNDS: measures the drivers in peers/, and writes them into docs/performance.md.
+"""Measures the drivers in peers/ for scripts/bench peers. Each driver times itself: see peers/README.md.
 
-PROGRAMS is the folder with peer_floor and peer_redlease. Each driver times itself: see peers/README.md.
+The results go into docs/performance.md and docs/peers.svg, but only if all libraries were measured.
 """
+import argparse
 import socket
 import subprocess
 import sys
@@ -82,32 +83,67 @@ class Library:
         self.most.append(max(map(len, replies)) / 2)
 
 
-def publish(libraries, machine):
+def tables(libraries, machine):
     cycles = table(["one cycle over TCP", "median", "99th percentile"], [
         [each.name, duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])] for each in libraries])
     turns = table([f"{CLIENTS} clients, one key", "hand-off", "longest wait", "turns a second", "turns per client"], [
         [each.name, duration(median(each.gaps)), duration(median(each.longest_waits)), number(median(each.rates)),
          f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
-    replace_section("performance.md", "peers", "\n\n".join([machine, cycles, turns]))
-    draw("peers.svg", "What a lock costs (shorter is better; bare hiredis is the baseline)", [
-        ("Acquire and release a free key, median", duration, [(each.name, median(each.cycles)) for each in libraries]),
-        (f"Longest wait of {CLIENTS} clients for one key", duration,
-         [(each.name, median(each.longest_waits)) for each in libraries])])
+    return "\n\n".join([machine, cycles, turns])
 
 
-def main(programs, machine, rounds):
-    peers = Path(__file__).resolve().parent / "peers"
-    commands = [[programs / "peer_floor"], [programs / "peer_redlease"], [peers / "redis_py.py"],
-                [peers / "symfony_lock.php"], [peers / "node.js", "redlock"], [peers / "node.js", "redis-semaphore"]]
+def draw_picture(libraries):
+    draw("peers.svg", "What a lock costs (bare hiredis is the baseline)", [
+        ("Acquire and release a free key (shorter is better)", duration,
+         [(each.name, median(each.cycles)) for each in libraries]),
+        (f"{CLIENTS} clients, one key: longest wait (shorter is better)", duration,
+         [(each.name, median(each.longest_waits)) for each in libraries]),
+        (f"{CLIENTS} clients, one key: turns a second (longer is better)", number,
+         [(each.name, median(each.rates)) for each in libraries]),
+        (f"{CLIENTS} clients, one key: hand-off (shorter is better)", duration,
+         [(each.name, median(each.gaps)) for each in libraries])])
+
+
+def measure_all(commands, rounds):
+    """The libraries take turns, so that a slow moment of the machine does not fall on one of them alone."""
     with ExitStack() as stack:
         port = start_server(stack)
-        libraries = [Library(stack, [*command, port, "mutex:bench", "30000"]) for command in commands]
+        # Each library has its own key, so that none meets what another has left on the server.
+        libraries = [Library(stack, [*command, port, f"mutex:bench:{index}", "30000"])
+                     for index, command in enumerate(commands)]
         for measure, count in (Library.measure_cycles, 12 * rounds), (Library.measure_turns, rounds):
             for index in range(count):
                 first = index % len(libraries)
                 for library in libraries[first:] + libraries[:first]:
                     measure(library)
-    publish(libraries, machine)
+    return libraries
 
 
-main(Path(sys.argv[1]).resolve(), sys.argv[2], int(sys.argv[3]))
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("programs", type=Path, help="the folder with the compiled drivers")
+    parser.add_argument("machine", help="the description of the machine, which goes above the tables")
+    parser.add_argument("rounds", type=int)
+    parser.add_argument("--redis-plus-plus", action="store_true", help="measure it too, and write the results")
+    arguments = parser.parse_args()
+
+    programs = arguments.programs.resolve()
+    peers = Path(__file__).resolve().parent / "peers"
+    commands = [[programs / "peer_floor"], [programs / "peer_redlease"], [programs / "peer_redlease", "unfenced"]]
+    if arguments.redis_plus_plus:
+        commands.append([programs / "peer_redis_plus_plus"])
+    commands += [[peers / "redis_py.py"], [peers / "symfony_lock.php"], [peers / "node.js", "redlock"],
+                 [peers / "node.js", "redis-semaphore"]]
+
+    libraries = measure_all(commands, arguments.rounds)
+    text = tables(libraries, arguments.machine)
+    if arguments.redis_plus_plus:
+        replace_section("performance.md", "peers", text)
+        draw_picture(libraries)
+    else:
+        print(text, end="\n\n")
+        print("redis-plus-plus was not measured, so docs/performance.md and docs/peers.svg are unchanged.")
+        print("To include it, install it and run: scripts/bench peers --redis-plus-plus PREFIX")
+
+
+main()

@@ -73,8 +73,8 @@ def draw(file, title, panels):
         largest = max(value for _, value in bars)
         for label, value in bars:
             y += 22
-            width = max(1, 195 * value / largest)
+            width = max(1, 180 * value / largest)
             picture.text(x, y, label)
-            picture.rect(x + 160, y - 12, width, 15, BLUE if label.startswith("redlease") else GREY)
-            picture.text(x + 166 + width, y, show(value))
+            picture.rect(x + 175, y - 12, width, 15, BLUE if label.startswith("redlease") else GREY)
+            picture.text(x + 181 + width, y, show(value))
     picture.save(file)

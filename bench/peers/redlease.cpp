@@ -1,5 +1,5 @@
 // redlease itself. README.md says what a driver does.
-//   peer_redlease <port> <key> <ttl>
+//   peer_redlease [unfenced] <port> <key> <ttl>
 //   peer_redlease inside <file>    as the command of `redlease run`: tells a few times that it is inside
 #include "redlease/redlease.hpp"
 
@@ -110,13 +110,14 @@ void be_inside(const std::string& file) {
   log.report("out", now_ns());
 }
 
-void run(const std::string& port, const redlease::LeaseKey& key, redlease::Millis ttl) {
+// The measurements use a LeaseGuard, because RedMutex and redis-semaphore also pay for renewing in the background.
+void run(const std::string& port, const redlease::LeaseKey& key, const redlease::LeaseOptions& options) {
   redlease::Client client("redis://127.0.0.1:" + port);
   const auto cycles = [&](std::istream& words) {
     std::size_t maximum = 0;
     words >> maximum;
     return bench::time_each(maximum, [&] {
-      auto lease = client.try_acquire<redlease::Lease>(key, {.ttl = ttl}).lease();
+      auto lease = client.try_acquire(key, options);
       if (!lease || lease->release() != redlease::ReleaseOutcome::released) {
         throw std::runtime_error("a cycle on a free key did not go through");
       }
@@ -125,22 +126,23 @@ void run(const std::string& port, const redlease::LeaseKey& key, redlease::Milli
   const auto turns = [&](std::istream& words) {
     std::int64_t end = 0;
     words >> end;
-    std::optional<redlease::Lease> lease;
-    const auto acquire = [&] {
-      lease = client.try_acquire<redlease::Lease>(key, {.ttl = ttl, .wait = redlease::forever}).lease();
-      if (!lease) throw std::runtime_error("an acquire came to nothing");
-    };
-    return bench::take_turns(end, acquire, [&] { lease->release(); });
+    redlease::LeaseOptions waiting = options;
+    waiting.wait = redlease::forever;
+    std::optional<redlease::LeaseGuard> lease;
+    const auto acquire = [&] { lease.emplace(client, key, waiting); };
+    return bench::take_turns(end, acquire, [&] { lease.reset(); });
   };
   const auto contend = [&](std::istream& words) -> bench::Numbers {
     unsigned seed = 0;
     std::string file;
     words >> seed >> file;
-    Contender(client, key, ttl, seed, file).run();
+    Contender(client, key, options.ttl, seed, file).run();
   };
   const std::string version = std::to_string(REDLEASE_VERSION_MAJOR) + '.' + std::to_string(REDLEASE_VERSION_MINOR) +
                               '.' + std::to_string(REDLEASE_VERSION_PATCH);
-  bench::drive("redlease " + version, {{"cycles", cycles}, {"turns", turns}, {"contend", contend}});
+  std::string name = "redlease " + version;
+  if (!options.fenced) name += ", no fence";
+  bench::drive(name, {{"cycles", cycles}, {"turns", turns}, {"contend", contend}});
 }
 
 }  // namespace
@@ -150,9 +152,11 @@ int main(int argc, char** argv) {
     if (argc == 3 && std::string_view(argv[1]) == "inside") {
       be_inside(argv[2]);
     } else if (argc == 4) {
-      run(argv[1], redlease::LeaseKey(argv[2]), redlease::Millis(std::stoi(argv[3])));
+      run(argv[1], redlease::LeaseKey(argv[2]), {.ttl = redlease::Millis(std::stoi(argv[3]))});
+    } else if (argc == 5 && std::string_view(argv[1]) == "unfenced") {
+      run(argv[2], redlease::LeaseKey(argv[3]), {.ttl = redlease::Millis(std::stoi(argv[4])), .fenced = false});
     } else {
-      std::cerr << "usage: peer_redlease <port> <key> <ttl>, or inside <file>\n";
+      std::cerr << "usage: peer_redlease [unfenced] <port> <key> <ttl>, or inside <file>\n";
       return 2;
     }
     return 0;
