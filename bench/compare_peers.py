@@ -93,7 +93,7 @@ def tables(libraries, machine):
 
 
 def draw_picture(libraries):
-    draw("peers.svg", "What a lock costs (bare hiredis is the baseline)", [
+    draw("peers.svg", "What a lock costs (medians; bare hiredis is the baseline)", [
         ("Acquire and release a free key (shorter is better)", duration,
          [(each.name, median(each.cycles)) for each in libraries]),
         (f"{CLIENTS} clients, one key: longest wait (shorter is better)", duration,
