@@ -69,6 +69,12 @@ struct LeaseInfo {
     Millis waited{};       ///< since it came, by the server's clock
     Share share{};         ///< what it asks for
   };
+  /// The client that was last granted a name which is now free.
+  struct LastHolder {
+    std::string holder{};   ///< "host:pid"
+    std::string label{};    ///< LeaseOptions::label
+    Millis acquired_ago{};  ///< the time since its grant, by the server's clock
+  };
 
   bool held{};                        ///< nobody else can acquire it exclusively now
   bool released{};                    ///< its holder has released it, but its LeaseOptions::min_hold is not over
@@ -82,6 +88,9 @@ struct LeaseInfo {
   bool foreign{};
   /// The key is `foreign` and never expires. See Busy::may_be_data.
   bool may_be_data{};
+  /// If the name is free, the client that was granted `fence`. The server forgets it together with the fence: see
+  /// ClientOptions::fence_retention. A lease without a fence leaves no such trace on a server.
+  std::optional<LastHolder> last_holder{};
 };
 
 /// What a fenced resource replied.

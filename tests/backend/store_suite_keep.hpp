@@ -88,6 +88,7 @@ TYPED_TEST_P(StoreSuite, InspectShowsTheHolder) {
   const LeaseInfo::Holder& first = info.holders.front();
   EXPECT_EQ(first.holder, this->holder);
   EXPECT_EQ(first.label, "nightly run");
+  EXPECT_FALSE(info.last_holder);
   EXPECT_EQ(info.fence, fence);
   ASSERT_TRUE(info.remaining && first.held_for);
   EXPECT_LT(*info.remaining, this->hour);
@@ -105,6 +106,10 @@ TYPED_TEST_P(StoreSuite, InspectOfAFreeKeyShowsNobody) {
     EXPECT_TRUE(info.holders.empty());
     EXPECT_EQ(info.remaining, std::nullopt);
     EXPECT_EQ(info.fence, fence);
+    ASSERT_EQ(info.last_holder.has_value(), fence != FencingToken{0});
+    if (!info.last_holder) return;
+    EXPECT_EQ(info.last_holder->holder, this->holder);
+    EXPECT_LT(info.last_holder->acquired_ago, this->minute);
   };
   expect_nobody(FencingToken{0});
   const FencingToken first = this->grant("a");

@@ -65,7 +65,7 @@ class OldClient {
   // Records that period `id` has succeeded.
   void record_run(const std::string& id) {
     run(lua_0_1_0::common_record_script, {"job", "job:{job}lease:once"},
-        {"", "v1 " + token_ + " " + id + " - 1 17 1800000000000 0 5 previous= old:1 label", "600000", ""});
+        {"", "v1 " + token_ + " " + id + " - 1 17 1800000000000 0 5 previous= - - old:1 label", "600000", ""});
   }
 
  private:

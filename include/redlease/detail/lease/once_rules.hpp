@@ -19,7 +19,6 @@ Period period_at(ServerTime, const OnceOptions&);
 
 struct StoredRun : RunRecord {
   std::string token;
-  std::optional<ServerTime> period_start;
 };
 
 // What the server has about a job.

@@ -86,14 +86,17 @@ bool is_after(const StoredRun& run, const Period& period, const OnceOptions& opt
   return period.start ? *run.period_start >= *period.start + *options.period : run.period > period.name;
 }
 
-// "token period start attempt fence started_at exit_code duration previous=PERIOD holder label", with "-" for a missing
-// number.
+// The record has "-" in place of a number that is missing.
+std::string record_word(std::optional<Millis> duration) { return duration ? fmt::to_string(duration->count()) : "-"; }
+std::string record_word(std::optional<ServerTime> time) { return time ? record_word(time->time_since_epoch()) : "-"; }
+
+// docs/protocol.md lists the words of the record.
 std::string encode_run(const StoredRun& run) {
-  const std::string start = run.period_start ? fmt::to_string(run.period_start->time_since_epoch().count()) : "-";
   const std::string result = run.exit_code ? fmt::format("{} {}", *run.exit_code, run.duration->count()) : "- -";
-  return fmt::format("{} {} {} {} {} {} {} {}{} {} {}", run.token, run.period, start, run.attempt,
-                     to_integer(run.fence), run.started_at.time_since_epoch().count(), result, previous_tag,
-                     run.previous_success, run.holder, run.label);
+  return fmt::format("{} {} {} {} {} {} {} {}{} {} {} {} {}", run.token, run.period, record_word(run.period_start),
+                     run.attempt, to_integer(run.fence), record_word(run.started_at), result, previous_tag,
+                     run.previous_success, record_word(run.previous_success_at), record_word(run.period_length),
+                     run.holder, run.label);
 }
 
 std::optional<StoredRun> decode_run(const std::string_view whole, bool held) {
@@ -108,6 +111,8 @@ std::optional<StoredRun> decode_run(const std::string_view whole, bool held) {
   run.exit_code = number_in<int>(take_word(text));
   const Millis duration(number_in<Millis::rep>(take_word(text)).value_or(0));
   if (text.starts_with(previous_tag)) run.previous_success = take_word(text).substr(previous_tag.size());
+  if (const auto end = number_in<Millis::rep>(take_word(text))) run.previous_success_at = ServerTime(Millis(*end));
+  if (const auto length = number_in<Millis::rep>(take_word(text)); length > 0) run.period_length = Millis(*length);
   run.holder = take_word(text);
   run.label = text;
   if (run.exit_code) {
@@ -203,6 +208,7 @@ std::optional<JobRecord> decode_record(const RecordReply& reply) {
   if (text.empty()) return record;
   record.last_run = decode_run(text, reply.held);
   if (!record.last_run) return std::nullopt;
+  record.last_run->read_at = reply.now;
   return record;
 }
 

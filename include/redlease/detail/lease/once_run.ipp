@@ -235,13 +235,21 @@ bool OnceRun::State::begin(const Guard& guard, const std::stop_token& stop, cons
   StoredRun& run = own_.emplace();
   run.period = period_.name;
   run.period_start = period_.start;
+  run.period_length = options_.period;
   run.attempt = next_attempt(period_, last_);
   run.token = name->lease.token.str();
   run.fence = name->lease.fence;
   run.holder = core_->holder.get();
   run.label = label_;
   run.started_at = found_.now;
-  if (last_) run.previous_success = last_->state == RunState::succeeded ? last_->period : last_->previous_success;
+  run.read_at = found_.now;
+  if (last_ && last_->state == RunState::succeeded) {
+    run.previous_success = last_->period;
+    run.previous_success_at = last_->started_at + *last_->duration;
+  } else if (last_) {
+    run.previous_success = last_->previous_success;
+    run.previous_success_at = last_->previous_success_at;
+  }
   const std::string started = encode_record({run});
   const Result<RecordReply> reply =
       swap({key_, found_.text, started, retention_of(own_, options_), run.token}, few_retries());

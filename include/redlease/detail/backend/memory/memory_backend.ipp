@@ -153,6 +153,10 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Limit
     info.released = each.released;
   }
   summarize_holders(info);
+  if (!info.held && !entry->last_holder.empty()) {
+    const Millis acquired_ago = std::chrono::floor<Millis>(now - entry->last_granted);
+    info.last_holder = LeaseInfo::LastHolder{entry->last_holder, entry->last_label, acquired_ago};
+  }
   co_return std::move(info);
 }
 

@@ -75,6 +75,11 @@ struct Entry {
   std::string value{};                     // that value
   std::vector<MemoryWaiter*> queue{};      // by arrival; empty if `resource` is set
 
+  // Who got the last grant, and when. inspect() reports them once the name is free.
+  std::string last_holder{};
+  std::string last_label{};
+  Deadline last_granted{};
+
   std::string record{};  // see backend/record.hpp
   Deadline record_expires{Deadline::min()};
 };

@@ -125,6 +125,9 @@ bool MemoryTable::grant(Entry& entry, const AcquireRequest& request, Deadline no
   const auto fence = next_fence(entry, request.floor);
   if (!fence) return false;
   const Share share = share_of(request.token);
+  entry.last_holder = request.holder;
+  entry.last_label = request.label;
+  entry.last_granted = now;
   entry.holders.push_back({.token = std::string(request.token),
                            .holder = std::string(request.holder),
                            .label = std::string(request.label),

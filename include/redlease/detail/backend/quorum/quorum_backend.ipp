@@ -55,6 +55,10 @@ LeaseInfo merged(const std::vector<Result<LeaseInfo>>& each) {
     }
     holder.remaining = info.remaining;
     if (holder.held_for) holder.fence = fence;
+  } else {
+    for (const LeaseInfo* one : known) {
+      if (one->fence == fence && one->last_holder) info.last_holder = one->last_holder;
+    }
   }
   info.fence = fence;
   return info;

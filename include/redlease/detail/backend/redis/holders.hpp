@@ -25,6 +25,9 @@ StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept;
 // The fence of the last grant, or 0 if meta has none that this version can read.
 FencingToken last_fence_in(std::string_view meta) noexcept;
 
+// The client that got the last grant, if meta names one.
+std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::int64_t now_us);
+
 // Reads the result of list_shares in src/lua/lib/shares.lua. The holders are sorted by their fences.
 std::vector<LeaseInfo::Holder> read_shares(const Reply& shares, std::int64_t now_us);
 

@@ -119,6 +119,19 @@ StoredOwner read_owner(std::string_view value, std::string_view meta) noexcept {
   return {.holder_name = shown_holder(meta), .granted_us = to_server_time(*granted_us), .is_revoked = is_revoked};
 }
 
+std::optional<LeaseInfo::LastHolder> last_holder_in(std::string_view meta, std::int64_t now_us) {
+  std::string_view words = meta;
+  take_word(words);  // the version
+  take_word(words);  // the fence
+  const std::string_view token = take_word(words);
+  const StoredOwner owner = read_owner(token, meta);
+  // Meta has no name if it only revokes a token that was never granted.
+  if (!owner.granted_us || owner.holder_name.empty()) return std::nullopt;
+  std::string_view who = owner.holder_name;
+  const std::string_view holder = take_word(who);
+  return LeaseInfo::LastHolder{std::string(holder), std::string(who), elapsed(*owner.granted_us, now_us)};
+}
+
 std::vector<LeaseInfo::Holder> read_shares(const Reply& shares, std::int64_t now_us) {
   std::vector<LeaseInfo::Holder> holders;
   for (const Reply& share : elements_of(shares)) {

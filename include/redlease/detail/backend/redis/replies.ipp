@@ -271,6 +271,7 @@ Result<LeaseInfo> decode_inspect(Response& response) {
     info.holders = read_shares(*shares, now_us);
   }
   summarize_holders(info);
+  if (!info.held) info.last_holder = last_holder_in(meta, now_us);
   return info;
 }
 
