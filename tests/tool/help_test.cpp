@@ -31,6 +31,7 @@ TEST(ToolHelp, BareToolAndHelpCommandPrintTheOverview) {
   const std::string overview = run_tool({"--help"}).out;
   const auto bare = run_tool({}), help = run_tool({"help"});
   EXPECT_EQ(bare.out, overview);
+  EXPECT_EQ(run_tool({"-h"}).out, overview);
   EXPECT_EQ(bare.exit, 64);
   EXPECT_EQ(help.out, overview);
   EXPECT_EQ(help.exit, 0);
@@ -42,6 +43,7 @@ TEST(ToolHelp, EveryCommandHasHelpWithAnExample) {
     const auto help = run_tool({"help", command});
     EXPECT_EQ(help.exit, 0) << help.err;
     EXPECT_EQ(help.out, run_tool({command, "--help"}).out);
+    EXPECT_EQ(help.out, run_tool({command, "-h"}).out);
     expect_plain_help(help.out);
     const auto example = help.out.find("\nExample:\n");
     EXPECT_NE(help.out.find("redlease " + command + " ", example), std::string::npos) << help.out;

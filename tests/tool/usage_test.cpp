@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
+#include <iterator>
 #include <nlohmann/json.hpp>
+#include <sstream>
 
 #include "tool/tool.hpp"
 
@@ -39,6 +41,48 @@ TEST(ToolUsage, UsageErrorsNameTheSpecificMistake) {
     EXPECT_EQ(result.exit, 64) << result.err;
     EXPECT_NE(result.err.find(said), std::string::npos) << result.err;
   }
+}
+
+void expect_usage_error(const std::string& line, const std::string& advice) {
+  SCOPED_TRACE(line);
+  std::istringstream text(line);
+  const std::vector<std::string> words(std::istream_iterator<std::string>(text), {});
+  const auto result = run_tool(words, {.url = "redis://127.0.0.1:1", .exact_arguments = true});
+  EXPECT_EQ(result.exit, 64);
+  EXPECT_EQ(result.out, "");
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, advice, result.err);
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "hunter2", result.err);
+}
+
+TEST(ToolUsage, OptionsOfRedisCliPointToOurs) {
+  for (const std::string option : {"-h myhost", "-hmyhost", "-qh myhost", "-h myhost -p 6380 -a hunter2", "-p 6380",
+                                   "-u redis://:hunter2@myhost", "-n 2"}) {
+    expect_usage_error("run job " + option + " -- true", "--url redis://");
+    expect_usage_error("run " + option + " job -- true", "--url redis://");
+    expect_usage_error(option + " run job -- true", "--url redis://");
+  }
+  expect_usage_error("run job -a hunter2 -- true", "--password-file");
+  for (const std::string command : {"acquire a", "renew a", "release a", "show a --max-age 1h", "ls", "wait a",
+                                    "break a", "reset a", "watch", "trace", "doctor", "bench"}) {
+    expect_usage_error(command + " -h myhost", "--url redis://");
+  }
+  // The variable with the host was empty.
+  expect_usage_error("run job -h -- true", "--url redis://");
+  expect_usage_error("show job --max-age 1h -h", "--url redis://");
+}
+
+TEST(ToolUsage, HelpNeverTakesThePlaceOfACommand) {
+  expect_usage_error("run job --help -- true", "not run because of --help");
+  expect_usage_error("--help run job true", "not run because of --help");
+  expect_usage_error("run job --version -- true", "not run because of --version");
+  expect_usage_error("--host myhost run job df --help", "unknown option --host");
+  expect_usage_error("rnu job --help -- true", "unknown command 'rnu'");
+  expect_usage_error("help run job -- true", "Try ");
+  expect_usage_error("help run -- true", "Try ");
+  expect_usage_error("acquire job --help -- true", "Try ");
+  EXPECT_EQ(run_tool({"run", "help", "--", "echo", "-h", "--help"}, {.url = "memory:"}).out, "-h --help\n");
+  EXPECT_EQ(run_tool({"run", "job", "--label", "-h", "--", "echo", "ran"}, {.url = "memory:"}).out, "ran\n");
+  EXPECT_EQ(run_tool({"run", "job", "--help"}).exit, 0);
 }
 
 TEST(ToolUsage, AnEmptyUrlVariableDoesNotMeanLocalhost) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <sstream>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "cli/commands/commands.hpp"
@@ -22,6 +21,7 @@ struct GivenWords {
   std::vector<std::string> ours;
   std::vector<std::string> command;  // what `run` is to run
   bool marked{false};                // "--" stands before it
+  int names{0};                      // how many words were neither an option nor its value
 };
 
 bool takes_value(const CLI::App& app, const std::string& name) {
@@ -39,12 +39,11 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
   const auto mark = std::ranges::find(given, "--");
   GivenWords words{.ours = {}, .command = {}, .marked = mark != given.end()};
   bool runs = false, is_value = false;
-  int names = 0;  // how many words were neither an option nor its value
   auto word = given.begin();
   for (; word != mark; ++word) {
     const bool is_option = !is_value && word->size() > 1 && word->starts_with('-');
-    if (!is_option && !is_value && ++names == 1) runs = *word == "run";
-    if (runs && names == 3) {  // behind "run" and the key
+    if (!is_option && !is_value && ++words.names == 1) runs = *word == "run";
+    if (runs && words.names == 3) {  // behind "run" and the key
       words.marked = false;
       break;
     }
@@ -63,6 +62,19 @@ GivenWords separated(const CLI::App& app, const std::vector<std::string>& given)
     words.ours.insert(words.ours.end(), mark, given.end());
   }
   return words;
+}
+
+// CLI11 answers -h, --help and --version whatever else is on the command line, and the tool then exits with 0. If the
+// line was meant to run a job or to check one, cron or a monitor would take that for a success. This throws a usage
+// error for such lines.
+void reject_accidental_help(const CLI::App& app, const GivenWords& words, const CLI::Success& request) {
+  const bool is_help = request.get_name() == "CallForHelp";
+  const bool is_short_help = is_help && std::ranges::count(words.ours, "--help") == 0;
+  // In redis-cli, -h names the host. So it asks for help only in "redlease -h" and "redlease COMMAND -h".
+  const bool stands_alone = words.ours.back() == "-h" && words.names <= 1 && !words.marked;
+  if (is_short_help && !stands_alone) throw Failure(Exit::usage, "usage", help_used_as_host(app));
+  if (app.remaining_size(/*recurse=*/true) > 0) throw Failure(Exit::usage, "usage", usage_error(app, request));
+  if (!words.command.empty()) throw Failure(Exit::usage, "usage", command_not_run(is_help ? "--help" : "--version"));
 }
 
 }  // namespace
@@ -96,15 +108,18 @@ void read_command_line(CLI::App& app, Context& context, int argc, char** argv) {
     };
     return;
   }
-  GivenWords words = separated(app, {argv + 1, argv + argc});
-  context.command = std::move(words.command);
-  std::ranges::reverse(words.ours);  // as CLI11 wants them
+  const GivenWords words = separated(app, {argv + 1, argv + argc});
+  context.command = words.command;
   try {
-    app.parse(std::move(words.ours));
-  } catch (const CLI::Success& wanted) {  // --help, --version
+    app.parse(std::vector<std::string>(words.ours.rbegin(), words.ours.rend()));  // CLI11 wants the last word first
+  } catch (const CLI::Success& wanted) {                                          // --help, --version
+    reject_accidental_help(app, words, wanted);
     std::ostringstream text;
     app.exit(wanted, text, text);
-    context.action = [text = text.str()] { return print(text), number(Exit::ok); };
+    context.action = [text = text.str()] {
+      print(text);
+      return number(Exit::ok);
+    };
     return;
   } catch (const CLI::ParseError& error) {
     throw Failure(Exit::usage, "usage", usage_error(app, error));

@@ -31,6 +31,25 @@ std::string option_name(const std::string& word) {
   return without_secret(word.substr(0, word.starts_with("--") ? word.find('=') : 2));
 }
 
+// What to use in place of an option of redis-cli, on a new line. Returns an empty text for any other option.
+std::string_view redis_cli_advice(std::string_view option) {
+  if (option == "-h" || option == "-p" || option == "-u" || option == "--host" || option == "--port")
+    return "\nName the server with --url redis://HOST:PORT, or set REDLEASE_URL.";
+  if (option == "-a" || option == "--pass")
+    return "\nGive the password with --password-file, or set REDLEASE_PASSWORD.";
+  if (option == "-n") return "\nName the database with --url redis://HOST:PORT/NUMBER.";
+  if (option == "-s") return "\nName the socket with --url unix:///PATH.";
+  if (option == "--user") return "\nName the user with --url redis://USER@HOST:PORT.";
+  if (option == "--tls") return "\nTurn on TLS with --url rediss://HOST:PORT.";
+  return "";
+}
+
+// The name of the command on the command line, or an empty text if there is none.
+std::string chosen_command(const CLI::App& app) {
+  const auto given = app.get_subcommands();
+  return given.empty() ? "" : given.front()->get_name();
+}
+
 std::string with_help(std::string_view text, const std::string& command) {
   return fmt::format("{}\nTry 'redlease {}--help'.", text, command.empty() ? "" : command + " ");
 }
@@ -57,7 +76,9 @@ std::string what_is_wrong(const CLI::App& app, const std::string& command, const
   const auto word = std::ranges::find_if_not(left, is_option);
   if (command.empty() && word < option) return unknown_command(app, *word);
   if (option != left.end()) {
-    return fmt::format("unknown option {}{}", option_name(*option), command.empty() ? "" : " for redlease " + command);
+    const std::string name = option_name(*option);
+    const std::string place = command.empty() ? "" : " for redlease " + command;
+    return fmt::format("unknown option {}{}{}", name, place, redis_cli_advice(name));
   }
   if (left.empty()) return parse_error_text(command, error);
   std::ranges::transform(left, left.begin(), without_secret);
@@ -73,8 +94,7 @@ std::string unknown_command(const CLI::App& app, const std::string& word) {
 }
 
 std::string usage_error(const CLI::App& app, const CLI::ParseError& error) {
-  const auto given = app.get_subcommands();
-  const std::string command = given.empty() ? "" : given.front()->get_name();
+  const std::string command = chosen_command(app);
   return with_help(what_is_wrong(app, command, error), command);
 }
 
@@ -84,6 +104,18 @@ std::string unmarked_command(const CLI::App& app, const Context& context) {
   words.insert(words.end(), context.command.begin(), context.command.end());
   std::ranges::transform(words, words.begin(), without_secret);
   return with_help("put -- before the command: " + context.command_line(words), "run");
+}
+
+std::string help_used_as_host(const CLI::App& app) {
+  const std::string text =
+      fmt::format("-h does not name a host, as it does in redis-cli; nothing was done{}", redis_cli_advice("-h"));
+  return with_help(text, chosen_command(app));
+}
+
+std::string command_not_run(const std::string& option) {
+  return with_help(
+      fmt::format("the command was not run because of {}: remove that option, or put it after the command", option),
+      "run");
 }
 
 }  // namespace redlease::cli

@@ -16,5 +16,9 @@ std::string usage_error(const CLI::App&, const CLI::ParseError&);
 
 /// The same if "--" is missing before the command of `run`.
 std::string unmarked_command(const CLI::App&, const Context&);
+/// The error for a -h that seems to name a host, as it does in redis-cli.
+std::string help_used_as_host(const CLI::App&);
+/// The error for --help or --version on a line that also has a command to run.
+std::string command_not_run(const std::string& option);
 
 }  // namespace redlease::cli
