@@ -62,3 +62,25 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} stood still for up to {{ $value | humanizeDuration }} of the last 10 minutes"
+  # These series do not come from Metrics, but from the script check-job in cookbook/cron-job.md.
+  - name: redlease-jobs
+    rules:
+      - alert: JobHasNoRecentSuccess
+        # 84 is the exit status of `redlease show --max-age` if the last success is too old, or if there is none.
+        expr: count by (name) (redlease_job_check_status == 84)
+        labels: {severity: critical}
+        annotations:
+          summary: "The job {{ $labels.name }} has not succeeded in time: see `redlease show {{ $labels.name }}`"
+      - alert: JobCheckFails
+        # Any other failure, such as an unreachable server, means that the state of the job is unknown.
+        expr: max by (name, instance) (redlease_job_check_status != 0 and redlease_job_check_status != 84)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot check the job {{ $labels.name }}: redlease exits with {{ $value }}"
+      - alert: JobCheckStopped
+        # node_exporter keeps serving an old file. Looking back for a day also catches a series that has disappeared.
+        expr: time() - max by (name) (last_over_time(redlease_job_check_timestamp_seconds[1d])) > 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "Nobody has checked the job {{ $labels.name }} for more than 15 minutes"

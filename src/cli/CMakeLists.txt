@@ -62,8 +62,10 @@ add_library(redlease_tool_parts OBJECT
   leases/changes.cpp
   leases/follower.cpp
   leases/holders.cpp
+  leases/job_status.cpp
   leases/latencies.cpp
   leases/lease_json.cpp
+  leases/lease_order.cpp
   leases/lease_scan.cpp
   leases/lease_table.cpp
   leases/release_retries.cpp

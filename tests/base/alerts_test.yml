@@ -75,3 +75,58 @@ tests:
           - exp_labels: {severity: warning, job: shop, instance: cut-off, server: "redis://x:6379/0"}
             exp_annotations:
               summary: "cut-off has not reached redis://x:6379/0 for 5 minutes"
+
+  - name: A late job alerts once for all its monitors, and a server that stays unreachable does not count as fine.
+    interval: 1m
+    input_series:
+      - series: redlease_job_check_status{name="late", instance="a"}
+        values: 0x9 84x50
+      - series: redlease_job_check_status{name="late", instance="b"}
+        values: 0x9 84x50
+      - series: redlease_job_check_status{name="well", instance="a"}
+        values: 0x60
+      - series: redlease_job_check_status{name="cut-off", instance="a"}
+        values: 0x9 69x50
+      - series: redlease_job_check_status{name="hiccup", instance="a"}
+        values: 0x27 69x4 0x27
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: JobHasNoRecentSuccess
+        exp_alerts: []
+      - eval_time: 30m
+        alertname: JobHasNoRecentSuccess
+        exp_alerts:
+          - exp_labels: {severity: critical, name: late}
+            exp_annotations:
+              summary: "The job late has not succeeded in time: see `redlease show late`"
+      - eval_time: 30m
+        alertname: JobCheckFails
+        exp_alerts:
+          - exp_labels: {severity: warning, name: cut-off, instance: a}
+            exp_annotations:
+              summary: "a cannot check the job cut-off: redlease exits with 69"
+
+  - name: A monitor that has stopped or disappeared is noticed, unless another one still checks the job.
+    interval: 5m
+    input_series:
+      - series: redlease_job_check_timestamp_seconds{name="stopped", instance="a"}
+        values: 0 300 600x22
+      - series: redlease_job_check_timestamp_seconds{name="gone", instance="a"}
+        values: 0 300 600 stale
+      - series: redlease_job_check_timestamp_seconds{name="well", instance="a"}
+        values: 0 300 600 stale
+      - series: redlease_job_check_timestamp_seconds{name="well", instance="b"}
+        values: 0+300x24
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: JobCheckStopped
+        exp_alerts: []
+      - eval_time: 2h
+        alertname: JobCheckStopped
+        exp_alerts:
+          - exp_labels: {severity: warning, name: stopped}
+            exp_annotations:
+              summary: "Nobody has checked the job stopped for more than 15 minutes"
+          - exp_labels: {severity: warning, name: gone}
+            exp_annotations:
+              summary: "Nobody has checked the job gone for more than 15 minutes"

@@ -135,7 +135,9 @@ std::set<std::string> names_in(const std::string& text) {
 }
 
 TEST(MetricsText, MetricNamesMatchDocumentation) {
-  const std::set<std::string> there = names_in(replaced(some_text(), "# [^\n]*\n", ""));
+  // The alerts on jobs use the series that a script in the cookbook writes.
+  const std::set<std::string> there =
+      names_in(replaced(some_text() + document("cookbook/cron-job.md"), "# [^\n]*\n", ""));
   for (const char* name : {"grafana-dashboard.json", "alerts.yml"}) {
     const std::set<std::string> asked = names_in(document(name));
     EXPECT_GE(asked.size(), 4U) << name;

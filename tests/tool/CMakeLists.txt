@@ -14,8 +14,9 @@ redlease_test(tool_run_test
   cron_line_test.cpp run_crowd_test.cpp run_killed_test.cpp run_kinds_test.cpp run_lost_test.cpp run_min_hold_test.cpp
   run_once_test.cpp run_others_test.cpp run_signals_test.cpp run_terminal_test.cpp run_test.cpp)
 redlease_test(tool_look_test
-  bench_test.cpp changes_test.cpp exit_code_test.cpp glob_test.cpp input_test.cpp ls_test.cpp progress_test.cpp shown_test.cpp table_test.cpp
-  text_test.cpp timeline_test.cpp trace_test.cpp watch_test.cpp)
+  bench_test.cpp changes_test.cpp exit_code_test.cpp glob_test.cpp input_test.cpp job_status_test.cpp ls_test.cpp progress_test.cpp
+  shown_test.cpp table_test.cpp text_test.cpp timeline_test.cpp trace_test.cpp watch_test.cpp)
+target_link_libraries(tool_look_test PRIVATE redlease_wall_clocks)
 redlease_test(tool_doctor_test
   doctor.cpp doctor_acl_test.cpp doctor_deployment_test.cpp doctor_group_test.cpp doctor_managed_test.cpp doctor_quorum_test.cpp
   doctor_test.cpp doctor_topology_test.cpp doctor_unknown_test.cpp suggestion_test.cpp)

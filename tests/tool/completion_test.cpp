@@ -122,6 +122,7 @@ TEST(Completion, BashCompletesOptionValues) {
   EXPECT_EQ(completed("redlease wait key --wait = f"), Names{"forever"});
   EXPECT_EQ(completed("redlease acquire key --label ''"), Names{});
   EXPECT_EQ(completed("redlease acquire key --label --"), Names{});
+  EXPECT_EQ(completed("redlease ls --sort ''"), (Names{"age", "name", "waiters"}));
   EXPECT_EQ(completed("redlease show ''"), Names{});
   EXPECT_EQ(completed("redlease trace key --output '" REDLEASE_SOURCE_DIR "/LICEN'"),
             Names{REDLEASE_SOURCE_DIR "/LICENSE"});

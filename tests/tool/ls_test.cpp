@@ -33,6 +33,14 @@ class ToolLs : public ::testing::Test {
   void hold(const std::string& name) {
     held_.push_back(client_.try_acquire<Lease>(name, {.ttl = Millis(600'000)}).lease().value());
   }
+  bool gets_a_waiter(const std::string& name) {
+    return becomes([&] { return client_.inspect(name).value().waiters == 1; });
+  }
+  // Moves the grant back to this many seconds after 1970.
+  void backdate(const std::string& name, int seconds) {
+    const std::string token = raw_.command({"GET", name}).text;
+    raw_.set(name + ":{" + name + "}lease:meta", "v1 7 " + token + " " + std::to_string(seconds) + "000000 host:1 ");
+  }
   // Keys that are no leases, by pipelining.
   void fill(int count, const std::string& prefix, const std::string& value = "x") {
     for (int i = 0; i < count; ++i) {
@@ -198,7 +206,7 @@ TEST_F(ToolLs, LsOutputFitsTerminal) {
   hold("a name that is rather long for a terminal of so few columns: " + std::string(80, 'x'));
   hold("日本語の名前" + std::string(60, 'y'));
   for (const unsigned short columns : std::initializer_list<unsigned short>{20, 40, 60, 80, 132}) {
-    Terminal terminal({"ls"}, server_.unix_url(), 24, columns);
+    Terminal terminal({"ls", "--quiet"}, server_.unix_url(), 24, columns);
     ASSERT_EQ(terminal.wait(), 0);
     ASSERT_TRUE(becomes([&] { return terminal.seen().ends_with("\n"); }));
     std::string text = terminal.seen();
@@ -228,7 +236,8 @@ TEST_F(ToolLs, NamesWithAUuidAreWholeAt80Columns) {
   ASSERT_EQ(terminal.wait(), 0);
   const std::string seen = terminal.seen();
   for (const std::string& name : names) EXPECT_NE(seen.find(name + "  "), std::string::npos) << seen;
-  EXPECT_NE(seen.find("EXPIRES IN"), std::string::npos) << seen;
+  EXPECT_NE(seen.find("HELD FOR"), std::string::npos) << seen;
+  EXPECT_EQ(seen.find("EXPIRES IN"), std::string::npos) << seen;
 }
 
 TEST_F(ToolLs, InterruptEndsLongScan) {
@@ -242,6 +251,49 @@ TEST_F(ToolLs, InterruptEndsLongScan) {
   ASSERT_TRUE(becomes([&] { return endless.commands().size() > 10; }));
   tool.signal(SIGINT);
   EXPECT_EQ(tool.wait(Millis(5'000)).exit, 130);
+}
+
+TEST_F(ToolLs, SortPutsTheMostWaitersOrTheOldestFirst) {
+  for (const char* name : {"a", "hot", "old"}) hold(name);
+  backdate("old", 1'000);
+  backdate("a", 2'000);
+  const Tool waiter({"acquire", "hot", "--wait", "forever"}, {.url = server_.unix_url()});
+  ASSERT_TRUE(gets_a_waiter("hot"));
+  EXPECT_EQ(names({"--sort", "name"}), (std::vector<std::string>{"a", "hot", "old"}));
+  EXPECT_EQ(names({"--sort", "waiters"}), (std::vector<std::string>{"hot", "old", "a"}));
+  EXPECT_EQ(names({"--sort", "age"}), (std::vector<std::string>{"old", "a", "hot"}));
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "WAITERS\nhot ", run({"ls", "--sort", "waiters"}).out);
+  EXPECT_EQ(run({"ls", "--sort", "size"}).exit, 64);
+}
+
+TEST_F(ToolLs, AListThatScrollsEndsWithASummary) {
+  for (int i = 0; i < 100; ++i) hold("order:" + std::to_string(i));
+  backdate("order:17", 1'000);
+  ASSERT_EQ(run({"run", "backup", "--period-id", "1", "--", "true"}).exit, 0);
+  ASSERT_EQ(run({"run", "invoices", "--period-id", "1", "--", "false"}).exit, 1);
+  const Tool waiter({"acquire", "order:42", "--wait", "forever"}, {.url = server_.unix_url()});
+  ASSERT_TRUE(gets_a_waiter("order:42"));
+  Terminal terminal({"ls"}, server_.unix_url());
+  ASSERT_EQ(terminal.wait(), 0);
+  for (const char* line : {"100 held, 1 waiting", "most waiters: order:42 (1)", "held longest: order:17 (",
+                           "1 job overdue or failed: invoices"}) {
+    EXPECT_PRED_FORMAT2(::testing::IsSubstring, line, terminal.seen());
+  }
+  EXPECT_PRED_FORMAT2(::testing::IsNotSubstring, "most waiters", run({"ls"}).out) << "a pipe gets only the tables";
+}
+
+TEST_F(ToolLs, ALeaseWithoutAFenceIsListedOrTheNoteSaysHow) {
+  hold("fenced");
+  const Lease plain = client_.acquire<Lease>("plain", {.ttl = Millis(600'000), .fenced = false});
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "without a fence may be missing here; ls --all", run({"ls"}).err);
+  EXPECT_EQ(run({"ls", "--all"}).err, "");
+  EXPECT_EQ(names({"--all"}), (std::vector<std::string>{"fenced", "plain"}));
+  EXPECT_EQ(names({"plain"}), std::vector<std::string>{"plain"});
+
+  const Tool waiter({"acquire", "plain", "--wait", "forever"}, {.url = server_.unix_url()});
+  ASSERT_TRUE(gets_a_waiter("plain"));
+  EXPECT_EQ(names({}), (std::vector<std::string>{"fenced", "plain"}));
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "plain waiters 1", run({"watch", "--for", "1ms"}).out);
 }
 
 }  // namespace

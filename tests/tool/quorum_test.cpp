@@ -152,6 +152,12 @@ TEST_F(ToolQuorum, ShowWithoutMajorityReportsReachableServersAndFails) {
   EXPECT_EQ(Json::parse(run({"show", "nightly", "--json"}).out).at("error").at("code"), "no_quorum");
 }
 
+TEST_F(ToolQuorum, ShowTellsTheLastHolderButChecksNoJob) {
+  acquire_everywhere("nightly").release();
+  EXPECT_EQ(json_of({"show", "nightly", "--json"}).at("last_holder").at("label"), "report");
+  EXPECT_EQ(run({"show", "nightly", "--max-age", "1h"}).exit, 64);
+}
+
 TEST_F(ToolQuorum, LsSkipsUnresponsiveServers) {
   const Lease lease = acquire_everywhere("billing:one"), other = acquire_everywhere("other");
   servers_[0].pause();

@@ -138,7 +138,7 @@ TEST_F(ToolRunOnce, LsListsJobsWhoseLeaseIsForgotten) {
     const std::string text = tool(words).out;
     EXPECT_TRUE(text.starts_with("JOB ")) << text;
     EXPECT_PRED_FORMAT2(IsSubstring, "\nnightly  2027-03-28  failed (3)  ", text);
-    EXPECT_TRUE(text.ends_with("  2027-03-26\n")) << text;
+    EXPECT_TRUE(text.ends_with(" ago       0\n")) << text;
   }
   const LeaseGuard lease(Client(server_.unix_url()), "lease");
   raw_.set("odd:{odd}lease:once", "something else");

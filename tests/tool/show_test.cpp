@@ -66,6 +66,23 @@ TEST_F(ToolShow, AFreeKeyIsFreeAndAForeignOneIsHeld) {
   EXPECT_NE(text.out.find("never"), std::string::npos) << text.out;
 }
 
+TEST_F(ToolShow, AFreeNameTellsItsLastHolder) {
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "last held not recently", run({"show", "nightly"}).out);
+  Lease lease = client_.acquire<Lease>("nightly", long_);
+  const Json held = json_of({"show", "nightly", "--json"});
+  EXPECT_EQ(held.at("last_holder"), nullptr);
+  lease.release();
+  const std::string holder = held.at("holder");
+  EXPECT_PRED_FORMAT2(::testing::IsSubstring, "last held by " + holder + " (the night's run), acquired ",
+                      run({"show", "nightly"}).out);
+  const Json last = json_of({"show", "nightly", "--json"}).at("last_holder");
+  EXPECT_EQ(last.at("holder"), holder);
+  EXPECT_GE(last.at("acquired_ago_ms"), held.at("held_for_ms"));
+
+  ASSERT_EQ(run({"run", "nightly", "--shared", "--label", "reader", "--", "true"}).exit, 0);
+  EXPECT_EQ(json_of({"show", "nightly", "--json"}).at("last_holder").at("label"), "reader");
+}
+
 TEST_F(ToolShow, ShowEscapesUntrustedText) {
   auto lease = client_.acquire<Lease>("bell\x1b[31m\xff", {.label = "a\x07z"});
   const auto text = run({"show", "bell\x1b[31m\xff"});

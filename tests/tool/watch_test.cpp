@@ -185,16 +185,40 @@ TEST_F(ToolWatchTerminal, WatchFollowsTerminalSize) {
   std::vector<Lease> held;
   for (int i = 0; i < 30; ++i) held.push_back(acquired("a name of a lease that is rather long " + std::to_string(i)));
   Terminal terminal({"watch", "--interval", "60s"}, server_.unix_url(), 40, 120);
-  ASSERT_TRUE(becomes([&] { return terminal.picture().size() == 33; })) << terminal.seen();
+  ASSERT_TRUE(becomes([&] { return terminal.picture().size() == 34; })) << terminal.seen();
   terminal.resize(10, 30);
   ASSERT_TRUE(becomes([&] { return terminal.picture().size() == 10; })) << terminal.seen();
   const auto picture = terminal.picture();
-  EXPECT_NE(picture.back().find(" more"), std::string::npos) << picture.back();
+  EXPECT_NE(picture.at(8).find(" more"), std::string::npos) << picture.at(8);
   for (const auto& line : picture) {
     const auto columns =
         std::ranges::count_if(line, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; });
     EXPECT_LE(columns, 30) << line;
   }
+}
+
+TEST_F(ToolWatchTerminal, TheContendedLeaseComesFirstAndTheOtherRowsStayStill) {
+  std::vector<Lease> held;
+  for (int i = 0; i < 100; ++i) held.push_back(acquired("order:" + std::to_string(i)));
+  const Tool waiter({"acquire", "order:77", "--wait", "forever"}, {.url = server_.unix_url()});
+  Terminal terminal({"watch", "--interval", "20ms"}, server_.unix_url());
+  ASSERT_TRUE(shows(terminal, "100 held, 1 waiting")) << terminal.seen();
+
+  // Returns the first word of each line of the next whole picture. Its title has the time, so it differs from the last.
+  std::string title;
+  const auto next_first_words = [&] {
+    std::vector<std::string> lines;
+    EXPECT_TRUE(becomes([&] {
+      lines = terminal.picture();
+      return lines.size() == 24 && lines.front() != title && lines.back().starts_with("leases without a fence");
+    }));
+    title = lines.at(0);
+    for (std::string& line : lines) line = line.substr(0, line.find(' '));
+    return lines;
+  };
+  const std::vector<std::string> first = next_first_words();
+  EXPECT_EQ(first.at(3), "order:77");
+  for (int round = 0; round < 3; ++round) EXPECT_EQ(next_first_words(), first);
 }
 
 TEST_F(ToolWatchTerminal, WatchReportsOutageAndResumes) {

@@ -1,8 +1,10 @@
 // ls: lists the leases and jobs of a server.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,6 +15,8 @@
 #include "cli/commands/once.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/input/glob.hpp"
+#include "cli/input/quantity.hpp"
+#include "cli/leases/holders.hpp"
 #include "cli/leases/lease_json.hpp"
 #include "cli/leases/lease_scan.hpp"
 #include "cli/leases/lease_table.hpp"
@@ -22,9 +26,23 @@
 namespace redlease::cli {
 namespace {
 
-// With --all also lists free leases that have a fence or waiters, and keys held by others.
+struct LsArguments {
+  std::string pattern{"*"};
+  bool all{};
+  SortBy order{SortBy::name};
+};
+
+SortBy parse_order(const std::string& word) {
+  if (word == "name") return SortBy::name;
+  if (word == "waiters") return SortBy::waiters;
+  if (word == "age") return SortBy::age;
+  throw CLI::ValidationError("--sort", fmt::format("'{}' is not an order: write name, waiters or age", word));
+}
+
+// Free names are listed only with --all. So are the keys of other programs, unless one of our clients waits for them.
 bool is_listed(const LeaseInfo& info, bool all) {
-  return is_ours(info) || (all && (info.held || info.waiters > 0 || info.fence > FencingToken{}));
+  if (all) return info.held || info.waiters > 0 || info.fence > FencingToken{};
+  return info.held && (!info.foreign || info.waiters > 0);
 }
 
 struct Listing {
@@ -56,17 +74,36 @@ Listing find_listing(const Context& context, const std::string& pattern, bool al
   return found;
 }
 
-Json listing_json(const Listing& found) {
+Json listing_json(const Listing& found, SortBy order) {
   Json out = Json::array();
-  for (const auto& [key, info] : found.leases) {
-    out.push_back(lease_json(key, info));
-    if (const auto job = found.jobs.find(key); job != found.jobs.end()) out.back()["last_run"] = run_json(job->second);
+  for (const std::string& key : sorted_names(found.leases, order)) {
+    out.push_back(lease_json(key, found.leases.at(key)));
+    if (const auto job = found.jobs.find(key); job != found.jobs.end()) out.back().update(job_json(job->second));
   }
   return out;
 }
 
-std::string listing_text(Listing found, bool all) {
-  std::erase_if(found.leases, [&](const auto& lease) { return !is_listed(lease.second, all); });
+// Only the end of a long listing stays on the screen, so this repeats there what people look for in an incident.
+std::vector<std::string> listing_summary(const Listing& found, std::size_t width) {
+  std::vector<std::string> lines{lease_totals(found.leases)};
+  if (!found.leases.empty()) {
+    const std::string hottest = sorted_names(found.leases, SortBy::waiters).front();
+    const std::size_t waiters = found.leases.at(hottest).waiters;
+    if (waiters > 0) lines.push_back(fmt::format("most waiters: {} ({})", printable(hottest), waiters));
+
+    const std::string oldest = sorted_names(found.leases, SortBy::age).front();
+    const std::optional<Millis> age = first_holder(found.leases.at(oldest)).held_for;
+    if (age) lines.push_back(fmt::format("held longest: {} ({})", printable(oldest), show(*age)));
+  }
+  if (const std::vector<std::string> jobs = troubled_jobs(found.jobs); !jobs.empty()) {
+    const std::string count = counted(std::ssize(jobs), "job");
+    lines.push_back(fitted(fmt::format("{} overdue or failed: {}", count, fmt::join(jobs, ", ")), width));
+  }
+  return lines;
+}
+
+std::string listing_text(Listing found, const LsArguments& given) {
+  std::erase_if(found.leases, [&](const auto& lease) { return !is_listed(lease.second, given.all); });
   const Screen screen(STDOUT_FILENO);
   const std::size_t width = screen.terminal ? static_cast<std::size_t>(screen.columns()) : 0;
   std::string text;
@@ -74,28 +111,33 @@ std::string listing_text(Listing found, bool all) {
     if (!text.empty()) text += "\n";
     for (const std::string& line : lines) text += line + "\n";
   };
-  if (!found.leases.empty()) add_table(lease_lines(found.leases, width, screen));
+  if (!found.leases.empty()) add_table(lease_lines(found.leases, given.order, width, screen));
   if (!found.jobs.empty()) add_table(job_lines(found.jobs, width, screen));
+  constexpr int lines_below = 2;  // the note about fences, and the shell's prompt
+  const bool scrolls = screen.terminal && std::ranges::count(text, '\n') + lines_below > screen.rows();
+  if (scrolls) add_table(listing_summary(found, width));
   return text;
 }
 
-int list(const Context& context, const std::string& pattern, bool all) {
+int list(const Context& context, const LsArguments& given) {
   const StopOnSignal signals;
   context.insist_on_a_server();
   Listing found;
   try {
-    found = find_listing(context, pattern, all, signals.token());
+    found = find_listing(context, given.pattern, given.all, signals.token());
   } catch (const Failure&) {
     if (signals.signal() == 0) throw;
   }
   if (signals.signal() != 0) throw interrupted(signals.signal(), "while scanning for leases");
   if (context.json()) {
-    Context::print_json(listing_json(found));
+    Context::print_json(listing_json(found, given.order));
   } else if (found.leases.empty()) {
-    context.remark(fmt::format("no leases at {} match {}{}", context.server(), printable(context.prefix() + pattern),
-                               all ? "" : " (--all adds free names, leases without a fence and other programs' keys)"));
+    context.remark(
+        fmt::format("no leases at {} match {}{}", context.server(), printable(context.prefix() + given.pattern),
+                    given.all ? "" : " (--all adds free names, leases without a fence and other programs' keys)"));
   } else {
-    print(listing_text(std::move(found), all));
+    print(listing_text(std::move(found), given));
+    if (!given.all && !glob_literal(given.pattern)) context.remark(unfenced_note);
   }
   return number(Exit::ok);
 }
@@ -103,19 +145,21 @@ int list(const Context& context, const std::string& pattern, bool all) {
 }  // namespace
 
 void add_ls(CLI::App& app, Context& context) {
-  struct Given {
-    std::string pattern{"*"};
-    bool all{};
-  };
-  auto given = std::make_shared<Given>();
+  auto given = std::make_shared<LsArguments>();
   CLI::App* command = app.add_subcommand("ls", "List held leases and the last run of each job");
-  command->footer("redlease ls 'order:*'");
+  command->footer("redlease ls 'order:*' --sort waiters");
   command->add_option("pattern", given->pattern, "The names to list, with wildcards (*, ?, [a-z]); default all")
       ->type_name("PATTERN");
   command->add_flag("--all", given->all,
-                    "Also list free names with a stored fence or waiters, and other programs' keys that expire");
-  command->callback(
-      [&context, given] { context.action = [&context, given] { return list(context, given->pattern, given->all); }; });
+                    "Also list every lease without a fence, free names with a stored fence or waiters, and other "
+                    "programs' keys that expire");
+  const auto set_order = [given](const std::string& word) { given->order = parse_order(word); };
+  command
+      ->add_option_function<std::string>(
+          "--sort", set_order,
+          "Order the leases by name (the default), waiters (most first) or age (longest held first)")
+      ->type_name("ORDER");
+  command->callback([&context, given] { context.action = [&context, given] { return list(context, *given); }; });
 }
 
 }  // namespace redlease::cli

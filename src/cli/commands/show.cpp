@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "cli/commands/commands.hpp"
+#include "cli/commands/jobs.hpp"
 #include "cli/commands/once.hpp"
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
@@ -57,6 +58,11 @@ std::string_view unknown_holder(const LeaseInfo& info) {
   return "unknown: it has no fence";
 }
 
+std::string last_holder_text(const std::optional<LeaseInfo::LastHolder>& last) {
+  if (!last) return "not recently, or without a fence";
+  return fmt::format("by {}, acquired {} ago", participant(last->holder, last->label), show(last->acquired_ago));
+}
+
 std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
   if (info.may_be_data) return data_rows(screen);
   std::string out;
@@ -72,6 +78,8 @@ std::string exclusive_rows(const LeaseInfo& info, const Screen& screen) {
     row("expires", info.remaining
                        ? fmt::format("in {}{}", show(*info.remaining), info.released ? "" : " unless renewed")
                        : screen.tinted(Tint::bad, "never: only break or DEL removes it"));
+  } else {
+    row("last held", last_holder_text(info.last_holder));
   }
   return out;
 }
@@ -100,6 +108,44 @@ std::string run_rows(const RunRecord& run) {
          row("started", fmt::format("{} by {}", utc_text(run.started_at), participant(run.holder, run.label)));
 }
 
+std::string missed_text(const RunRecord& run, const JobStatus& status) {
+  if (!status.missed_periods) return "unknown: the id does not tell how long a period is";
+  if (*status.missed_periods == 0) return "no whole period";
+  if (!run.period_length) return counted(*status.missed_periods, "whole day");
+  return fmt::format("{} of {}", counted(*status.missed_periods, "whole period"), show(*run.period_length));
+}
+
+std::string schedule_rows(const RunRecord& run, const Screen& screen) {
+  const JobStatus status = job_status(run);
+  std::string out;
+  if (const auto& success = status.last_success) {
+    out += row("success", fmt::format("{}, for period {}", age_text(*success), printable(success->period)));
+    out += row("missed", missed_text(run, status));
+  } else {
+    out += row("success", "none recorded");
+  }
+  if (status.overdue) {
+    const std::string text = fmt::format("it should succeed every {}, and was last started {} ago",
+                                         show(*status.period_length), show(run.read_at - run.started_at));
+    out += row("overdue", screen.tinted(Tint::bad, text));
+  }
+  return out;
+}
+
+// Returns why the job does not pass --max-age, or nothing if it does. A run in progress is no success yet: it may hang.
+std::optional<std::string> max_age_violation(const std::optional<RunRecord>& run, Millis max_age) {
+  if (!run)
+    return "has no record: it has not run with --once-per or --period-id, or its record has expired or was lost";
+  const std::optional<JobStatus::Success> success = job_status(*run).last_success;
+  if (!success) return "has no recorded success";
+  // Such a record can keep the job from running until that time, so it must not count as recent.
+  if (success->age < Millis(0))
+    return fmt::format("last succeeded {}: the server's clock is or was wrong", age_text(*success));
+  if (success->age > max_age)
+    return fmt::format("last succeeded {}, but --max-age is {}", age_text(*success), show(max_age));
+  return std::nullopt;
+}
+
 // What one server of a quorum says.
 std::string described(const Result<LeaseInfo>& said, const Screen& screen) {
   if (!said.has_value()) return screen.tinted(Tint::bad, "no reply: " + printable(user_message(said.error())));
@@ -120,7 +166,7 @@ Json json_of(const std::string& server, const std::string& key, const Result<Lea
     return out;
   }
   out.update(lease_json(key, said.value()));
-  for (const auto* of_the_whole : {"key", "waiters", "queue", "holders", "permits_held", "limit"})
+  for (const auto* of_the_whole : {"key", "last_holder", "waiters", "queue", "holders", "permits_held", "limit"})
     out.erase(of_the_whole);
   return out;
 }
@@ -156,23 +202,40 @@ int show_at_quorum(const Context& context, const LeaseKey& name) {
   return number(Exit::ok);
 }
 
-int show_one(const Context& context, const LeaseKey& key) {
+struct ShowArguments {
+  std::string key;
+  std::optional<Millis> max_age;
+};
+
+int show_one(const Context& context, const ShowArguments& given) {
+  const LeaseKey key = given.key;
   context.insist_on_a_server();
+  if (given.max_age && context.on_quorum())
+    throw Failure(Exit::usage, "usage", "--max-age cannot be used with a quorum, which keeps no records of jobs");
   if (context.on_quorum()) return show_at_quorum(context, key);
   Client client = context.client();
   const auto info = client.inspect(key);
   if (!info.has_value()) throw failure(info.error());
   const auto run = last_run(client, key);
   if (!run.has_value()) throw failure(run.error());
+
+  std::optional<std::string> violation;
+  if (given.max_age) violation = max_age_violation(run.value(), *given.max_age);
+  if (violation) violation = fmt::format("job {} at {} {}", printable(key.str()), context.server(), *violation);
+
   if (context.json()) {
     Json out = lease_json(key.str(), info.value());
-    if (run.value()) out["last_run"] = run_json(run.value());
+    if (run.value()) out.update(job_json(*run.value()));
+    if (violation) out["error"] = {{"code", "no_recent_success"}, {"message", *violation}};
     Context::print_json(out);
   } else {
-    print(described(key, info.value(), Screen(STDOUT_FILENO)) + queue_of(info.value()));
-    if (run.value()) print(run_rows(*run.value()));
+    const Screen screen(STDOUT_FILENO);
+    print(described(key, info.value(), screen) + queue_of(info.value()));
+    if (run.value()) print(run_rows(*run.value()) + schedule_rows(*run.value(), screen));
   }
-  return number(Exit::ok);
+  if (!violation) return number(Exit::ok);
+  print_error(*violation);
+  return number(Exit::no_recent_success);
 }
 
 struct BreakArguments {
@@ -219,11 +282,13 @@ int break_one(const Context& context, const BreakArguments& given) {
 }  // namespace
 
 void add_show(CLI::App& app, Context& context) {
-  auto key = std::make_shared<std::string>();
-  CLI::App* command = app.add_subcommand("show", "Show a lease's holder, remaining time and waiters");
+  auto given = std::make_shared<ShowArguments>();
+  CLI::App* command = app.add_subcommand("show", "Show a lease's holder and waiters, and a job's last success");
   command->footer("redlease show deploy");
-  command->add_option("key", *key, "The name of the lease")->required()->type_name("KEY");
-  command->callback([&context, key] { context.action = [&context, key] { return show_one(context, *key); }; });
+  command->add_option("key", given->key, "The name of the lease")->required()->type_name("KEY");
+  add_duration(*command, "--max-age", given->max_age,
+               "For monitors: exit with 84 unless the job of this name has succeeded within this time");
+  command->callback([&context, given] { context.action = [&context, given] { return show_one(context, *given); }; });
 }
 
 void add_break(CLI::App& app, Context& context) {

@@ -109,7 +109,7 @@ int watch(const Context& context, const WatchInput& given) {
 
 void add_watch(CLI::App& app, Context& context) {
   auto given = std::make_shared<WatchInput>();
-  CLI::App* command = app.add_subcommand("watch", "Show held leases live; q quits");
+  CLI::App* command = app.add_subcommand("watch", "Show held leases live, those with the most waiters first; q quits");
   command->footer("redlease watch 'order:*' --interval 500ms");
   command->add_option("pattern", given->pattern, "The names to watch, with wildcards (*, ?, [a-z]); default all")
       ->type_name("PATTERN");

@@ -11,8 +11,8 @@ _redlease_options() { # command
     acquire) echo --ttl --wait --limit --permits --shared --label --fence-floor --no-fence --busy-exit ;;
     renew) echo --token --ttl ;;
     release) echo --token ;;
-    show) ;;
-    ls) echo --all ;;
+    show) echo --max-age ;;
+    ls) echo --all --sort ;;
     wait) echo --wait ;;
     break) echo --fence --yes --force ;;
     reset) echo --yes ;;
@@ -53,11 +53,15 @@ _redlease() {
       COMPREPLY=($(compgen -f -- "$current"))
       return
       ;;
+    --sort)
+      COMPREPLY=($(compgen -W "name waiters age" -- "$current"))
+      return
+      ;;
     --wait) COMPREPLY=($(compgen -W "0 10s 1m forever" -- "$current")) && return ;;
     --url) COMPREPLY=($(compgen -W "redis:// rediss:// redis+sentinel:// redis+cluster:// unix:/// quorum: memory:" -- "$current")) && return ;;
     --quarantine | --fence-retention | --acks | --ttl | --stop-before | --grace | --max-hold | --min-hold | --op-timeout | --interval | --for | --limit | --accept) return ;;
     --once-per | --period-offset | --period-tolerance | --period-id | --period-retention | --attempts | --retry-delay) return ;;
-    --permits | --also | --fence) return ;;
+    --permits | --also | --fence | --max-age) return ;;
     --label | --fence-floor | --busy-exit | --token | --prefix | --tls-name | --pattern | --scratch-key) return ;;
   esac
   if [[ -z $command ]]; then

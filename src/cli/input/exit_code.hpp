@@ -25,6 +25,8 @@ enum class Exit : std::uint8_t {
   interrupted_earlier = 81,
   superseded = 82,
   overrun = 83,
+
+  no_recent_success = 84,  ///< show --max-age: the job has not succeeded within that time
 };
 
 constexpr int number(Exit e) { return static_cast<int>(e); }

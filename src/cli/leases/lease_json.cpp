@@ -28,6 +28,11 @@ Json holder_json(const LeaseInfo::Holder& holder) {
   return out;
 }
 
+Json last_holder_json(const std::optional<LeaseInfo::LastHolder>& last) {
+  if (!last) return nullptr;
+  return {{"holder", last->holder}, {"label", last->label}, {"acquired_ago_ms", last->acquired_ago.count()}};
+}
+
 }  // namespace
 
 Json share_json(const Share& share, std::optional<std::uint32_t> slot) {
@@ -58,6 +63,7 @@ Json lease_json(const std::string& key, const LeaseInfo& info) {
           {"remaining_ms", millis(info.remaining)},
           {"held_for_ms", millis(first.held_for)},
           {"fence", static_cast<std::uint64_t>(info.fence)},
+          {"last_holder", last_holder_json(info.last_holder)},
           {"waiters", info.waiters},
           {"queue", std::move(queue)},
           {"holders", std::move(holders)},

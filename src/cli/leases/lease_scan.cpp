@@ -158,9 +158,9 @@ void scan_server(const Context& context, const std::string& pattern, KeyFilter w
   const std::string& prefix = context.prefix();
   std::string match = glob_escaped(prefix + glob_head(pattern)) + "*";
   // The server then sends only helper keys, not the million others. They do not match the pattern itself, so we apply
-  // it.
-  if (wanted == KeyFilter::ours) match += meta_suffix;
-  if (wanted == KeyFilter::ours_and_jobs) match += "lease:????";  // meta_suffix and once_suffix, in one pass
+  // it. The queue reveals a contended lease whose holder has no fence, and therefore no meta.
+  if (wanted == KeyFilter::ours) match += "lease:[mq]*";            // meta and queue
+  if (wanted == KeyFilter::ours_and_jobs) match += "lease:[mqo]*";  // meta, queue and once
   const auto fits = [&](std::string_view key) {
     return key.size() > prefix.size() && key.size() <= LeaseKey::max_size && key.starts_with(prefix) &&
            !is_helper_name(key) && glob_matches(pattern, key.substr(prefix.size()));

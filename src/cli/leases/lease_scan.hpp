@@ -13,7 +13,7 @@ namespace redlease::cli {
 
 /// Which names scan_leases() finds.
 enum class KeyFilter : std::uint8_t {
-  ours,           ///< leases with a meta key of this library that are held or waited for
+  ours,           ///< leases with a meta key or a queue that are held or waited for
   ours_and_jobs,  ///< also names that have the record of a job
   all,            ///< also free names with a helper key, and other keys that expire
 };

@@ -39,15 +39,16 @@ Cell share_cell(const LeaseInfo::Holder& holder, const PermitUse& use) {
 
 }  // namespace
 
-std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, std::size_t width,
+std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& leases, SortBy order, std::size_t width,
                                      const Screen& screen) {
   std::vector<Column> columns{{"KEY", false, true, 0},      {"HOLDER", false, true, 0},     {"LABEL", false, true, 2},
-                              {"HELD FOR", true, false, 3}, {"EXPIRES IN", true, false, 1}, {"FENCE", true, false, 4},
+                              {"HELD FOR", true, false, 1}, {"EXPIRES IN", true, false, 3}, {"FENCE", true, false, 4},
                               {"WAITERS", true, false, 0}};
   const bool any_shared = std::ranges::any_of(leases, [](const auto& lease) { return is_shared(lease.second); });
   if (any_shared) columns.push_back({"SHARE", false, false, 2});
   std::vector<std::vector<Cell>> rows;
-  for (const auto& [key, info] : leases) {
+  for (const std::string& key : sorted_names(leases, order)) {
+    const LeaseInfo& info = leases.at(key);
     const PermitUse use = permit_use(info);
     for (const LeaseInfo::Holder& holder : is_shared(info) ? info.holders : std::vector{first_holder(info)}) {
       rows.push_back(row(key, info, holder));
@@ -55,6 +56,16 @@ std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>& lea
     }
   }
   return table_lines(columns, rows, width, screen);
+}
+
+std::string lease_totals(const std::map<std::string, LeaseInfo>& leases) {
+  std::size_t held = 0;
+  std::size_t waiters = 0;
+  for (const auto& [key, info] : leases) {
+    if (info.held) ++held;
+    waiters += info.waiters;
+  }
+  return fmt::format("{} held, {} waiting", held, waiters);
 }
 
 }  // namespace redlease::cli

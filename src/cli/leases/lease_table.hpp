@@ -1,15 +1,24 @@
 #pragma once
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/input/context.hpp"
+#include "cli/leases/lease_order.hpp"
 #include "cli/terminal/output.hpp"
 
 namespace redlease::cli {
 
-/// The table of leases that ls and watch show, by name, with a row per holder. The lines have no line ends and are at
+/// The table of leases that ls and watch show, with a row per holder. The lines have no line ends and are at
 /// most `width` columns wide (0: any width).
-std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, std::size_t width, const Screen&);
+std::vector<std::string> lease_lines(const std::map<std::string, LeaseInfo>&, SortBy, std::size_t width, const Screen&);
+
+/// "100 held, 5 waiting"
+std::string lease_totals(const std::map<std::string, LeaseInfo>&);
+
+/// The note below a table that comes from a scan for helper keys. A lease without a fence writes no helper key, and to
+/// find it we would have to examine every key of the application too.
+inline constexpr std::string_view unfenced_note = "leases without a fence may be missing here; ls --all lists them";
 
 }  // namespace redlease::cli

@@ -4,13 +4,15 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include <limits>
+#include <algorithm>
+#include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "cli/input/exit_code.hpp"
+#include "cli/input/glob.hpp"
 #include "cli/leases/follower.hpp"
 #include "cli/leases/holders.hpp"
 #include "cli/leases/lease_json.hpp"
@@ -88,13 +90,16 @@ class LiveTable : public View {
  public:
   LiveTable(const Context& context, const std::string& pattern, std::stop_source quit)
       : screen_(STDOUT_FILENO),
-        title_(fmt::format("{} at {}", printable(context.prefix() + pattern), context.server())) {
+        title_(fmt::format("{} at {}", printable(context.prefix() + pattern), context.server())),
+        scans_(!glob_literal(pattern)) {
     live_.emplace(std::move(quit));
   }
   ~LiveTable() override {
     live_.reset();
     std::string text;
-    for (const std::string& line : lines(std::numeric_limits<std::size_t>::max())) text += line + "\n";
+    // The rows that matter are at the top, so neither the table nor the shell's prompt may push them off the screen.
+    const auto height = static_cast<std::size_t>(std::max(screen_.rows() - 1, 1));
+    for (const std::string& line : lines(height)) text += line + "\n";
     try {
       print(text);
     } catch (const Failure&) {
@@ -108,7 +113,8 @@ class LiveTable : public View {
     if (!text.empty()) draw();
   }
   void round(const std::map<std::string, LeaseInfo>& leases) override {
-    leases_ = leases;
+    const auto before = std::exchange(leases_, leases);
+    carry_ages_forward(before);
     draw();
   }
   bool idle() override {
@@ -117,6 +123,20 @@ class LiveTable : public View {
   }
 
  private:
+  // Each lease is read at a slightly different moment, so leases of nearly the same age would swap rows in every round.
+  // To keep the rows still, a grant's age is taken from the server only once, and then all ages advance together.
+  void carry_ages_forward(const std::map<std::string, LeaseInfo>& before) {
+    const Millis now = std::chrono::floor<Millis>(LeaseClock::now().time_since_epoch());
+    const Millis elapsed = now - std::exchange(last_round_, now);
+    for (auto& [key, info] : leases_) {
+      const auto known = before.find(key);
+      if (known == before.end() || !is_ours(known->second) || !is_ours(info)) continue;
+      const LeaseInfo::Holder& earlier = known->second.holders.front();
+      LeaseInfo::Holder& holder = info.holders.front();
+      if (holder.fence == earlier.fence) holder.held_for = *earlier.held_for + elapsed;
+    }
+  }
+
   void draw() {
     columns_ = screen_.columns();
     rows_ = screen_.rows();
@@ -125,29 +145,27 @@ class LiveTable : public View {
 
   std::vector<std::string> lines(std::size_t room) const {
     const auto width = static_cast<std::size_t>(screen_.columns());
-    std::size_t held = 0, waiters = 0;
-    for (const auto& [key, info] : leases_) {
-      held += info.held ? 1 : 0;
-      waiters += info.waiters;
-    }
-    std::vector<std::string> out{
-        fitted(fmt::format("{} held, {} waiting  {}  {}", held, waiters, utc_now(), title_), width)};
+    std::vector<std::string> out{fitted(fmt::format("{}  {}  {}", lease_totals(leases_), utc_now(), title_), width)};
     if (!last_error_.empty()) out.push_back(screen_.tinted(Tint::bad, fitted(last_error_ + "; retrying", width)));
     out.emplace_back();
-    auto table = lease_lines(leases_, width, screen_);
-    const std::size_t left = room > out.size() ? room - out.size() : 1;
+    auto table = lease_lines(leases_, SortBy::waiters, width, screen_);
+    const std::size_t other_lines = out.size() + (scans_ ? 1 : 0);
+    const std::size_t left = room > other_lines ? room - other_lines : 1;
     if (table.size() > left) {
       const std::size_t missing = table.size() - left + 1;
       table.resize(left);
       table.back() = fitted(fmt::format("… and {} more lines", missing), width);
     }
     out.insert(out.end(), table.begin(), table.end());
+    if (scans_) out.push_back(screen_.tinted(Tint::faint, fitted(unfenced_note, width)));
     if (out.size() > room) out.resize(room);
     return out;
   }
 
   const Screen screen_;
   const std::string title_;
+  const bool scans_;  // the pattern has wildcards
+  Millis last_round_{0};
   std::map<std::string, LeaseInfo> leases_;
   std::string last_error_;
   int columns_{0}, rows_{0};
