@@ -68,13 +68,13 @@ struct RunRecord {
   /// server remembered none.
   std::string previous_success;
   /// When the run of `previous_success` ended, by the server's clock.
-  std::optional<std::chrono::sys_time<Millis>> previous_success_at;
+  std::optional<std::chrono::sys_time<Millis>> previous_success_at{};
   /// When `period` began, by the server's clock. A period that has an id has no known start.
-  std::optional<std::chrono::sys_time<Millis>> period_start;
+  std::optional<std::chrono::sys_time<Millis>> period_start{};
   /// The OnceOptions::period of this run. A period that has an id has no known length.
-  std::optional<Millis> period_length;
+  std::optional<Millis> period_length{};
   /// The server's time when the record was read. Compute ages from this, since your own clock may differ.
-  std::chrono::sys_time<Millis> read_at;
+  std::chrono::sys_time<Millis> read_at{};
 };
 
 /// How run_once() ended. It has called the work only in the first three cases.

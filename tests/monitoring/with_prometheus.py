@@ -1,6 +1,6 @@
 """Lets a real Prometheus scrape troubled_service, with the rules of docs/alerts.yml as they are.
 
-Every alert must come up and name the right group, and every query of the dashboard must return a number.
+Every alert on Metrics must come up and name the right group, and every query of the dashboard must return a number.
 """
 import argparse
 import http.server
@@ -89,7 +89,9 @@ def run_round(service):
 
 
 def alert_names():
-    return re.findall(r"- alert: (\w+)", (DOCS / "alerts.yml").read_text())
+    """The alerts on Metrics. Those for jobs use the series of another exporter, and promtool tests them."""
+    names = re.findall(r"- alert: (\w+)", (DOCS / "alerts.yml").read_text())
+    return [name for name in names if not name.startswith("Job")]
 
 
 def dashboard_queries():
