@@ -25,8 +25,17 @@ entries_of() { # suite folder
   find "$2" -type f -empty -delete
 }
 
-# Unpacks packages of a suite, and all that they need, into a folder. The folder exists only when it is complete. apt checks
-# the signatures with the keys that this machine trusts.
+# Runs apt-get with the package sources in folder/parts, and keeps its state in that folder, so that the machine's own stays as
+# it is. apt checks the signatures with the keys that this machine trusts.
+private_apt() { # folder, arguments of apt-get
+  mkdir -p "$1"/{lists,archives}/partial
+  touch "$1/status"
+  apt-get -qq -o Dir::Etc::sourcelist=/dev/null -o Dir::Etc::sourceparts="$1/parts" -o Dir::State::lists="$1/lists" \
+    -o Dir::State::status="$1/status" -o Dir::Cache::archives="$1/archives" -o Dir::Cache::pkgcache= \
+    -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User= -o Acquire::Languages=none -o Debug::NoLocking=1 "${@:2}"
+}
+
+# Unpacks packages of a suite, and all that they need, into a folder. The folder exists only when it is complete.
 unpack() ( # folder suite package...
   folder=$1
   suite=$2
@@ -35,19 +44,33 @@ unpack() ( # folder suite package...
   mkdir -p "$(dirname "$folder")"
   work=$(mktemp -d "$folder.XXXXXX") || exit
   trap 'rm -rf "$work"' EXIT
-  mkdir -p "$work"/{parts,lists/partial,archives/partial,root}
+  mkdir "$work"/{parts,root}
   entries_of "$suite" "$work/parts"
   # It has only what is newer than in sid, and needs the rest of that.
   if [ "$suite" = experimental ]; then entries_of sid "$work/parts"; fi
-  : >"$work/status"
-  options=(-qq -o Dir::Etc::sourcelist=/dev/null -o Dir::Etc::sourceparts="$work/parts" -o Dir::State::lists="$work/lists"
-    -o Dir::State::status="$work/status" -o Dir::Cache::archives="$work/archives" -o Dir::Cache::pkgcache=
-    -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User= -o Acquire::Languages=none -o Debug::NoLocking=1
-    -t "$suite")
-  apt-get "${options[@]}" update || exit
-  apt-get "${options[@]}" install -y --no-install-recommends --download-only "$@" || exit
+  private_apt "$work" update || exit
+  private_apt "$work" install -t "$suite" -y --no-install-recommends --download-only "$@" || exit
   for package in "$work"/archives/*.deb; do dpkg-deb -x "$package" "$work/root" || exit; done
   mv -T "$work/root" "$folder" || [ -d "$folder" ] # another run was faster
+)
+
+# Downloads source packages of a suite into a folder, which must be given as an absolute path. The authors' own archive of each
+# is then folder/PACKAGE_VERSION.orig.tar.*. The folder exists only when it is complete.
+download_sources() ( # folder suite package...
+  folder=$1
+  suite=$2
+  shift 2
+  if [ -d "$folder" ]; then exit; fi
+  mkdir -p "$(dirname "$folder")"
+  work=$(mktemp -d "$folder.XXXXXX") || exit
+  trap 'rm -rf "$work"' EXIT
+  mkdir "$work"/{parts,sources}
+  entries_of "$suite" "$work/parts"
+  sed -i 's/^deb /deb-src /; s/^Types:.*/Types: deb-src/' "$work"/parts/* || exit
+  private_apt "$work" update || exit
+  cd "$work/sources" || exit
+  private_apt "$work" source --download-only "$@" >/dev/null || exit
+  mv -T "$work/sources" "$folder" || [ -d "$folder" ] # another run was faster
 )
 
 # Sets what unpacked programs need to run with the libc of their own suite: $loader and $libraries.
