@@ -16,9 +16,12 @@ install(DIRECTORY include/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT dev
 install(EXPORT redlease-targets NAMESPACE redlease:: FILE redlease-${kind}.cmake
   DESTINATION ${package_dir} COMPONENT development)
 
+# A program that links the static library needs the fmt that it was compiled with. That fmt may be installed both as a debug and
+# as a release build, as it is under vcpkg. If there is only one build, both properties name it.
 get_target_property(fmt_is_installed fmt::fmt IMPORTED)
 if(fmt_is_installed)
-  get_property(fmt_library TARGET fmt::fmt PROPERTY LOCATION)
+  get_property(fmt_debug_library TARGET fmt::fmt PROPERTY LOCATION_DEBUG)
+  get_property(fmt_release_library TARGET fmt::fmt PROPERTY LOCATION_RELEASE)
 endif()
 configure_package_config_file(cmake/redlease-config.cmake.in ${PROJECT_BINARY_DIR}/redlease-config.cmake
   INSTALL_DESTINATION ${package_dir} NO_SET_AND_CHECK_MACRO)
