@@ -1,4 +1,28 @@
-# Downloads packages of another suite from this machine's package sources, and unpacks them without installing. Sourced.
+# Gets packages without installing them on this machine: from conda-forge, or from this machine's package sources, also for
+# another suite. Sourced.
+
+caches=${XDG_CACHE_HOME:-$HOME/.cache}/redlease
+
+# Installs packages from conda-forge into a folder, unless an earlier run has done so.
+from_conda_forge() { # folder, packages
+  if [ -e "$1/complete" ]; then return; fi
+  if ! command -v micromamba >/dev/null; then
+    echo "$0 needs ${*:2} from conda-forge. Install micromamba." >&2
+    exit 1
+  fi
+  rm -rf "$1"
+  micromamba create --yes --prefix "$1" --override-channels --channel conda-forge "${@:2}" >/dev/null
+  touch "$1/complete"
+}
+
+# Installs the smallest system of this machine's release into a folder. It needs root and debootstrap.
+make_bare_system() { # folder
+  local release mirror components=main
+  release=$(. /etc/os-release && echo "$VERSION_CODENAME")
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" "Component: main" "Created-By: Packages" | head -n 1)
+  if [ "$(. /etc/os-release && echo "$ID")" = ubuntu ]; then components=main,universe; fi
+  debootstrap --variant=minbase --components="$components" "$release" "$1" "$mirror"
+}
 
 # Copies the package sources of this release into a folder, with the other suite instead of this release's.
 entries_of() { # suite folder

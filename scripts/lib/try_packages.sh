@@ -1,6 +1,7 @@
 # The checks of `scripts/package try`, for the packages in the folder that the argument names. They run in a system that is in
 # memory, and in namespaces that end with this script. So nothing is left, however it ends.
 set -euo pipefail
+. scripts/lib/packages.sh
 
 root=$PWD/build/bare
 mount -t tmpfs redlease "$root"
@@ -54,10 +55,7 @@ try() { # function
 
 release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 step "make a bare system of $release"
-mirror=$(apt-get indextargets --format '$(REPO_URI)' "Release: $release" "Component: main" "Created-By: Packages" | head -n 1)
-components=main
-if [ "$(. /etc/os-release && echo "$ID")" = ubuntu ]; then components=main,universe; fi
-quietly debootstrap --variant=minbase --components="$components" "$release" "$root" "$mirror"
+quietly make_bare_system "$root"
 mount -t proc proc "$root/proc"
 printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d" # no package starts a service
 chmod 755 "$root/usr/sbin/policy-rc.d"

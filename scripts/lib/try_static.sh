@@ -1,10 +1,8 @@
 # The checks of `scripts/package try-static`, for the binary that the argument names. They run in namespaces of their own, so
 # the ports are free, no packet leaves the machine, and the servers end with this script.
 set -euo pipefail
-PATH=$PATH:/usr/sbin:/sbin
+. scripts/lib/checks.sh
 
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 root=$work/root
 mkdir "$root"
 cp "$1" "$root/redlease"
@@ -12,28 +10,6 @@ cd "$work"
 
 url=""
 tool() { env -i REDLEASE_URL="$url" "$(command -v chroot)" "$root" /redlease "$@"; }
-
-check() { # what must hold, command
-  if "${@:2}" >log 2>&1; then
-    echo "passed  $1"
-  else
-    echo "FAILED  $1"
-    tail -n 20 log ./*.log
-    exit 1
-  fi
-}
-
-fails_with() { # text, command
-  ! "${@:2}" >failure 2>&1 && cat failure && grep -q "$1" failure
-}
-
-eventually() { # command
-  for _ in {1..300}; do
-    if "$@"; then return; fi
-    sleep 0.1
-  done
-  return 1
-}
 
 is_held() { tool show job --json | grep '"held": true'; }
 
@@ -49,13 +25,10 @@ stops_as_first_process() {
   [ "$status" = 143 ]
 }
 
-ip link set lo up
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem -subj /CN=redis \
-  -addext subjectAltName=DNS:in-hosts.test,DNS:in-dns.test 2>openssl.log
-redis-server --port 6379 --tls-port 6380 --tls-cert-file cert.pem --tls-key-file key.pem --tls-auth-clients no --save '' >redis.log &
+make_certificate DNS:in-hosts.test,DNS:in-dns.test
+start_redis
 dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/test/ --host-record=in-dns.test,127.0.0.1 \
   --bind-interfaces --listen-address=127.0.0.53 2>dnsmasq.log &
-check "redis-server starts" eventually grep -q 'Ready to accept' redis.log
 check "dnsmasq starts" eventually grep -q started dnsmasq.log
 
 url=redis://127.0.0.1
