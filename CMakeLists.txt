@@ -1,8 +1,6 @@
 cmake_minimum_required(VERSION 3.22...3.25)  # the tests need 3.25
 
-file(STRINGS include/redlease/version.hpp version_lines REGEX "^#define REDLEASE_VERSION_(MAJOR|MINOR|PATCH) [0-9]+$")
-string(REGEX REPLACE "[^0-9;]" "" version "${version_lines}")
-string(REPLACE ";" "." version "${version}")
+include(cmake/version.cmake)
 project(redlease VERSION ${version} LANGUAGES CXX DESCRIPTION "Leases on Redis and Valkey")
 
 if(NOT UNIX)
