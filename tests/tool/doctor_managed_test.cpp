@@ -21,18 +21,50 @@ TEST_P(DoctorWithoutConfig, FindingsComeFromInfoAndAdviceNamesTheProvider) {
   expect_found(examined, "memory.policy", "fail", "volatile-lru with a maxmemory of 4.0 MiB");
   expect_found(examined, "memory.policy", "fail", "set \"maxmemory-policy noeviction\" in your provider's settings");
   expect_found(examined, "memory.evictions", "warn", "--accept memory.evictions");
-  expect_found(examined, "durability.persistence", "warn", "set \"appendonly yes\" in your provider's settings");
+  expect_found(examined, "durability.persistence", "warn", "automatic failover, and use --acks 1");
+  expect_found(examined, "durability.persistence", "warn", "On your own server, set \"appendonly yes\"");
+  expect_found(examined, "memory.room", "warn", "on a managed service, choose a larger node or plan");
   const std::string all = examined.json.dump();
   for (const char* command : {"CONFIG SET", "CONFIG REWRITE", "CONFIG RESETSTAT"}) {
     EXPECT_EQ(all.find(command), all.npos) << all;
   }
 }
 
-TEST_P(DoctorWithoutConfig, QuorumAdviceNamesTheProvider) {
+TEST_P(DoctorWithoutConfig, QuorumAdviceIsOnlyTheQuarantine) {
   const RedisServer with_config, one(settings_), other(settings_);
   const Examined examined =
       examine("quorum:" + with_config.url() + "," + one.url() + "," + other.url(), {"--quarantine", "0"});
-  expect_found(examined, "quorum.persistence", "fail", "in your provider's settings");
+  expect_found(examined, "quorum.persistence", "fail", "use a --quarantine");
+  const std::string fix = examined.finding("quorum.persistence").at("fix");
+  EXPECT_EQ(fix.find("appendonly"), fix.npos) << fix;
+}
+
+TEST_P(DoctorWithoutConfig, AdviceAtAReplicaNamesThePrimaryEndpoint) {
+  const RedisServer replica({"replicaof 127.0.0.1 1", GetParam()});
+  expect_found(examine(replica.unix_url()), "topology.role", "fail", "on a managed service, use the primary endpoint");
+}
+
+TEST_P(DoctorWithoutConfig, ClusterAdviceNamesTheProvider) {
+  const RedisServer node({"cluster-enabled yes", "cluster-announce-ip 127.0.0.1", GetParam()});
+  RawClient(node.unix_url()).command({"CLUSTER", "ADDSLOTS", "0"});
+  const Examined examined = examine("redis+cluster://127.0.0.1:" + std::to_string(node.port()));
+  expect_found(examined, "cluster.slots", "fail", "report it to your provider");
+  expect_found(examined, "cluster.primaries", "warn", "--accept cluster.primaries");
+  expect_found(examined, "cluster.replicas", "warn", "give each shard a replica");
+}
+
+TEST_P(DoctorWithoutConfig, AclAdviceNamesTheProvider) {
+  const RedisServer server(settings_);
+  RawClient(server.unix_url()).command({"ACL", "SETUSER", "default", "-zadd"});
+  const std::string out = run_tool({"doctor", "--server-only"}, {.url = server.unix_url()}).out;
+  EXPECT_NE(out.find("add ACL rules to the user in your provider's console"), out.npos) << out;
+}
+
+TEST(DoctorWithConfig, AdviceLeavesManagedServicesOut) {
+  const RedisServer replica({"replicaof 127.0.0.1 1"});
+  const std::string out = run_tool({"doctor", "--server-only"}, {.url = replica.unix_url()}).out;
+  EXPECT_NE(out.find("REPLICAOF NO ONE"), out.npos) << out;
+  EXPECT_EQ(out.find("managed service"), out.npos) << out;
 }
 
 INSTANTIATE_TEST_SUITE_P(Config, DoctorWithoutConfig,

@@ -17,6 +17,8 @@ using namespace std::chrono_literals;
 using std::chrono::microseconds;
 
 constexpr double drift = 0.01;  // ClientOptions::drift
+constexpr std::string_view managed_rate =
+    "check this host's clock. If that is right, raise ClientOptions::drift and report the difference to your provider";
 
 // Over which the rate is measured: long enough to tell a quarter of the drift, if that can be had.
 LeaseClock::duration window(LeaseClock::duration round_trip) {
@@ -37,10 +39,12 @@ Verdict offset(Exam& exam) {
     return ok(fmt::format("{} {} this host's, give or take {}", size(off), off < 0 ? "behind" : "ahead of",
                           show(Micros(error))));
   }
-  return warn(fmt::format("the server's clock is {} {} this host's", size(off), off < 0 ? "behind" : "ahead of"),
-              "one of the two clocks is wrong. Leases do not depend on the offset, but if the server's clock is "
-              "stepped, they expire early (forward) or late (backward)",
-              "run chrony or ntpd on both hosts, set to slew the clock and never step it while the server runs");
+  return warn(
+      fmt::format("the server's clock is {} {} this host's", size(off), off < 0 ? "behind" : "ahead of"),
+      "one of the two clocks is wrong. Leases do not depend on the offset, but if the server's clock is "
+      "stepped, they expire early (forward) or late (backward)",
+      exam.advise("run chrony or ntpd on both hosts, set to slew the clock and never step it while the server runs",
+                  "run chrony or ntpd on this host, and report an offset that remains to your provider"));
 }
 
 // Behind everything else, so that much time has passed since the first sample.
@@ -62,15 +66,19 @@ Verdict rate(Exam& exam) {
   const std::string found = fmt::format("{:+.2f} % against this host's, give or take {:.2f} %", off * 100, error * 100);
   if (error > drift / 2) return unknown(found + ": round trips are too slow for a better measurement");
   if (std::abs(off) - error > drift) {
-    return fail("the server's clock runs at " + found,
-                "the clock was stepped, or drifts by more than the 1 % that holders allow for: a lease may expire "
-                "before its holder expects it",
-                "let chrony or ntpd slew slowly (maxslewrate) and never step; set ClientOptions::drift higher than the "
-                "difference");
+    return fail(
+        "the server's clock runs at " + found,
+        "the clock was stepped, or drifts by more than the 1 % that holders allow for: a lease may expire "
+        "before its holder expects it",
+        exam.advise(
+            "let chrony or ntpd slew slowly (maxslewrate) and never step; set ClientOptions::drift higher than the "
+            "difference",
+            managed_rate));
   }
   if (std::abs(off) - error > drift / 2) {
-    return warn("the server's clock runs at " + found, "that is more than half of the 1 % drift that holders allow for",
-                "let chrony or ntpd slew more slowly (maxslewrate), or raise ClientOptions::drift");
+    return warn(
+        "the server's clock runs at " + found, "that is more than half of the 1 % drift that holders allow for",
+        exam.advise("let chrony or ntpd slew more slowly (maxslewrate), or raise ClientOptions::drift", managed_rate));
   }
   return ok(found);
 }

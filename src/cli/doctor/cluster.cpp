@@ -20,6 +20,8 @@ namespace {
 using namespace std::chrono_literals;
 constexpr Millis node_query_timeout{5'000};
 constexpr Millis election_time{2'000};
+constexpr std::string_view managed_repair =
+    "wait for any scaling, failover or maintenance to end, and report it to your provider if this lasts";
 
 bool share_a_primary(const NodeView& one, const NodeView& other) {
   // By node ID: two clusters may list the same address, if it was reused.
@@ -87,9 +89,11 @@ Verdict state(Cluster& cluster) {
   }
   if (!reported) return refused(cluster, "INFO");
   if (bad.empty()) return ok("ok at every primary checked");
-  return fail("not ok at " + listed(bad),
-              "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or released",
-              "see cluster.slots and cluster.primaries; if those are ok, fix the network between the nodes");
+  return fail(
+      "not ok at " + listed(bad),
+      "these nodes refuse all requests (CLUSTERDOWN): no lease there is granted, renewed or released",
+      cluster.advise("see cluster.slots and cluster.primaries; if those are ok, fix the network between the nodes",
+                     managed_repair));
 }
 
 Verdict slots(Cluster& cluster) {
@@ -108,8 +112,9 @@ Verdict slots(Cluster& cluster) {
   if (gaps.empty()) return ok(fmt::format("all {} are assigned", slot_count));
   return fail(fmt::format("{} of {} are unassigned: {}", missing, slot_count, listed(gaps)),
               "leases whose names fall into these slots are refused",
-              fmt::format("redis-cli --cluster fix {}, which assigns them",
-                          host_and_port(cluster.map->at.host, std::to_string(cluster.map->at.port))));
+              cluster.advise(fmt::format("redis-cli --cluster fix {}, which assigns them",
+                                         host_and_port(cluster.map->at.host, std::to_string(cluster.map->at.port))),
+                             managed_repair));
 }
 
 Verdict moves(Cluster& cluster) {
@@ -125,9 +130,11 @@ Verdict moves(Cluster& cluster) {
   }
   if (!reported) return refused(cluster, "NODES");
   if (open.empty()) return ok("no slot is migrating at the primaries checked");
-  return warn("slots are migrating: " + listed(open),
-              "until the migration ends, leases in them can be renewed and released, but not acquired",
-              "wait for the migration to end; if it was interrupted, redis-cli --cluster fix completes it");
+  return warn(
+      "slots are migrating: " + listed(open),
+      "until the migration ends, leases in them can be renewed and released, but not acquired",
+      cluster.advise("wait for the migration to end; if it was interrupted, redis-cli --cluster fix completes it",
+                     managed_repair));
 }
 
 Verdict primaries(Cluster& cluster) {
@@ -135,7 +142,9 @@ Verdict primaries(Cluster& cluster) {
     if (range.primary.usable()) continue;
     return fail(
         user_message(no_address(range.primary_id)), "no lease in its slots is granted, renewed or released",
-        "when its replica has taken over, CLUSTER FORGET it at every node, and add the server again as a replica");
+        cluster.advise(
+            "when its replica has taken over, CLUSTER FORGET it at every node, and add the server again as a replica",
+            managed_repair));
   }
   Names reasons, examined;
   const std::size_t all = cluster.members.size();
@@ -152,10 +161,13 @@ Verdict primaries(Cluster& cluster) {
   }
   if (all == 0) return unknown("no primary is known");
   if (!reasons.empty()) {
-    return fail(fmt::format("{} of {} cannot be reached: {}", reasons.size(), all, fmt::join(reasons, "; ")),
-                "no lease in their slots is granted, renewed or released",
-                "bring them back, or fix the network between them and this host. If they are running, they announce "
-                "addresses that clients cannot reach: set cluster-announce-ip and cluster-announce-port");
+    return fail(
+        fmt::format("{} of {} cannot be reached: {}", reasons.size(), all, fmt::join(reasons, "; ")),
+        "no lease in their slots is granted, renewed or released",
+        cluster.advise(
+            "bring them back, or fix the network between them and this host. If they are running, they announce "
+            "addresses that clients cannot reach: set cluster-announce-ip and cluster-announce-port",
+            "let this host reach the address and port of every node, not only the endpoint in the URL"));
   }
   std::string found = fmt::format("{} can be reached", all == 1 ? "the only one" : fmt::format("all {}", all));
   if (examined.size() < all) {
@@ -163,7 +175,9 @@ Verdict primaries(Cluster& cluster) {
   }
   if (all >= 3) return ok(found);
   return warn(found, "a majority of the primaries must agree on a failover: with fewer than three, none is possible",
-              "run three primaries or more; or one with sentinels");
+              cluster.advise("run three primaries or more; or one with sentinels",
+                             "use three shards or more; or, if the service fails over by its own means, run doctor "
+                             "with --accept cluster.primaries"));
 }
 
 // The replicas that are connected to a primary, as its INFO says.
@@ -201,11 +215,13 @@ Verdict replicas(Cluster& cluster) {
   if (!without.empty()) {
     return warn("no replica can take over from " + listed(without),
                 "if such a primary fails, no lease in its slots is granted or renewed until it is back",
-                "bring its replicas back, or add one (redis-cli --cluster add-node … --cluster-slave)");
+                cluster.advise("bring its replicas back, or add one (redis-cli --cluster add-node … --cluster-slave)",
+                               "give each shard a replica in your provider's console"));
   }
   if (!fewer.empty()) {
     return warn("some are missing: " + listed(fewer), "if the primary fails, fewer replicas can take its place",
-                "bring them back, or remove them from the cluster (CLUSTER FORGET at every node)");
+                cluster.advise("bring them back, or remove them from the cluster (CLUSTER FORGET at every node)",
+                               managed_repair));
   }
   return ok("every primary checked has a connected replica");
 }
@@ -215,7 +231,10 @@ Verdict hosts(Cluster& cluster) {
   std::vector<ServerConfig> all;
   for (const NodeView& node : cluster.primaries) all.push_back(node.at);
   const auto [host, colocated] = largest_host_group(all);
-  const std::string cure = "run each primary on its own host, and each replica on a different host from its primary";
+  const std::string cure =
+      cluster.advise("run each primary on its own host, and each replica on a different host from its primary",
+                     "one address may lead to several hosts: check that the nodes are in several zones, and then run "
+                     "doctor with --accept cluster.hosts");
   if (all.size() > 1 && 2 * colocated.size() >= all.size()) {
     return warn(fmt::format("{} of {} primaries are on {}", colocated.size(), all.size(), host),
                 "if that host fails, no majority of the primaries is left, and no failover is possible", cure);

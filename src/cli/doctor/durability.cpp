@@ -13,6 +13,12 @@ namespace {
 
 constexpr std::string_view forgets =
     "a restart loses leases whose holders are still working, so a lease can have two holders";
+// The warning has to be accepted in the end, because INFO does not show a service's own kind of durability.
+constexpr std::string_view managed_durability =
+    "turn on its durability or append-only option. If it has none, run two replicas with automatic failover, and use "
+    "--acks 1 (ClientOptions::acks). Let your resources check the fencing token, and then run doctor with --accept "
+    "durability.persistence";
+constexpr std::string_view managed_disk = "report the failed write to your provider";
 
 Verdict persistence(Exam& exam) {
   const auto aof = exam.fact("aof_enabled", "appendonly");
@@ -20,7 +26,7 @@ Verdict persistence(Exam& exam) {
   const bool on = *aof == "1" || *aof == "yes";
   if (!on && *aof != "0" && *aof != "no") return unknown("the append-only file is '" + *aof + "'");
   if (!on) {
-    const std::string fix = exam.advise_settings({"appendonly yes"});
+    const std::string fix = exam.advise_settings({"appendonly yes"}, managed_durability);
     const auto save = exam.config("save");
     if (!save) {
       return warn("no append-only file; the snapshot settings are unknown: " + exam.last_error(), std::string(forgets),
@@ -57,13 +63,16 @@ Verdict disk(Exam& exam) {
     return fail(
         "the last write to the append-only file failed",
         "the server refuses all writes (MISCONF): no lease is granted or renewed",
-        "free disk space or fix the permissions of the server's data directory; the server then recovers by itself");
+        exam.advise(
+            "free disk space or fix the permissions of the server's data directory; the server then recovers by itself",
+            managed_disk));
   }
   if (bad(snapshot)) {
     const auto stops = exam.config("stop-writes-on-bgsave-error"), save = exam.config("save");
     const bool refuses = stops == "yes" && save && !save->empty();
     const bool goes_on = stops == "no" || (save && save->empty());
-    const std::string fix = "free disk space or fix the permissions of the server's data directory, then `BGSAVE`";
+    const std::string fix = exam.advise(
+        "free disk space or fix the permissions of the server's data directory, then `BGSAVE`", managed_disk);
     if (refuses) {
       return fail("the last snapshot failed, and stop-writes-on-bgsave-error is yes",
                   "the server refuses all writes (MISCONF): no lease is granted or renewed", fix);

@@ -104,9 +104,17 @@ class Exam {
   std::optional<std::string> fact(const std::string& field, const std::string& setting);
   /// A setting, by CONFIG GET.
   std::optional<std::string> config(const std::string& name);
+  /// Whether config() has found the server to hide its settings. Managed services do that, but so does any server for
+  /// a user with few permissions, and doctor cannot tell the two apart.
+  bool may_be_managed() const { return asked_config_ && !config_.contains("appendonly"); }
+  /// Returns `own`, which is advice for whoever runs the server. If the server may be managed, it is preceded by
+  /// `managed`, which says what the customer of a service can do instead.
+  std::string advise(std::string_view own, std::string_view managed);
   /// Advice to change settings, each given as "name value". It names CONFIG SET only if CONFIG GET reports the first
   /// setting: managed services remove or deny that command, and have their own place for settings.
   std::string advise_settings(const Names& settings);
+  /// The same for settings that managed services do not let their customers change. `managed` is as for advise().
+  std::string advise_settings(const Names& settings, std::string_view managed);
   /// Whether the server stops syncing its append-only file while a child process saves.
   bool pauses_sync() { return config("no-appendfsync-on-rewrite") == "yes"; }
 

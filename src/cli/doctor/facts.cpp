@@ -100,6 +100,12 @@ std::optional<std::string> Exam::config(const std::string& name) {
   return std::nullopt;
 }
 
+std::string Exam::advise(std::string_view own, std::string_view managed) {
+  config("appendonly");  // may_be_managed() needs the answer, and perhaps no check has asked yet
+  if (!may_be_managed()) return std::string(own);
+  return fmt::format("on a managed service, {}. On your own server, {}", managed, own);
+}
+
 std::string Exam::advise_settings(const Names& settings) {
   const std::string& first = settings.front();
   if (!config(first.substr(0, first.find(' ')))) {
@@ -107,6 +113,11 @@ std::string Exam::advise_settings(const Names& settings) {
                        fmt::join(settings, "\" and \""));
   }
   return fmt::format("`CONFIG SET {}`, then CONFIG REWRITE to keep it", fmt::join(settings, "` and `CONFIG SET "));
+}
+
+std::string Exam::advise_settings(const Names& settings, std::string_view managed) {
+  if (config("appendonly")) return advise_settings(settings);
+  return advise(fmt::format("set \"{}\"", fmt::join(settings, "\" and \"")), managed);
 }
 
 std::optional<TimeSample> Exam::time() {

@@ -2,6 +2,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/doctor/exam.hpp"
@@ -30,6 +31,8 @@ struct Group {
 
   /// All findings, of the servers too.
   Report all() const;
+  /// Like Exam::advise(): `managed` is included if any of the servers may be managed.
+  std::string advise(std::string_view own, std::string_view managed);
 };
 
 /// How many commands the ACLs of all servers refused.

@@ -26,7 +26,8 @@ Verdict policy(Exam& exam) {
               "have two holders"
             : "when memory is full, the server evicts any key: an evicted lease can have two holders",
       exam.advise_settings({"maxmemory-policy noeviction"}) +
-          ". All writes then fail when memory is full; if this server is a cache, use a separate one for leases");
+          ". All writes then fail when memory is full; if this server is a cache, or its policy cannot be changed, use "
+          "a separate one for leases");
 }
 
 Verdict evictions(Exam& exam) {
@@ -51,7 +52,7 @@ Verdict room(Exam& exam) {
   if (*used < *limit / 10 * 9) return ok(found);
   return warn(found, "when memory is full, no lease is granted (OOM); renewals and releases still work",
               "move other data elsewhere, or give the server more memory: " +
-                  exam.advise_settings({fmt::format("maxmemory {}", *limit * 2)}));
+                  exam.advise_settings({fmt::format("maxmemory {}", *limit * 2)}, "choose a larger node or plan"));
 }
 
 }  // namespace

@@ -126,12 +126,17 @@ Verdict persistence(Quorum& quorum) {
       why.rule.clear();  // the fix names it
       return why;
     }
+    std::string fix = "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients";
+    // Managed services rarely sync every write, and without CONFIG, doctor could not confirm that they do.
+    if (forgetful->config("appendonly")) {
+      fix += "; or, on these servers, " +
+             forgetful->advise_settings({"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite no"});
+    }
     return fail(
         fmt::format("a restart may lose leases at {}, and the quarantine is 0", which_servers(forget, quorum)),
         "a server that has lost a lease grants it again at once: with two such servers, or one and a failure, there "
         "are two holders",
-        "use a --quarantine (ClientOptions::quarantine) of at least the ttl on all clients; or, on these servers, " +
-            forgetful->advise_settings({"appendonly yes", "appendfsync always", "no-appendfsync-on-rewrite no"}));
+        fix);
   }
   forget.insert(forget.end(), silent.begin(), silent.end());
   return ok(fmt::format("a restart may lose leases at {}; such a server then grants nothing for {} (the quarantine)",
@@ -188,14 +193,15 @@ Verdict clocks(Quorum& quorum) {
     if (&clock != &*slow) each.push_back(fmt::format("{} by {}", clock.server, show(ahead(clock))));
   }
   const std::string found = fmt::format("{} apart: ahead of {} are {}", spread, slow->server, listed(each));
+  const std::string fix = quorum.advise("run chrony or ntpd on all of them", "report the difference to your provider");
   if (ahead(*fast) >= quorum.context.fence_retention()) {
     return fail(
         found,
         "that is more than --fence-retention (ClientOptions::fence_retention), so fencing tokens can go backwards",
-        "run chrony or ntpd on all of them");
+        fix);
   }
   return warn(found, "the servers choose different fences, so most leases take a second round trip to agree on one",
-              "run chrony or ntpd on all of them");
+              fix);
 }
 
 // By the examination of the server itself.

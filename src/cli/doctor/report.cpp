@@ -137,12 +137,17 @@ std::string how_to_reach(const Shown& shown, const Exams& exams) {
   if (!suggests_server_commands(shown)) return "";
   const Exam& exam = *exams.front();
   const bool fails_over = !exam.endpoint().sentinels.empty() || exam.options().cluster != nullptr;
-  return wrapped_at(
-      0, fmt::format("Run server commands in `{}`{}, as an admin user.{}", exam.context().server_shell(exam.server()),
-                     exams.size() == 1 ? "" : " and likewise on the others",
-                     !fails_over         ? ""
-                     : exams.size() == 1 ? " Its replicas need the same settings for a failover."
-                                         : " Their replicas need the same settings for a failover."));
+  const bool is_one = exams.size() == 1;
+  std::string text =
+      fmt::format("Run server commands in `{}`{}, as an admin user.", exam.context().server_shell(exam.server()),
+                  is_one ? "" : " and likewise on the others");
+  if (fails_over) text += fmt::format(" {} replicas need the same settings for a failover.", is_one ? "Its" : "Their");
+  if (exam.may_be_managed()) {
+    text +=
+        " A managed service may refuse them. There, add ACL rules to the user in your provider's console, and leave "
+        "out +config|get if it is not offered.";
+  }
+  return wrapped_at(0, text);
 }
 
 // What is not well in the same way at the same servers.
@@ -257,6 +262,13 @@ Report Group::all() const {
     all.findings.insert(all.findings.end(), member.report.findings.begin(), member.report.findings.end());
   }
   return all;
+}
+
+std::string Group::advise(std::string_view own, std::string_view managed) {
+  for (const Member& member : members) {
+    if (member.exam && member.exam->may_be_managed()) return member.exam->advise(own, managed);
+  }
+  return std::string(own);
 }
 
 void print_report(const Group& group) {

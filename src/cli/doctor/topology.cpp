@@ -134,12 +134,13 @@ Verdict role(Exam& exam) {
   if (*role != "slave") return unknown(fmt::format("the role '{}'", *role));
   exam.wrong_server = "topology.role";
   const auto host = exam.info("master_host"), port = exam.info("master_port");
-  return fail(
-      "a replica", "a replica refuses writes, so every lease is unavailable; a writable replica loses leases",
+  const std::string fix =
       host && port
           ? fmt::format("use the URL of its primary, {}; if the old primary is gone for good, `REPLICAOF NO ONE`",
                         url_at(exam, *host, *port))
-          : "use the URL of its primary; if that is gone for good, `REPLICAOF NO ONE`");
+          : "use the URL of its primary; if that is gone for good, `REPLICAOF NO ONE`";
+  return fail("a replica", "a replica refuses writes, so every lease is unavailable; a writable replica loses leases",
+              exam.advise(fix, "use the primary endpoint, not that of the readers or of one node"));
 }
 
 Verdict loading(Exam& exam) {
@@ -160,7 +161,9 @@ Verdict connections(Exam& exam) {
   const std::string found = fmt::format("{} of {} connections in use", *used, *limit);
   if (*used * 10 < *limit * 9) return ok(found);
   return warn(found, "at maxclients the server rejects new clients, and running ones cannot reconnect",
-              "close idle connections, or " + exam.advise_settings({fmt::format("maxclients {}", *limit * 2)}));
+              "close idle connections, or raise the limit: " +
+                  exam.advise_settings({fmt::format("maxclients {}", *limit * 2)},
+                                       "choose a plan with more connections, or give leases their own server"));
 }
 
 }  // namespace
