@@ -132,6 +132,13 @@ struct TlsOptions {
   /// If false, any certificate is accepted: the connection is encrypted, but anybody may be at the other end. For
   /// tests.
   bool verify{true};
+  /// If false, the server's certificate must be valid and come from an authority in ca_file, but it may have any name,
+  /// as with PostgreSQL's `verify-ca`. server_name is then only sent to the server (SNI).
+  ///
+  /// Whoever has a certificate from that authority can then pose as the server, so use this only with a private one.
+  /// Without ca_file, the Client's constructor throws std::invalid_argument, because the system's authorities issue
+  /// certificates to anybody. If verify is false, this option has no effect.
+  bool verify_name{true};
 };
 
 /// How a Client reaches its server. A value outside its bounds is std::invalid_argument from Client's constructor.

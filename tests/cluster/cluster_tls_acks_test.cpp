@@ -65,6 +65,16 @@ TEST_F(ClusterOverTls, ANodeThatIsNotTrustedGetsNothing) {
   EXPECT_EQ(error_of(client.try_acquire<Lease>(key, {.op_timeout = 8s})).code, Errc::tls_failed);
 }
 
+TEST_F(ClusterOverTls, VerifyNameAppliesToDiscoveredNodes) {
+  ClientOptions options = trusting();
+  options.tls.server_name = "elsewhere.example";
+  Client strict(cluster.url(2), options);
+  EXPECT_EQ(error_of(strict.try_acquire<Lease>(key, {.op_timeout = 8s})).code, Errc::tls_failed);
+  options.tls.verify_name = false;
+  Client lenient(cluster.url(2), options);
+  EXPECT_EQ(taken(lenient, key, limited(10s)).release(), ReleaseOutcome::released);
+}
+
 TEST_F(ClusterOverTls, WithAcksTheReplicaOfTheSlotHasTheLease) {
   Client client(cluster.url(), trusting(1));
   for (std::size_t i = 0; i < 3; ++i) {

@@ -30,6 +30,13 @@ TEST(QuorumOverTls, QuorumGrantsRenewsAndReleasesOverTls) {
   Lease lease = testing_support::lease_of(client.try_acquire<Lease>("job", long_timeout));
   EXPECT_EQ(lease.renew(), RenewOutcome::renewed);
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
+
+  options.tls.server_name = "elsewhere.example";
+  Client strict(quorum_of(urls), options);
+  EXPECT_FALSE(strict.try_acquire<Lease>("other", {.op_timeout = Millis(5'000)}).lease());
+  options.tls.verify_name = false;
+  Client lenient(quorum_of(urls), options);
+  EXPECT_TRUE(lenient.try_acquire<Lease>("other", long_timeout).lease());
 }
 
 }  // namespace

@@ -98,6 +98,43 @@ TEST_F(Tls, CertificateForAnotherNameIsRejected) {
   EXPECT_TRUE(has(says, "ostname mismatch") && has(says, "does not name 'localhost'")) << says;
 }
 
+TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
+  const std::string names = "IP:10.0.0.3,DNS:a.example,DNS:\x1b[2J,DNS:*.b.example,DNS:c.example,DNS:d.example";
+  const Identity other(dir_.path() + "/other", {.name = "other", .san = names}, &ca_);
+  for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
+    const TlsServer server(other, {.version = version, .client_ca = ""});
+    const std::string says = refusal(endpoint(server.url()));
+    EXPECT_TRUE(has(says, "Its names include 'a.example', '*.b.example', 'c.example'. ")) << says;
+    EXPECT_TRUE(has(says, "set TlsOptions::server_name")) << says;
+    EXPECT_TRUE(has(says, "use TlsOptions::verify_name = false")) << says;
+  }
+}
+
+TEST_F(Tls, WithoutNameCheckSniIsStillSent) {
+  const TlsServer server(good_);
+  ServerConfig e = endpoint(server.url());
+  e.tls.server_name = "elsewhere.example";
+  e.tls.verify_name = false;
+  EXPECT_NE(connected(e), nullptr);
+  EXPECT_TRUE(eventually([&] { return server.name_asked_for() == "elsewhere.example"; }));
+}
+
+TEST_F(Tls, WithoutNameCheckTheChainIsStillVerified) {
+  const auto refusal_of = [&](const Identity& identity) {
+    const TlsServer server(identity);
+    ServerConfig e = endpoint(server.url());
+    e.tls.verify_name = false;
+    return refusal(e);
+  };
+  const Identity namesake(dir_.path() + "/namesake", {.name = "test authority", .san = "", .authority = true});
+  const Identity forged(dir_.path() + "/forged", {.name = "forged", .san = ""}, &namesake);
+  const Identity self_signed(dir_.path() + "/self", {.name = "self", .san = ""});
+  const Identity old(dir_.path() + "/old", {.name = "old", .san = "", .valid_days = -1}, &ca_);
+  EXPECT_TRUE(has(refusal_of(forged), "certificate was refused"));
+  EXPECT_TRUE(has(refusal_of(self_signed), "signed certificate"));
+  EXPECT_TRUE(has(refusal_of(old), "certificate has expired"));
+}
+
 TEST_F(Tls, ExpiredCertificateIsRejected) {
   const Identity old(dir_.path() + "/old", {.name = "old", .san = "IP:127.0.0.1", .valid_days = -1}, &ca_);
   const TlsServer server(old);

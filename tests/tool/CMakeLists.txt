@@ -19,7 +19,7 @@ redlease_test(tool_look_test
 target_link_libraries(tool_look_test PRIVATE redlease_wall_clocks)
 redlease_test(tool_doctor_test
   doctor.cpp doctor_acl_test.cpp doctor_deployment_test.cpp doctor_group_test.cpp doctor_managed_test.cpp doctor_quorum_test.cpp
-  doctor_test.cpp doctor_topology_test.cpp doctor_unknown_test.cpp suggestion_test.cpp)
+  doctor_test.cpp doctor_topology_test.cpp doctor_unknown_test.cpp suggestion_test.cpp tls_name_test.cpp)
 foreach(program tool_test tool_look_test tool_doctor_test)
   target_link_libraries(${program} PRIVATE redlease_tool_parts)
 endforeach()

@@ -139,6 +139,12 @@ TEST(ToolSentinel, TheCertificateOfTheSentinelsIsCheckedByTheSameOptions) {
   const auto result = run_tool({"acquire", "nightly", "--tls-ca", identity.cert_file}, {.url = url});
   EXPECT_EQ(result.exit, 0) << result.err;
   EXPECT_EQ(run_tool({"acquire", "other"}, {.url = url}).exit, 69);
+
+  Words wrong_name{"acquire", "other", "--tls-ca", identity.cert_file, "--tls-name", "elsewhere.example"};
+  const auto refused = run_tool(wrong_name, {.url = url});
+  EXPECT_TRUE(contains(refused.err, "use --tls-any-name")) << refused.err;
+  wrong_name.emplace_back("--tls-any-name");
+  EXPECT_EQ(run_tool(wrong_name, {.url = url}).exit, 0);
 }
 
 TEST(DoctorSentinel, HealthyGroupPassesExceptForSingleHost) {

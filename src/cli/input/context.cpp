@@ -10,6 +10,7 @@
 
 #include "cli/input/duration_option.hpp"
 #include "cli/input/exit_code.hpp"
+#include "cli/input/flags.hpp"
 #include "cli/input/input_file.hpp"
 #include "cli/input/server_url.hpp"
 #include "cli/terminal/output.hpp"
@@ -79,6 +80,9 @@ Context::Context(CLI::App& app, const Inherited& given) : inherited(given) {
                  "The name expected in the server's certificate; default the URL's host")
       ->envname("REDLEASE_TLS_NAME")
       ->type_name("NAME");
+  app.add_flag("--tls-any-name", tls_any_name_,
+               "Accept a certificate with any name, if the private authority of --tls-ca has signed it")
+      ->envname("REDLEASE_TLS_ANY_NAME");
   app.add_flag("--json", json_, "Print JSON")
       ->trigger_on_parse();  // so that an error in another option is reported as JSON too
   app.add_flag("-q,--quiet", quiet_, "Print only results and errors");
@@ -91,6 +95,7 @@ Context::Context(const Context& whole, std::string url, Access access)
       prefix_(whole.prefix_),
       op_timeout_(whole.op_timeout_),
       tls_(whole.tls_),
+      tls_any_name_(whole.tls_any_name_),
       access_(std::move(access)),
       json_(whole.json_),
       quiet_(whole.quiet_),
@@ -130,8 +135,14 @@ std::optional<std::string> Context::url_from_environment() const {
 
 const Context::Access& Context::access() const {
   if (access_) return *access_;
-  (void)checked_server(url_);                // reports an invalid URL before we wait for a pipe's writer
-  Access access{url_with_password(), tls_};  // reports an invalid password file at once
+  TlsOptions tls = tls_;
+  tls.verify_name = !tls_any_name_;
+  // A Client checks the options too, but doctor and the scans of keys connect without one.
+  if (const auto wrong = validate(ClientOptions{.tls = tls})) {
+    throw Failure(Exit::usage, "usage", with_flags("ClientOptions::" + std::string(*wrong)));
+  }
+  (void)checked_server(url_);               // reports an invalid URL before we wait for a pipe's writer
+  Access access{url_with_password(), tls};  // reports an invalid password file at once
   if (!password_file_.empty() && can_be_read_again(password_file_)) {
     access.url = url_for_password_file();
     access.rereads_password = true;
@@ -197,6 +208,7 @@ std::map<std::string, std::string> Context::environment() const {
   out["REDLEASE_ON_DISK"] = on_disk_ ? "1" : "";
   out["REDLEASE_PREFIX"] = prefix_;
   out["REDLEASE_TLS_NAME"] = tls_.server_name;
+  out["REDLEASE_TLS_ANY_NAME"] = tls_any_name_ ? "1" : "";
   for (const auto& [name, file] : {std::pair{"REDLEASE_PASSWORD_FILE", &password_file_},
                                    {"REDLEASE_TLS_CA", &tls_.ca_file},
                                    {"REDLEASE_TLS_CERT", &tls_.cert_file},

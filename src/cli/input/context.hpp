@@ -103,6 +103,7 @@ class Context {
   std::string prefix_;
   std::optional<Millis> op_timeout_;
   TlsOptions tls_;
+  bool tls_any_name_{false};  // access() turns it into TlsOptions::verify_name
   mutable std::optional<Access> access_;
   bool json_{false}, quiet_{false};
   Millis quarantine_{ClientOptions{}.quarantine};

@@ -19,6 +19,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"ClientOptions::call_timeout", "--op-timeout"},
     {"ClientOptions::tls needs", "TLS needs"},
     {"ClientOptions::tls.cert_file and tls.key_file", "--tls-cert and --tls-key"},
+    {"ClientOptions::tls.verify_name = false needs tls.ca_file", "--tls-any-name needs --tls-ca"},
     {"LeaseOptions::fence_floor", "--fence-floor"},
     {"LeaseOptions::fenced = false", "--no-fence"},
     {"fenced = false", "--no-fence"},
@@ -41,6 +42,7 @@ constexpr std::pair<std::string_view, std::string_view> flags[]{
     {"TlsOptions::cert_file", "--tls-cert"},
     {"TlsOptions::key_file", "--tls-key"},
     {"TlsOptions::server_name", "--tls-name"},
+    {"TlsOptions::verify_name = false", "--tls-any-name"},
 };
 
 }  // namespace

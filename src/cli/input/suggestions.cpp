@@ -52,6 +52,11 @@ std::string Context::command_line(const std::vector<std::string>& words, const s
   say_file("--tls-cert", tls_.cert_file, "REDLEASE_TLS_CERT");
   say_file("--tls-key", tls_.key_file, "REDLEASE_TLS_KEY");
   if (!tls_.server_name.empty() || hides("REDLEASE_TLS_NAME")) say("--tls-name", tls_.server_name);
+  if (tls_any_name_) {
+    line += " --tls-any-name";
+  } else if (hides("REDLEASE_TLS_ANY_NAME")) {
+    line += " --tls-any-name=false";
+  }
   for (const std::string& word : words) line += " " + shell_word(word);
   if (!key.empty()) line += (key.starts_with('-') ? " -- " : " ") + shell_word(key);
   return line;

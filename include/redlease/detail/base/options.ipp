@@ -36,7 +36,8 @@ Millis LeaseOptions::op_timeout_or_default(bool on_disk) const noexcept {
 namespace {
 
 bool asks_for_tls(const TlsOptions& o) noexcept {
-  return !o.verify || !(o.ca_file.empty() && o.cert_file.empty() && o.key_file.empty() && o.server_name.empty());
+  if (!o.verify || !o.verify_name) return true;
+  return !(o.ca_file.empty() && o.cert_file.empty() && o.key_file.empty() && o.server_name.empty());
 }
 
 }  // namespace
@@ -56,6 +57,10 @@ std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
   if (!detail::has_tls && asks_for_tls(o.tls)) return detail::tls_missing;
   if (o.tls.cert_file.empty() != o.tls.key_file.empty()) {
     return "tls.cert_file and tls.key_file must be given together or not at all";
+  }
+  if (o.tls.verify && !o.tls.verify_name && o.tls.ca_file.empty()) {
+    return "tls.verify_name = false needs tls.ca_file with the server's private authority: the system's authorities "
+           "issue certificates to anybody, so anybody could pose as the server";
   }
   return std::nullopt;
 }

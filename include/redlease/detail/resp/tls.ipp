@@ -13,13 +13,16 @@ Error tls_error(Errc code, const ServerConfig& endpoint, std::string_view why) {
 
 #ifndef REDLEASE_NO_TLS
 #include <arpa/inet.h>
+#include <fmt/ranges.h>
 #include <netinet/in.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "redlease/detail/resp/openssl_use.hpp"
 #include "redlease/detail/resp/tls_context.hpp"
@@ -62,12 +65,47 @@ Result<TlsSession> make_session(const ServerConfig& endpoint) {
   const bool address =
       ::inet_pton(AF_INET, name.c_str(), ignored) == 1 || ::inet_pton(AF_INET6, literal.c_str(), ignored) == 1;
   if (!address && ::SSL_set_tlsext_host_name(raw, name.c_str()) != 1) return setup_failed(Errc::tls_failed, endpoint);
-  if (!endpoint.tls.verify) return session;
+  // The name check belongs to the session, because all Clients that have the same files share one context.
+  if (!endpoint.tls.verify || !endpoint.tls.verify_name) return session;
   ::SSL_set_hostflags(raw, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   const int set = address ? ::X509_VERIFY_PARAM_set1_ip_asc(::SSL_get0_param(raw), literal.c_str())
                           : ::SSL_set1_host(raw, name.c_str());
   if (set != 1) return setup_failed(Errc::tls_failed, endpoint);
   return session;
+}
+
+// Returns the first few host names in a certificate, for an error message. A stranger may have written them, so names
+// that could forge a line of a log or control a terminal are left out.
+std::vector<std::string> host_names_in(const X509* certificate) {
+  constexpr std::size_t max_names = 3;
+  constexpr std::size_t max_name_size = 253;
+  if (certificate == nullptr) return {};
+  void* extension = ::X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr);
+  const std::unique_ptr<GENERAL_NAMES, decltype(&::GENERAL_NAMES_free)> entries(static_cast<GENERAL_NAMES*>(extension),
+                                                                                ::GENERAL_NAMES_free);
+  std::vector<std::string> names;
+  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()) && names.size() < max_names; ++i) {
+    const GENERAL_NAME* entry = sk_GENERAL_NAME_value(entries.get(), i);
+    if (entry->type != GEN_DNS) continue;
+    const unsigned char* text = ::ASN1_STRING_get0_data(entry->d.dNSName);
+    std::string name(text, text + ::ASN1_STRING_length(entry->d.dNSName));
+    const bool is_printable = std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
+    if (is_printable && name.size() <= max_name_size) names.push_back(std::move(name));
+  }
+  return names;
+}
+
+// The fix that keeps the name check comes first. The other one is offered only where validate() would allow it.
+std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& options) {
+  std::string advice;
+  const std::vector<std::string> names = host_names_in(stream.server_certificate());
+  if (!names.empty()) advice = fmt::format(". Its names include '{}'", fmt::join(names, "', '"));
+  advice += ". If this is the right server, set TlsOptions::server_name to a name that its certificate has";
+  if (options.ca_file.empty()) return advice;
+  return advice + fmt::format(
+                      ". If no name fits, and the authority in '{}' signs only for servers that you trust, use "
+                      "TlsOptions::verify_name = false",
+                      options.ca_file);
 }
 
 // Says why a handshake has failed. The status of `end` is would_block if the limits were reached.
@@ -89,9 +127,10 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
   if (const long verdict = stream.verdict(); endpoint.tls.verify && verdict != X509_V_OK) {
     std::string why = fmt::format("the server's certificate was refused: {}", ::X509_verify_cert_error_string(verdict));
     if (verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH) {
-      why +=
-          fmt::format(", it does not name '{}' (TlsOptions::server_name says what to expect)", expected_name(endpoint));
-    } else if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
+      why += fmt::format(", it does not name '{}'", expected_name(endpoint));
+      return error(Errc::tls_failed, why, advice_for_wrong_name(stream, endpoint.tls));
+    }
+    if (verdict == X509_V_ERR_CERT_HAS_EXPIRED || verdict == X509_V_ERR_CERT_NOT_YET_VALID) {
       why += " (the server needs another, unless the clock of this machine is wrong)";
     } else {
       why +=

@@ -35,6 +35,8 @@ class TlsStream final : public Stream {
   bool has_received() const noexcept { return received_; }
   // X509_V_OK, or why the server's certificate was refused.
   long verdict() const noexcept { return ::SSL_get_verify_result(ssl_.get()); }
+  // The server's certificate, even if it was refused. Null if the handshake did not get that far.
+  const X509* server_certificate() const noexcept { return sk_X509_value(::SSL_get0_verified_chain(ssl_.get()), 0); }
 
   int descriptor() const noexcept override { return socket_->descriptor(); }
   // Bytes count as sent only when their whole record is, since the server can read none of them before.

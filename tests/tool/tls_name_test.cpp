@@ -1,0 +1,101 @@
+// The library and the tool at a server whose certificate comes from a private authority and does not name the host.
+#include <gtest/gtest.h>
+
+#include <stdexcept>
+#include <string>
+
+#include "redlease/redlease.hpp"
+#include "resp/certificates.hpp"
+#include "support/sockets.hpp"
+#include "tool/doctor.hpp"
+#include "tool/tool.hpp"
+
+namespace redlease {
+namespace {
+
+class UnnamedServer : public ::testing::Test {
+ protected:
+  static void expect_error(const ToolResult& result, int exit, const std::string& text) {
+    EXPECT_EQ(result.exit, exit) << result.err;
+    EXPECT_NE(result.err.find(text), std::string::npos) << result.err;
+  }
+
+  const TempDir dir_;
+  const Identity ca_{dir_.path() + "/ca", {.name = "private authority", .san = "", .authority = true}};
+  // An address in the subject does not count as a name, so no server_name can match this certificate.
+  const Identity identity_{dir_.path() + "/server", {.name = "127.0.0.1", .san = ""}, &ca_};
+  const std::string port_{std::to_string(free_port())};
+  const RedisServer server_{{"tls-port " + port_, "tls-cert-file " + identity_.cert_file,
+                             "tls-key-file " + identity_.key_file, "tls-ca-cert-file " + ca_.cert_file,
+                             "tls-auth-clients no"}};
+  const std::string url_{"rediss://127.0.0.1:" + port_};
+  // The tool takes the server's authority for one of the system's.
+  const ToolSetup publicly_trusted_{.url = url_, .env = {{"SSL_CERT_FILE", ca_.cert_file}}};
+};
+
+TEST_F(UnnamedServer, ClientsThatShareACaFileKeepTheirOwnMode) {
+  for (const bool verify_name : {false, true, false}) {
+    Client client(url_,
+                  {.tls = {.ca_file = ca_.cert_file, .verify_name = verify_name}, .call_timeout = Millis(10'000)});
+    const auto seen = client.inspect("job");
+    ASSERT_EQ(seen.has_value(), !verify_name);
+    if (verify_name) {
+      EXPECT_EQ(seen.error().code, Errc::tls_failed);
+    }
+  }
+}
+
+TEST_F(UnnamedServer, AnyNameIsRefusedWithoutACaFile) {
+  EXPECT_THROW(Client(url_, {.tls = {.verify_name = false}}), std::invalid_argument);
+  for (const std::string command : {"acquire job", "ls", "doctor"}) {
+    expect_error(run_tool(words(command + " --tls-any-name"), publicly_trusted_), 64, "--tls-any-name needs --tls-ca");
+  }
+  const std::string commands = RawClient(server_.unix_url()).command({"INFO", "commandstats"}).text;
+  EXPECT_EQ(commands.find("cmdstat_client"), std::string::npos) << "the tool has connected: " << commands;
+}
+
+TEST_F(UnnamedServer, AnyNameDoesNotTrustTheSystemBesideTheCaFile) {
+  const Identity other(dir_.path() + "/other", {.name = "another authority", .san = "", .authority = true});
+  const auto result = run_tool({"acquire", "job", "--tls-ca", other.cert_file, "--tls-any-name"}, publicly_trusted_);
+  expect_error(result, 69, "certificate was refused");
+}
+
+TEST_F(UnnamedServer, AnyNameIsAdvisedOnlyWithACaFile) {
+  expect_error(run_tool({"acquire", "job", "--tls-ca", ca_.cert_file}, {.url = url_}), 69, "use --tls-any-name");
+  const auto result = run_tool({"acquire", "job"}, publicly_trusted_);
+  expect_error(result, 69, "set --tls-name");
+  EXPECT_EQ(result.err.find("--tls-any-name"), std::string::npos) << result.err;
+}
+
+TEST_F(UnnamedServer, RunPassesAnyNameOnToItsCommand) {
+  const auto result = run_tool(
+      {"run", "job", "--tls-ca", ca_.cert_file, "--tls-any-name", "--", REDLEASE_TOOL, "ls", "--op-timeout", "10s"},
+      {.url = url_});
+  EXPECT_EQ(result.exit, 0) << result.err;
+  EXPECT_NE(result.out.find("job"), std::string::npos) << result.out;
+}
+
+TEST_F(UnnamedServer, DoctorConnectsWithAnyName) {
+  expect_found(examine(url_, {"--tls-ca", ca_.cert_file, "--tls-any-name"}), "lease.cycle", "ok", "acquired");
+}
+
+TEST_F(UnnamedServer, FalseAndInvalidValuesDoNotTurnTheNameCheckOff) {
+  ToolSetup setup{.url = url_, .env = {{"REDLEASE_TLS_CA", ca_.cert_file}}};
+  for (const char* value : {"", "0", "false", "no"}) {
+    setup.env["REDLEASE_TLS_ANY_NAME"] = value;
+    expect_error(run_tool({"acquire", "job"}, setup), 69, "does not name");
+  }
+  setup.env["REDLEASE_TLS_ANY_NAME"] = "perhaps";
+  expect_error(run_tool({"acquire", "job"}, setup), 64, "--tls-any-name");
+  setup.env["REDLEASE_TLS_ANY_NAME"] = "1";
+  expect_error(run_tool({"acquire", "job", "--tls-any-name=false"}, setup), 69, "does not name");
+}
+
+TEST_F(UnnamedServer, SuggestedCommandsRepeatTheMode) {
+  const ToolSetup setup{.url = url_, .env = {{"REDLEASE_TLS_CA", ca_.cert_file}, {"REDLEASE_TLS_ANY_NAME", "1"}}};
+  expect_error(run_tool({"run", "job", "true"}, setup), 64, " --tls-any-name ");
+  expect_error(run_tool({"run", "job", "--tls-any-name=false", "true"}, setup), 64, " --tls-any-name=false ");
+}
+
+}  // namespace
+}  // namespace redlease
