@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <pthread.h>
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -56,7 +57,8 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
     CPU_SET(::sched_getcpu(), &one);
     ASSERT_EQ(::sched_setaffinity(0, sizeof one, &one), 0);
     const sched_param parameters{};
-    (void)::sched_setscheduler(0, SCHED_BATCH, &parameters);  // unlike a real-time policy, it needs no privileges
+    // Unlike a real-time policy, this one needs no privileges.
+    (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
     guard.emplace(client, "job", lasting);
   }).join();
 
@@ -65,15 +67,16 @@ TEST(ThreadScheduling, RenewalsInheritNeitherProcessorNorPolicyOfTheFirstGuardsT
   ASSERT_EQ(::sched_getaffinity(0, sizeof expected, &expected), 0);
   ASSERT_EQ(::sched_getaffinity(renewals, sizeof found, &found), 0);
   EXPECT_TRUE(CPU_EQUAL(&expected, &found));
-  EXPECT_EQ(::sched_getscheduler(renewals), ::sched_getscheduler(0));
+  // musl's sched_getscheduler() would return -1 for both.
+  EXPECT_EQ(::syscall(SYS_sched_getscheduler, renewals), ::syscall(SYS_sched_getscheduler, 0));
 }
 
 // Does what systemd's SystemCallFilter=~@resources does to the calls that change a thread's scheduling.
 void kill_process_on_scheduling_calls() {
   std::vector<sock_filter> rules{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr))};
-  for (const std::uint32_t call :
+  for (const int call :
        {SYS_sched_setaffinity, SYS_sched_setattr, SYS_sched_setparam, SYS_sched_setscheduler, SYS_setpriority}) {
-    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1));
+    rules.push_back(BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, static_cast<std::uint32_t>(call), 0, 1));
     rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_KILL_PROCESS));
   }
   rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW));
@@ -88,7 +91,7 @@ TEST(ThreadScheduling, GuardAfterAReniceSurvivesASystemCallFilter) {
     // This is what renice and chrt do from outside. The second also has an effect if the test runs at nice 19.
     require(::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + 1) == 0, "setpriority");
     const sched_param parameters{};
-    (void)::sched_setscheduler(0, SCHED_BATCH, &parameters);
+    (void)::pthread_setschedparam(::pthread_self(), SCHED_BATCH, &parameters);
     kill_process_on_scheduling_calls();
     Client client(server.url());
     const LeaseGuard guard(client, "job", lasting);

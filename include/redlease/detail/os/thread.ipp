@@ -19,6 +19,7 @@ void run_thread_cleanup() noexcept {
 #include <sched.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -31,9 +32,10 @@ struct Scheduling {
   // `thread`: its ID, or 0 for the calling one.
   static Scheduling of(pid_t thread) noexcept {
     Scheduling found;
-    found.policy = ::sched_getscheduler(thread);
+    // musl's sched_getscheduler() and sched_getparam() always fail, so the kernel is asked directly.
+    found.policy = static_cast<int>(::syscall(SYS_sched_getscheduler, thread));
     found.nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(thread));
-    found.known = found.policy >= 0 && ::sched_getparam(thread, &found.parameters) == 0 &&
+    found.known = found.policy >= 0 && ::syscall(SYS_sched_getparam, thread, &found.parameters) == 0 &&
                   ::sched_getaffinity(thread, sizeof found.processors, &found.processors) == 0;
     return found;
   }
