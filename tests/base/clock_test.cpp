@@ -12,7 +12,9 @@ namespace {
 using namespace std::chrono_literals;
 using detail::deadline_after;
 
+#ifndef _LIBCPP_VERSION  // libc++ 20 lacks this trait
 static_assert(std::chrono::is_clock_v<LeaseClock>);
+#endif
 static_assert(noexcept(LeaseClock::now()));
 
 constexpr Deadline early = Deadline{} + 1h;

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdlib>
+#include <cstring>
 #include <stop_token>
 #include <thread>
 
@@ -73,7 +74,7 @@ TEST(Resolve, LookupErrorReportsNameAndReason) {
     return Found{EAI_SYSTEM, EMFILE, {}};
   });
   ASSERT_FALSE(broken.has_value());
-  EXPECT_NE(broken.error().detail.find("Too many open files"), std::string::npos) << broken.error().detail;
+  EXPECT_NE(broken.error().detail.find(std::strerror(EMFILE)), std::string::npos) << broken.error().detail;
   EXPECT_FALSE(resolve_blocking("empty.test", 80, within(5s), [](const std::string&) { return Found{}; }).has_value());
 }
 
