@@ -17,6 +17,8 @@ optional_test_packages="$asio_packages $peer_packages $packaging_packages $examp
   libbenchmark-dev:- libspdlog-dev:- prometheus:prometheus prometheus:promtool lintian:lintian mandoc:mandoc pkg-config:pkg-config tmux:tmux zsh:zsh"
 # The static OpenSSL of Debian 13 needs zlib and zstd, which CMake learns from pkg-config.
 static_packages="pkg-config:pkg-config zlib1g-dev:- libzstd-dev:-"
+arm64_packages="g++-aarch64-linux-gnu:aarch64-linux-gnu-g++ openssl:openssl"
+musl_packages="musl-tools:musl-gcc make:make perl:- xz-utils:xz openssl:openssl"
 count_packages="valgrind:valgrind strace:strace"
 docs_packages="doxygen:doxygen universal-ctags:ctags-universal"
 coverage_packages="llvm:llvm-cov"

@@ -50,13 +50,15 @@ entries_of() { # suite folder
 }
 
 # Runs apt-get with the package sources in folder/parts, and keeps its state in that folder, so that the machine's own stays as
-# it is. apt checks the signatures with the keys that this machine trusts.
+# it is. apt checks the signatures with the keys that this machine trusts. Set $architecture to get packages for another processor.
 private_apt() { # folder, arguments of apt-get
+  local architecture=${architecture:-$(dpkg --print-architecture)}
   mkdir -p "$1"/{lists,archives}/partial
   touch "$1/status"
   apt-get -qq -o Dir::Etc::sourcelist=/dev/null -o Dir::Etc::sourceparts="$1/parts" -o Dir::State::lists="$1/lists" \
     -o Dir::State::status="$1/status" -o Dir::Cache::archives="$1/archives" -o Dir::Cache::pkgcache= \
-    -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User= -o Acquire::Languages=none -o Debug::NoLocking=1 "${@:2}"
+    -o Dir::Cache::srcpkgcache= -o APT::Sandbox::User= -o Acquire::Languages=none -o Debug::NoLocking=1 \
+    -o APT::Architecture="$architecture" -o APT::Architectures="$architecture" "${@:2}"
 }
 
 # Unpacks packages of a suite, and all that they need, into a folder. The folder exists only when it is complete.

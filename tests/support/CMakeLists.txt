@@ -13,6 +13,17 @@ target_link_libraries(redlease_test_support PUBLIC redlease::testing redlease::u
 
 # Loaded into servers, which may have another libc, and know no sanitizer.
 function(redlease_server_shim name source)
+  if(CMAKE_CROSSCOMPILING)  # the servers are this machine's programs, so the shim needs this machine's compiler
+    set(shim ${CMAKE_CURRENT_BINARY_DIR}/lib${name}.so)
+    add_custom_command(OUTPUT ${shim} DEPENDS ${source} DEPFILE ${shim}.d VERBATIM
+      COMMAND c++ -std=c++20 -shared -fPIC -fno-exceptions -Wl,--as-needed -MD -MF ${shim}.d
+        ${CMAKE_CURRENT_SOURCE_DIR}/${source} -o ${shim})
+    add_custom_target(${name}_for_host DEPENDS ${shim})
+    add_library(${name} MODULE IMPORTED GLOBAL)
+    set_target_properties(${name} PROPERTIES IMPORTED_LOCATION ${shim})
+    add_dependencies(${name} ${name}_for_host)
+    return()
+  endif()
   add_library(${name} MODULE ${source})
   target_compile_features(${name} PRIVATE cxx_std_20)
   target_compile_options(${name} PRIVATE -fno-exceptions -fno-sanitize=all)
