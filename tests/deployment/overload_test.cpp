@@ -322,6 +322,16 @@ TEST_F(HungNode, ReleaseIsNotDeferredOnceItsNodeAnswers) {
   EXPECT_FALSE(stands(key));
 }
 
+TEST_F(HungNode, GuardsAtTwoHungNodesWaitOnceForEachNode) {
+  std::deque<LeaseGuard> guards;
+  for (std::size_t i = 0; i < 20; ++i) guards.emplace_back(client, cluster.key_at(i % 2), limited(1s));
+  cluster.primary(0).host().pause();
+  cluster.primary(1).host().pause();
+  const Stopwatch watch;
+  guards.clear();
+  EXPECT_LT(watch.elapsed(), 3s);
+}
+
 TEST_F(HungNode, NoReleaseIsDroppedWhileItHangs) {
   std::vector<std::string> keys;
   {

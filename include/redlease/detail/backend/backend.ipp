@@ -35,8 +35,14 @@ bool Backend::is_silent(std::string_view key) {
 
 // A server that refuses connections delays each release too, by the reconnect backoff.
 void Backend::on_release_failed(std::string_view key, Deadline begun, Millis timeout) {
-  if (loop_.now() >= begun + std::min(timeout, slow_failure))
-    silent_servers_[server_of(key)] = {loop_.cached_now(), loop_.cached_now() + timeout};
+  if (loop_.now() < begun + std::min(timeout, slow_failure)) return;
+  const Deadline until = loop_.cached_now() + timeout;
+  // The other silent servers stay silent for as long. Otherwise, with two nodes of a cluster down, the wait for each of
+  // them would outlast the silence of the other, and destructors would go on waiting for both in turns.
+  for (auto& [server, silence] : silent_servers_) {
+    if (silence.until > begun) silence.until = std::max(silence.until, until);
+  }
+  silent_servers_[server_of(key)] = {loop_.cached_now(), until};
 }
 
 Task<Released> Backend::leave(Waiter& waiter, const Limits& limits) {
