@@ -3,22 +3,14 @@ groups:
   - name: redlease
     rules:
       # The series of a group appear with its first lease. If that lease is lost before the next scrape, the counter starts at 1,
-      # and increase() sees nothing. So the two rules for losses also look for a value that was not known ten minutes ago.
+      # and increase() sees nothing. So the two rules for losses use the time of the last loss, and fire for ten minutes.
       - alert: LeaseLostByDeadline
-        expr: >-
-          sum by (job, instance, group) (
-            increase(redlease_losses_total{cause="deadline"}[10m]) > 0
-            or (redlease_losses_total{cause="deadline"} > 0
-              unless redlease_losses_total == last_over_time(redlease_losses_total[6h] offset 10m)))
+        expr: time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause="deadline"}[10m])) < 600
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} could not keep a lease that it was working under{{ with $labels.group }} (group {{ . }}){{ end }}"
       - alert: LeaseVanished
-        expr: >-
-          sum by (job, instance, group) (
-            increase(redlease_losses_total{cause=~"gone|taken"}[10m]) > 0
-            or (redlease_losses_total{cause=~"gone|taken"} > 0
-              unless redlease_losses_total == last_over_time(redlease_losses_total[6h] offset 10m)))
+        expr: time() - max by (job, instance, group) (max_over_time(redlease_last_loss_timestamp_seconds{cause=~"gone|taken"}[10m])) < 600
         labels: {severity: critical}
         annotations:
           summary: "The server no longer had a lease of {{ $labels.instance }}{{ with $labels.group }} (group {{ . }}){{ end }}: evicted, flushed, failed over, or broken by hand"

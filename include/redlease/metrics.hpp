@@ -46,12 +46,17 @@ struct LeaseMetrics {
   std::uint64_t renew_failed{};  ///< unknown or unavailable
   Histogram renew_slack{};       ///< how far before the old deadline each renewal came
 
-  std::uint64_t lost_by_deadline{};  ///< LossCause::deadline
-  std::uint64_t lost_gone{};         ///< LossCause::gone
-  std::uint64_t lost_taken{};        ///< LossCause::taken
-  std::uint64_t lost_by_max_hold{};  ///< LossCause::max_hold
-  std::uint64_t released{};          ///< releases that the server confirmed
-  std::uint64_t release_failed{};    ///< not held any more, unknown or unavailable
+  std::uint64_t lost_by_deadline{};                  ///< LossCause::deadline
+  std::uint64_t lost_gone{};                         ///< LossCause::gone
+  std::uint64_t lost_taken{};                        ///< LossCause::taken
+  std::uint64_t lost_by_max_hold{};                  ///< LossCause::max_hold
+  std::chrono::sys_seconds last_lost_by_deadline{};  ///< by the system's clock; the epoch if it has never happened
+  std::chrono::sys_seconds last_lost_gone{};         ///< when a lease was last found gone, or the epoch
+  std::chrono::sys_seconds last_lost_taken{};        ///< when a lease was last found taken, or the epoch
+  std::chrono::sys_seconds last_lost_by_max_hold{};  ///< when max_hold last ended a lease, or the epoch
+
+  std::uint64_t released{};        ///< releases that the server confirmed
+  std::uint64_t release_failed{};  ///< not held any more, unknown or unavailable
 
   /// Acquires, renewals and releases whose request left and whose reply did not come.
   std::uint64_t unknown_outcomes{};

@@ -111,7 +111,7 @@ class REDLEASE_EXPORT Logger final : public Observer {
   /// How much an event matters.
   enum class Level : std::uint8_t {
     debug,    ///< renewals, waits, connections and withdrawals that went well
-    info,     ///< acquired, busy, released, abandoned and run_succeeded
+    info,     ///< acquired, busy, released, abandoned, run_succeeded, and a connection that ends an outage
     warning,  ///< all failures, polling, eviction_risk, tls_reload_failed, stalled and dropped
     error,    ///< a lease was lost
   };

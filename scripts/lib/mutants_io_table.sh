@@ -758,3 +758,7 @@ script 'shares: a sweep leaves the key as long as the longest' lib/totals 's/mat
   script_rules_test ShareRules.KeyOutlivesEachLiveShareAfterASweep
 script 'shares: the key outlives a share that is kept for a waiter' lib/extend_share "/redis.call('PEXPIRE'/d" \
   script_rules_test ShareRules.KeyOutlivesAShareThatIsKeptForAWaiterWhoCannotBeNotified
+mutant 'the wait for one silent node does not end the silence of another' backend/backend.ipp '/silence.until > begun/d' \
+  topology_test HungNode.GuardsAtTwoHungNodesWaitOnceForEachNode
+mutant 'a renewal that the deadline cut short does not replace the reason of the loss' background/renewer_requests.ipp \
+  '/was_cut_short && /d' metrics_test LoggerRepeats.OutageGivesFewWarningsAndEachLossSaysWhy

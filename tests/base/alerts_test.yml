@@ -20,14 +20,14 @@ tests:
   - name: A loss names its group, also if it is the first that Prometheus hears of that group. Its alert ends.
     interval: 1m
     input_series:
-      - series: redlease_losses_total{job="shop", instance="a", group="new", cause="deadline"}
-        values: _x30 1x60
-      - series: redlease_losses_total{job="shop", instance="a", group="well", cause="deadline"}
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="a", group="new", cause="deadline"}
+        values: _x30 1790x60
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="a", group="well", cause="deadline"}
         values: 0x90
-      - series: redlease_losses_total{job="shop", instance="without-groups", cause="deadline"}
-        values: 0x30 1x60
-      - series: redlease_losses_total{job="shop", instance="old-loss-and-missed-scrapes", cause="deadline"}
-        values: 3x15 stale _x15 3x60
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="without-groups", cause="deadline"}
+        values: 0x30 1830x2 stale
+      - series: redlease_last_loss_timestamp_seconds{job="shop", instance="old-loss-first-scraped-now", cause="deadline"}
+        values: _x32 300x60
     alert_rule_test:
       - eval_time: 35m
         alertname: LeaseLostByDeadline

@@ -86,6 +86,22 @@ TEST_F(LoggerRepeats, LongOutageGetsOneLineForEachInterval) {
   EXPECT_EQ(logged_failures(), 550U);
 }
 
+TEST_F(LoggerRepeats, ReconnectWritesTheCountsAndTheNextOutageIsLoggedAgain) {
+  logger = std::make_shared<Logger>([this](Logger::Level, std::string_view line) { lines.emplace_back(line); });
+  const Error refused{Errc::connect_failed, "refused"};
+  const Event connect_failed{.kind = Event::Kind::connect_failed, .server = "a", .error = &refused};
+  logger->on_event(connect_failed);
+  for (int i = 0; i < 3; ++i) fail_renewal();
+  logger->on_event({.kind = Event::Kind::connected, .server = "b"});
+  EXPECT_EQ(lines.size(), 2U);
+  for (int i = 0; i < 2; ++i) logger->on_event({.kind = Event::Kind::connected, .server = "a"});
+  logger->on_event(connect_failed);
+  ASSERT_EQ(lines.size(), 5U);
+  EXPECT_EQ(logged_failures(), 3U);
+  EXPECT_EQ(lines[3], "connected server=a");
+  EXPECT_EQ(lines[4], lines[0]);
+}
+
 TEST_F(LoggerRepeats, AnotherServerErrorOrKindIsNoRepeat) {
   fail_renewal("LOADING", "node1");
   fail_renewal("LOADING", "node2");

@@ -63,7 +63,10 @@ std::string some_text(std::string_view labels = {}) {
   metrics.on_event({.kind = Kind::polling});
   metrics.on_event({.kind = Kind::stalled, .elapsed = 1500ms});
   metrics.on_event({.kind = Kind::dropped, .count = 70'000});
-  return metrics.to_prometheus(labels);
+  // The time of the loss is replaced, so that two calls give the same text.
+  std::string text = metrics.to_prometheus(labels);
+  const std::string time = " " + std::to_string(metrics.snapshot().last_lost_taken.time_since_epoch().count()) + "\n";
+  return text.replace(text.find(time), time.size(), " 1800000000\n");
 }
 
 TEST(Promtool, PromtoolAcceptsMetricsText) {
@@ -93,6 +96,8 @@ TEST(MetricsText, MetricsTextMatchesSnapshot) {
            "redlease_server_connects_total{server=\"redis://a:6379/0\",outcome=\"ok\"} 1\n",
            "redlease_server_connects_total{server=\"redis://a:6379/0\",outcome=\"failed\"} 0\n",
            "redlease_server_connects_total{server=\"unix:///run/%22%5C%0A%FF/b?db=0\",outcome=\"ok\"} 1\n",
+           "redlease_last_loss_timestamp_seconds{cause=\"taken\"} 1800000000\n",
+           "redlease_last_loss_timestamp_seconds{cause=\"gone\"} 0\n",
            "redlease_polling_total 1\n",
            "redlease_stalled_seconds_total 1.5\n",
            "redlease_dropped_events_total 70000\n",

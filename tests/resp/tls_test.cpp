@@ -110,6 +110,13 @@ TEST_F(Tls, WrongNameErrorListsHarmlessNamesAndSaysWhatToDo) {
   }
 }
 
+TEST_F(Tls, WrongNameErrorGivesTheCommonNameIfThereIsNoOther) {
+  const Identity other(dir_.path() + "/other", {.name = "redis.internal", .san = ""}, &ca_);
+  const TlsServer server(other);
+  const std::string says = refusal(endpoint(server.url()));
+  EXPECT_TRUE(has(says, "Its names include 'redis.internal'")) << says;
+}
+
 TEST_F(Tls, WithoutNameCheckSniIsStillSent) {
   const TlsServer server(good_);
   ServerConfig e = endpoint(server.url());

@@ -108,7 +108,7 @@ class Renewer {
   Task<void> renew(RenewalEntry&, Deadline now);
   void on_renewal(InFlight&, const Renewal&) noexcept;
   void on_failure(RenewalEntry&, const Error&, Deadline sent_at, Deadline now) noexcept;
-  void remember_failure(RenewalEntry&, const Error&);
+  void remember_failure(RenewalEntry&, const Error&, Deadline now);
   Renewal unanswered() const;
   void expire_in_flight(Deadline now) noexcept;
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);

@@ -162,21 +162,27 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
     if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause);
   } else if (entry.plan.on_failed(number, now)) {
     on_failure(entry, renewal.error, request.sent_at, now);
+  } else if (entry.failure) {
+    // This renewal was already reported as overdue. The backend's own error says more, such as which servers failed.
+    remember_failure(entry, renewal.error, now);
   }
   schedule(entry);
   if (!stepping_) wakeup_->set();
 }
 
 void Renewer::on_failure(RenewalEntry& entry, const Error& error, Deadline sent_at, Deadline now) noexcept {
-  // The last renewal before a loss often has only a moment left, and then fails for lack of time. The failure before
-  // it says what is really wrong, so that one remains the reason of the loss.
-  const bool was_cut_short = now >= entry.plan.deadline();
-  if (!was_cut_short || !entry.failure) remember_failure(entry, error);
+  remember_failure(entry, error, now);
   report(entry, {.kind = Event::Kind::renew_failed, .elapsed = now - sent_at, .error = &error});
 }
 
-// The text is kept without the key that named() has put before it, so that a million leases can share it.
-void Renewer::remember_failure(RenewalEntry& entry, const Error& error) {
+// Keeps the error as the reason that a later loss of the lease will give.
+void Renewer::remember_failure(RenewalEntry& entry, const Error& error, Deadline now) {
+  // The last renewal before a loss often has only a moment left, and then fails for lack of time. The failure before
+  // it says what is really wrong, so that one remains the reason.
+  const bool was_cut_short = now >= entry.plan.deadline();
+  if (was_cut_short && entry.failure) return;
+
+  // The text is kept without the key that named() has put before it, so that a million leases can share it.
   std::string_view text = error.detail;
   const std::string key = in_quotes(entry.key()) + ": ";
   if (const std::size_t at = text.find(key); at != text.npos) text.remove_prefix(at + key.size());

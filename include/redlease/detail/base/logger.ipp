@@ -179,9 +179,10 @@ class Logger::State {
 
   void log(const Event& event) {
     detail::RepeatedFailures& failures = failures_.get();
+    const bool is_back = event.kind == Event::Kind::connected && failures.end_outage(event.server);
     if (!failures.empty()) write_summaries(LeaseClock::now());
 
-    const Level level = level_of(event);
+    const Level level = is_back ? Level::info : level_of(event);
     if (level < threshold_) return;
     const bool counts_repeats = is_failed_request(event);
     if (counts_repeats && failures.count_if_repeated(event, LeaseClock::now())) return;

@@ -20,8 +20,11 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
     case LossCause::max_hold: return "it was held for as long as max_hold allows";
   }
   reason += fmt::format(" (ttl {} ms)", ttl.count());
-  if (!last_failure.empty()) reason += fmt::format(". The last renewal failed: {}", last_failure);
-  return reason;
+  if (last_failure.empty()) return reason;
+  if (cause == LossCause::deadline) return fmt::format("{}. The last renewal failed: {}", reason, last_failure);
+  // The server has answered again, so the failure is over. It may still explain where the key went.
+  return fmt::format("{}. The server may have lost its data in an outage, because an earlier renewal failed: {}",
+                     reason, last_failure);
 }
 
 inline Error no_longer_held(std::string_view name, std::string_view server, std::string_view reason) {

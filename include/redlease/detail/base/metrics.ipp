@@ -121,6 +121,7 @@ class LeaseTally {
 
   LeaseMetrics read() const {
     const auto lost = [&](LossCause cause) { return lost_[static_cast<std::size_t>(cause)].read(); };
+    const auto last_lost = [&](LossCause cause) { return last_lost_[static_cast<std::size_t>(cause)].load(); };
     return {
         .acquired = acquired_.read(),
         .busy = busy_.read(),
@@ -139,6 +140,10 @@ class LeaseTally {
         .lost_gone = lost(LossCause::gone),
         .lost_taken = lost(LossCause::taken),
         .lost_by_max_hold = lost(LossCause::max_hold),
+        .last_lost_by_deadline = last_lost(LossCause::deadline),
+        .last_lost_gone = last_lost(LossCause::gone),
+        .last_lost_taken = last_lost(LossCause::taken),
+        .last_lost_by_max_hold = last_lost(LossCause::max_hold),
         .released = released_.read(),
         .release_failed = release_failed_.read(),
         .unknown_outcomes = unknown_outcomes_.read(),
@@ -167,7 +172,9 @@ class LeaseTally {
 
   void add_loss(LossCause why) noexcept {
     const auto cause = static_cast<std::size_t>(why);
-    if (cause < lost_.size()) lost_[cause].add();
+    if (cause >= lost_.size()) return;
+    lost_[cause].add();
+    last_lost_[cause] = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   }
 
   void end_hold(const Event& event) noexcept {
@@ -200,6 +207,7 @@ class LeaseTally {
   Counter renewed_, renew_failed_;
   Histogram renew_slack_;
   std::array<Counter, 4> lost_;  // by LossCause
+  std::array<std::atomic<std::chrono::sys_seconds>, 4> last_lost_{};
   Counter released_, release_failed_;
   Counter unknown_outcomes_;
   Counter withdrawn_, withdraw_failed_;

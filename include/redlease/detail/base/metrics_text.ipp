@@ -55,7 +55,8 @@ class Exposition {
   void by_group(std::uint64_t LeaseMetrics::*member) {
     for (const Group& group : groups_) sample(group.labels, group.metrics->*member);
   }
-  void by_group(std::uint64_t LeaseMetrics::*member, std::string_view label, std::string_view value) {
+  template <class Value>
+  void by_group(Value LeaseMetrics::*member, std::string_view label, std::string_view value) {
     for (const Group& group : groups_) sample(with_label(group.labels, label, value), group.metrics->*member);
   }
   void by_group(LeaseMetrics::Histogram LeaseMetrics::*member) {
@@ -78,6 +79,7 @@ class Exposition {
   };
 
   static std::uint64_t number(std::uint64_t n) { return n; }
+  static std::int64_t number(std::chrono::sys_seconds time) { return time.time_since_epoch().count(); }
   // Seconds in the shortest fixed notation, which fmt does not offer.
   static std::string number(std::chrono::nanoseconds d) {
     std::array<char, 40> digits{};
@@ -123,6 +125,11 @@ void add_lease_metrics(Exposition& out) {
   out.by_group(&LeaseMetrics::lost_gone, "cause", "gone");
   out.by_group(&LeaseMetrics::lost_taken, "cause", "taken");
   out.by_group(&LeaseMetrics::lost_by_max_hold, "cause", "max_hold");
+  out.family("last_loss_timestamp_seconds", "gauge", "When a lease was last lost, or 0 if none was.");
+  out.by_group(&LeaseMetrics::last_lost_by_deadline, "cause", "deadline");
+  out.by_group(&LeaseMetrics::last_lost_gone, "cause", "gone");
+  out.by_group(&LeaseMetrics::last_lost_taken, "cause", "taken");
+  out.by_group(&LeaseMetrics::last_lost_by_max_hold, "cause", "max_hold");
 
   out.family("releases_total", "counter", "Releases, by their outcome.");
   out.by_group(&LeaseMetrics::released, "outcome", "ok");

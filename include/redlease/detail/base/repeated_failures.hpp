@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "redlease/clock.hpp"
@@ -38,13 +39,18 @@ class RepeatedFailures {
   // caller should log it. The event must have an error.
   bool count_if_repeated(const Event&, Deadline now);
 
+  // Call this when a connection to the server has succeeded. If connecting had failed before, the outage is over. This
+  // then returns true, and the next take_due() returns all counts. The next outage begins with a full line again.
+  bool end_outage(std::string_view server);
+
   // Returns the summaries of the intervals that have ended by `now`. With Deadline::max(), it returns all of them.
   std::vector<Summary> take_due(Deadline now);
 
  private:
   struct Entry {
     Summary summary;
-    Deadline due;  // when the current interval ends
+    Deadline due;         // when the current interval ends
+    bool is_over{false};  // the server is back, so this failure to connect is forgotten after its summary
   };
 
   Mutex mutex_;

@@ -54,6 +54,21 @@ bool RepeatedFailures::count_if_repeated(const Event& event, Deadline now) {
   return true;
 }
 
+bool RepeatedFailures::end_outage(std::string_view server) {
+  const MutexLock lock(mutex_);
+  bool had_failed = false;
+  for (auto& [identity, entry] : entries_) {
+    if (entry.summary.kind != Event::Kind::connect_failed || entry.summary.server != server) continue;
+    entry.is_over = true;
+    had_failed = true;
+  }
+  if (!had_failed) return false;
+  // The failures of leases name the whole cluster or quorum as their server, so the counts of all servers become due.
+  for (auto& [identity, entry] : entries_) entry.due = Deadline::min();
+  next_due_ = Deadline::min();
+  return true;
+}
+
 std::vector<RepeatedFailures::Summary> RepeatedFailures::take_due(Deadline now) {
   std::vector<Summary> summaries;
   if (now < next_due_.load()) return summaries;
@@ -67,7 +82,7 @@ std::vector<RepeatedFailures::Summary> RepeatedFailures::take_due(Deadline now) 
       entry.summary.repeats = 0;
       entry.due = entry.summary.last_at + interval;
     }
-    const bool has_stopped = entry.due <= now;
+    const bool has_stopped = entry.is_over || entry.due <= now;
     if (has_stopped) {
       each = entries_.erase(each);
     } else {

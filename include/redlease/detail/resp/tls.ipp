@@ -84,14 +84,23 @@ std::vector<std::string> host_names_in(const X509* certificate) {
   const std::unique_ptr<GENERAL_NAMES, decltype(&::GENERAL_NAMES_free)> entries(static_cast<GENERAL_NAMES*>(extension),
                                                                                 ::GENERAL_NAMES_free);
   std::vector<std::string> names;
-  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()) && names.size() < max_names; ++i) {
-    const GENERAL_NAME* entry = sk_GENERAL_NAME_value(entries.get(), i);
-    if (entry->type != GEN_DNS) continue;
-    const unsigned char* text = ::ASN1_STRING_get0_data(entry->d.dNSName);
-    std::string name(text, text + ::ASN1_STRING_length(entry->d.dNSName));
+  const auto add = [&](const ASN1_STRING* value) {
+    const unsigned char* text = ::ASN1_STRING_get0_data(value);
+    std::string name(text, text + ::ASN1_STRING_length(value));
     const bool is_printable = std::ranges::all_of(name, [](char c) { return c > ' ' && c <= '~'; });
     if (is_printable && name.size() <= max_name_size) names.push_back(std::move(name));
+  };
+  for (int i = 0; i < sk_GENERAL_NAME_num(entries.get()) && names.size() < max_names; ++i) {
+    const GENERAL_NAME* entry = sk_GENERAL_NAME_value(entries.get(), i);
+    if (entry->type == GEN_DNS) add(entry->d.dNSName);
   }
+  if (!names.empty()) return names;
+
+  // Without such entries, OpenSSL compares a host name with the common name. It never compares an address with it.
+  auto* const subject = ::X509_get_subject_name(certificate);
+  const int common_name = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (common_name >= 0) add(::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, common_name)));
+  std::erase_if(names, [](const std::string& name) { return name.find_first_not_of("0123456789.") == name.npos; });
   return names;
 }
 
