@@ -33,7 +33,7 @@ struct Unavailable {
 namespace detail {
 
 // The three outcomes of an acquire that give no lease.
-struct Refusal {
+struct AcquireFailure {
   AcquireOutcome outcome{AcquireOutcome::unavailable};
   Unavailable reason{};  // holds the error of all three
   Busy busy{};
@@ -79,13 +79,13 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
   BasicAcquireResult(Holder holder) noexcept : value_(std::move(holder)) {}  ///< makes an acquired result
   /// Makes a busy result.
   BasicAcquireResult(Busy busy, Error why = {Errc::busy, "another holds the lease"}) noexcept
-      : value_(detail::Refusal{AcquireOutcome::busy, {std::move(why)}, std::move(busy)}) {}
+      : value_(detail::AcquireFailure{AcquireOutcome::busy, {std::move(why)}, std::move(busy)}) {}
   /// Makes an unknown result.
   BasicAcquireResult(Unknown unknown) noexcept
-      : value_(detail::Refusal{AcquireOutcome::unknown, {std::move(unknown.error)}}) {}
+      : value_(detail::AcquireFailure{AcquireOutcome::unknown, {std::move(unknown.error)}}) {}
   /// Makes an unavailable result.
   BasicAcquireResult(Unavailable unavailable) noexcept
-      : value_(detail::Refusal{AcquireOutcome::unavailable, std::move(unavailable)}) {}
+      : value_(detail::AcquireFailure{AcquireOutcome::unavailable, std::move(unavailable)}) {}
 
   /// Which of the four outcomes it is. Moving the holder out does not change that.
   AcquireOutcome outcome() const& noexcept {
@@ -130,7 +130,7 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
                       std::same_as<Returned, std::invoke_result_t<OnUnknown, Unknown>> &&
                       std::same_as<Returned, std::invoke_result_t<OnUnavailable, Unavailable>>,
                   "match: all four handlers return the same type");
-    auto* const refused = std::get_if<detail::Refusal>(&value_);
+    auto* const refused = std::get_if<detail::AcquireFailure>(&value_);
     if (refused == nullptr) return std::forward<OnAcquired>(on_acquired)(std::get<Holder>(std::move(value_)));
     if (refused->outcome == AcquireOutcome::busy) return std::forward<OnBusy>(on_busy)(std::move(refused->busy));
     if (refused->outcome == AcquireOutcome::unknown)
@@ -155,14 +155,14 @@ class [[nodiscard]] [[gnu::warn_unused]] BasicAcquireResult {
  private:
   friend struct detail::Access;
 
-  explicit BasicAcquireResult(detail::Refusal refusal) noexcept : value_(std::move(refusal)) {}
+  explicit BasicAcquireResult(detail::AcquireFailure refusal) noexcept : value_(std::move(refusal)) {}
 
-  const detail::Refusal* refusal() const noexcept { return std::get_if<detail::Refusal>(&value_); }
+  const detail::AcquireFailure* refusal() const noexcept { return std::get_if<detail::AcquireFailure>(&value_); }
   void check() const {
     if (refusal() != nullptr) detail::throw_acquire_error(outcome(), error());
   }
 
-  std::variant<Holder, detail::Refusal> value_;
+  std::variant<Holder, detail::AcquireFailure> value_;
 };
 
 /// The result of Client::try_acquire for a name. That of `try_acquire<Lease>` is a `BasicAcquireResult<Lease>`.
@@ -170,7 +170,7 @@ using AcquireResult = BasicAcquireResult<LeaseGuard>;
 
 struct detail::Access {
   template <class Holder>
-  static BasicAcquireResult<Holder> refused(Refusal refusal) noexcept {
+  static BasicAcquireResult<Holder> refused(AcquireFailure refusal) noexcept {
     return BasicAcquireResult<Holder>(std::move(refusal));
   }
 
@@ -178,7 +178,7 @@ struct detail::Access {
   template <class Kind, class Plain>
   static BasicAcquireResult<Kind> of_kind(BasicAcquireResult<Plain>&& result) noexcept {
     if (Plain* const guard = std::get_if<Plain>(&result.value_)) return Kind(OfKind{}, std::move(*guard));
-    return refused<Kind>(std::move(*std::get_if<Refusal>(&result.value_)));
+    return refused<Kind>(std::move(*std::get_if<AcquireFailure>(&result.value_)));
   }
 
   template <class Target, class Keys>

@@ -461,9 +461,9 @@ mutant 'a request that gets NOSCRIPT twice sends the text itself' backend/redis/
 
 # --- Requests in doubt ---
 mutant 'a retry keeps the latest cutoff of its requests' backend/redis/redis_backend.ipp \
-  's/std::max(doubt.refused_after, response.refused_after)/response.refused_after/' \
+  's/std::max(in_doubt_requests.refused_after, response.refused_after)/response.refused_after/' \
   faults_test InDoubtAcquireRules.RetriedInDoubtAcquireKeepsLatestCutoff
-mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.doubt/d' \
+mutant 'an acquire in doubt is withdrawn behind its request' backend/redis/redis_backend.ipp '/command.behind = request.in_doubt_requests/d' \
   faults_test InDoubtAcquireRules.InDoubtAcquireIsWithdrawnBehindItsRequest
 mutant '"not held" is final only after the cutoff' backend/withdrawal_queue.ipp 's/|| sent >= refused_after ||/|| true ||/' \
   faults_test InDoubtAcquireRules.AcquireStaysInDoubtUntilServerWouldRefuseIt
@@ -475,12 +475,12 @@ mutant 'a withdrawal of several requests is repeated until their cutoff' backend
 mutant 'a request does not follow another onto a closed connection' resp/link.ipp '/earlier->catch_up();/d' \
   faults_test NodeWaiterRules.WaiterUsesNewConnectionAfterClose
 mutant 'a waiter keeps the latest cutoff of its lost requests' backend/redis/redis_backend.ipp \
-  's/doubt.unordered_until = doubt.refused_after;/{}/' \
+  's/in_doubt_requests.unordered_until = in_doubt_requests.refused_after;/{}/' \
   faults_test NodeWaiterRules.ReplySettlesOnlyRequestsOfItsOwnConnection
 mutant 'a waiter leaves the queue behind its pending request' backend/redis/redis_backend.ipp \
-  '/command.behind = request.doubt->connection;/d' \
+  '/command.behind = request.in_doubt_requests->connection;/d' \
   faults_test NodeWaiterRules.WaiterSendsLeaveBehindPendingRequest
-mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = doubt.connection;/d' \
+mutant 'a waiter leaves a connection after two timeouts' backend/redis/redis_queue.ipp '/waiter.followed = in_doubt_requests.connection;/d' \
   faults_test NodeWaiterRules.WaiterFollowsPendingRequestOncePerConnection
 mutant 'a grant for another key is only a hint' backend/redis/queue_entry.hpp 's/return message == key ? grant : GrantMessage{};/return grant;/' \
   faults_test NodeWaiterRules.WaiterTreatsGrantForOtherKeyAsHint
@@ -575,7 +575,7 @@ mutant 'a quorum admits a call as a whole' backend/quorum/quorum_admission.ipp '
   topology_test OverloadedQuorum.ServersOfUnequalSpeedWorkOnTheSameCalls
 mutant 'one text serves all requests that got NOSCRIPT' resp/connection.ipp 's/ & ~texts_in_flight_//' \
   faults_test ForgottenScript.TextInFlightServesALaterNoscript
-mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= orphan.expires_by}/= Deadline::min()}/' \
+mutant 'a withdrawal waits for a server that has stalled' background/withdrawals.ipp 's/= withdrawal.expires_by}/= Deadline::min()}/' \
   topology_test Topology/Overload.UnansweredAcquireCostsOneWithdrawal/single
 mutant 'few withdrawals are in flight' backend/withdrawal_queue.ipp 's/1 : max_in_flight/1 : max_size/' \
   command_test WithdrawalQueueTest.OrphanCostsOneRequestAndFewAreInFlight
@@ -660,7 +660,7 @@ mutant 'a request that follows ASK is sent with ASKING' backend/redis/execute.ip
 mutant 'a request follows a redirection' backend/redis/execute.ipp 's/router_.on_redirection(node, .redirection)/\&node/' \
   cluster_move_test ClusterSlotMigration.LeaseIsHeldAndReleasedDuringSlotMigration
 mutant 'a withdrawal follows its slot' backend/redis/redis_backend.ipp \
-  's/command.behind = request.doubt->connection/command.node = router_->nodes().front()/' \
+  's/command.behind = request.in_doubt_requests->connection/command.node = router_->nodes().front()/' \
   cluster_move_test ClusterSlotMigration.UnansweredAcquireIsWithdrawnAtNewSlotOwner
 
 # --- The other kinds, in the simulation ---

@@ -190,7 +190,7 @@ waits 'the pauses between attempts to open a subscription grow' 's/} else if (su
 waits 'a waiter that gets no subscription for a heartbeat goes on without one' 's/if (for_long) subscription_.*//' \
   WaiterContinuesUnsubscribedAfterAHeartbeat
 waits 'a waiter that gets no subscription for a heartbeat tries again after six heartbeats' \
-  's/for_long ? heartbeat_ \* once_more : grown()/grown()/' \
+  's/for_long ? heartbeat_ \* once_more : next_backoff()/next_backoff()/' \
   UnsubscribedWaiterRetriesAfterSixHeartbeats
 waits 'time without a subscription counts only since the waiter last had one' \
   '/had_subscription_ = true;/,+1s/unsubscribed_since_.reset();//' UnsubscribedTimeCountsFromLastSubscription

@@ -32,7 +32,7 @@ add_library(redlease_tool_parts OBJECT
   doctor/cluster_view.cpp
   doctor/doctor.cpp
   doctor/durability.cpp
-  doctor/exam.cpp
+  doctor/probe.cpp
   doctor/facts.cpp
   doctor/host.cpp
   doctor/independence.cpp

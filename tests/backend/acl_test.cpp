@@ -6,7 +6,7 @@
 #include <sstream>
 #include <thread>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "redlease/share_guard.hpp"
 #include "support/monitor.hpp"
 

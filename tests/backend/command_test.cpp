@@ -96,109 +96,115 @@ TEST(MetaRefreshes, MetaOutlivesTheLeaseByTheRetentionAndIsSeldomExtended) {
 }
 
 TEST(Commands, AnAcquireIsGrantedBusyRefusedOrInDoubt) {
-  const auto doubt = [](const AcquireReply& a) { return std::holds_alternative<InDoubt>(a.outcome); };
+  const auto in_doubt_requests = [](const AcquireReply& a) { return std::holds_alternative<InDoubt>(a.outcome); };
   const auto granted = [](const AcquireReply& a) {
     const Granted* grant = std::get_if<Granted>(&a.outcome);
     return grant != nullptr && grant->fence == FencingToken{1700000000000001} && a.server_time == 1700000000000002;
   };
   const auto acquire = [](Response& response) { return decode_acquire(response, "t"); };
   constexpr std::int64_t now = 1'700'000'000'000'002;
-  expect_reply(acquire, script_result({"granted", now - 1, now}), granted, doubt);
+  expect_reply(acquire, script_result({"granted", now - 1, now}), granted, in_doubt_requests);
   const auto busy = [](const AcquireReply& a) {
     const Busy* found = std::get_if<Busy>(&a.outcome);
     return found != nullptr && found->remaining == 1500ms && found->holder == "host:1 job" && !a.position;
   };
   const Element held = Element::array({"held", 1'500, "an owner", "v1 7 an owner 1 host:1 job"});
-  expect_reply(acquire, held.bytes(), busy, doubt);
-  expect_reply(acquire, script_result({"busy", held}), busy, doubt);
+  expect_reply(acquire, held.bytes(), busy, in_doubt_requests);
+  expect_reply(acquire, script_result({"busy", held}), busy, in_doubt_requests);
   const auto queued = [](const AcquireReply& a) {
     return std::holds_alternative<Busy>(a.outcome) && a.position && a.position->ahead == 3 && a.position->subscribed &&
            a.arrival == 1700000000000000 && a.server_time == 1700000000000002;
   };
-  expect_reply(acquire, script_result({"queued", held, now, now - 2, 3, "reachable"}), queued, doubt);
+  expect_reply(acquire, script_result({"queued", held, now, now - 2, 3, "reachable"}), queued, in_doubt_requests);
   const auto too_late = [](const AcquireReply& a) {
     const Error* error = std::get_if<Error>(&a.outcome);
     return error != nullptr && error->code == Errc::timed_out && a.too_late && a.server_time == 1700000000000002;
   };
-  expect_reply(acquire, script_result({"late", now}), too_late, doubt);
+  expect_reply(acquire, script_result({"late", now}), too_late, in_doubt_requests);
   const auto no_fence = [](const AcquireReply& a) { return std::holds_alternative<Error>(a.outcome) && !a.too_late; };
-  expect_reply(acquire, script_result({"no_fence_left"}), no_fence, doubt);
-  expect_reply(acquire, "$4\r\nnope\r\n", doubt, doubt);
+  expect_reply(acquire, script_result({"no_fence_left"}), no_fence, in_doubt_requests);
+  expect_reply(acquire, "$4\r\nnope\r\n", in_doubt_requests, in_doubt_requests);
 }
 
 TEST(Commands, ARenewalIsRenewedLostOrInDoubt) {
-  const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
+  const auto in_doubt_requests = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
       decode_renew, script_result({"renewed"}), [](const Renewal& r) { return r.outcome == RenewOutcome::renewed; },
-      doubt);
+      in_doubt_requests);
   expect_reply(
-      decode_renew, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
+      decode_renew, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; },
+      in_doubt_requests);
   expect_reply(
-      decode_renew, script_result({"taken"}), [](const Renewal& r) { return r.cause == LossCause::taken; }, doubt);
+      decode_renew, script_result({"taken"}), [](const Renewal& r) { return r.cause == LossCause::taken; },
+      in_doubt_requests);
   for (const std::string nonsense : {":2\r\n", ":-2\r\n", "+OK\r\n", "$-1\r\n", "*0\r\n", "*1\r\n:1\r\n"}) {
-    expect_reply(decode_renew, nonsense, doubt, doubt);
+    expect_reply(decode_renew, nonsense, in_doubt_requests, in_doubt_requests);
   }
 }
 
 TEST(Commands, AdoptReturnsFence) {
-  const auto doubt = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
+  const auto in_doubt_requests = [](const Renewal& r) { return r.outcome == RenewOutcome::unknown; };
   expect_reply(
       decode_adopt, script_result({"adopted", 17}), [](const Renewal& r) { return r.fence == FencingToken{17}; },
-      doubt);
+      in_doubt_requests);
   expect_reply(
-      decode_adopt, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; }, doubt);
+      decode_adopt, script_result({"gone"}), [](const Renewal& r) { return r.cause == LossCause::gone; },
+      in_doubt_requests);
   expect_reply(
       decode_adopt, script_result({"no_fence_left"}),
-      [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, doubt);
-  expect_reply(decode_adopt, script_result({"adopted", 0}), doubt, doubt);
+      [](const Renewal& r) { return r.outcome == RenewOutcome::unavailable && r.error.code; }, in_doubt_requests);
+  expect_reply(decode_adopt, script_result({"adopted", 0}), in_doubt_requests, in_doubt_requests);
 }
 
 TEST(Commands, AReleaseIsReleasedNotHeldOrInDoubt) {
   const auto release = [](Response& response) { return decode_release(response, ReleaseKind::release); };
-  const auto doubt = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
+  const auto in_doubt_requests = [](const Released& r) { return r.outcome == ReleaseOutcome::unknown; };
   expect_reply(
       release, script_result({"released"}), [](const Released& r) { return r.outcome == ReleaseOutcome::released; },
-      doubt);
+      in_doubt_requests);
   expect_reply(
-      release, script_result({"released_unannounced"}), [](const Released& r) { return r.notify_failed; }, doubt);
+      release, script_result({"released_unannounced"}), [](const Released& r) { return r.notify_failed; },
+      in_doubt_requests);
   expect_reply(
-      release, script_result({"released_before"}), [](const Released& r) { return r.cause == LossCause::gone; }, doubt);
+      release, script_result({"released_before"}), [](const Released& r) { return r.cause == LossCause::gone; },
+      in_doubt_requests);
   expect_reply(
-      release, script_result({"taken"}), [](const Released& r) { return r.cause == LossCause::taken; }, doubt);
+      release, script_result({"taken"}), [](const Released& r) { return r.cause == LossCause::taken; },
+      in_doubt_requests);
   const auto withdrawal = [](Response& response) { return decode_release(response, ReleaseKind::withdraw); };
   expect_reply(
       withdrawal, script_result({"released_before"}),
-      [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, doubt);
+      [](const Released& r) { return r.outcome == ReleaseOutcome::released; }, in_doubt_requests);
   // A second sending that finds nothing does not tell what the first one did.
   ReplyReader reader;
   reader.feed(script_result({"gone"}));
   ASSERT_EQ(reader.next(), ReplyReader::State::ready);
   Response gone{.delivery = Delivery::replied, .resent = true, .reply = reader.reply()};
-  EXPECT_TRUE(doubt(release(gone)));
+  EXPECT_TRUE(in_doubt_requests(release(gone)));
 }
 
 TEST(Commands, BreakReportsOutcomeOrRefusalReason) {
-  const auto doubt = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto in_doubt_requests = [](const Result<bool>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
-      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, doubt);
+      decode_break, script_result({"broken"}), [](const Result<bool>& r) { return r.value(); }, in_doubt_requests);
   expect_reply(
-      decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, doubt);
+      decode_break, script_result({"not_held"}), [](const Result<bool>& r) { return !r.value(); }, in_doubt_requests);
   expect_reply(
       decode_break, script_result({"wrong_size", 300}),
-      [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; }, doubt);
+      [](const Result<bool>& r) { return r.error().code == Errc::not_a_lease; }, in_doubt_requests);
 }
 
 TEST(Commands, AFencedSetIsAcceptedRefusedOrNotForThisKey) {
-  const auto doubt = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto in_doubt_requests = [](const Result<Fenced>& r) { return r.error().code == Errc::unknown_outcome; };
   expect_reply(
       decode_fenced_set, script_result({"written", "7"}), [](const Result<Fenced>& r) { return r.value().accepted; },
-      doubt);
+      in_doubt_requests);
   expect_reply(
       decode_fenced_set, script_result({"stale", "9"}),
-      [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, doubt);
+      [](const Result<Fenced>& r) { return r.value().highest_seen == FencingToken{9}; }, in_doubt_requests);
   expect_reply(
       decode_fenced_set, script_result({"not_a_fenced_value"}),
-      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, doubt);
+      [](const Result<Fenced>& r) { return r.error().code == Errc::not_a_lease; }, in_doubt_requests);
 }
 
 // A read changes nothing, so no reply leaves it in doubt.
@@ -216,7 +222,7 @@ TEST(Commands, AFencedGetFindsAValueNothingOrSomethingElse) {
 }
 
 TEST(Commands, InspectReadsHolderAndWaiters) {
-  const auto doubt = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
+  const auto in_doubt_requests = [](const Result<LeaseInfo>& r) { return r.error().code == Errc::unknown_outcome; };
   const Element entries = Element::array({"v1 t 30000 60000 0 - h:2 me", "3000000"});
   const std::string reply = script_result(
       {"held", 5'000'000, 1'000, "owner", "v1 7 owner 1000000 h:1 a job", 1, entries, Element::array({})});
@@ -229,7 +235,7 @@ TEST(Commands, InspectReadsHolderAndWaiters) {
                info.remaining == 1s && info.waiting.at(0).holder == "h:2" && info.waiting.at(0).label == "me" &&
                info.waiting.at(0).waited == 2s;
       },
-      doubt);
+      in_doubt_requests);
 }
 
 TEST(Commands, AnAckedLeaseMustStillHaveItsTtl) {

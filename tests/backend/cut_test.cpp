@@ -2,7 +2,7 @@
 #include <array>
 #include <set>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 
 namespace redlease {
 namespace {

@@ -76,7 +76,7 @@ TEST_F(MemoryQueue, AKeyThatIsNoLeaseCannotBeWaitedFor) {
 TEST_F(MemoryQueue, WaiterObeysRequestLimits) {
   std::stop_source source;
   source.request_stop();
-  const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};
+  const Cancellation stopped{.deadline = Deadline::max(), .stop = source.get_token()};
   const auto one = session();
   EXPECT_EQ(std::get<Error>(one->request(QueueMode::queue, 3s, stopped).outcome).code, Errc::cancelled);
   EXPECT_EQ(

@@ -26,10 +26,10 @@ TEST_F(NodeAcquireRules, AcquireCutoffIncludesServerClockUncertainty) {
   proxy.delay(150ms);
   set_replies({granted, closed});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
-  const Limits limits = within(5s);
-  Doubt doubt;
-  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, limits, &doubt)));
-  EXPECT_GE(doubt.refused_after, limits.deadline + 300ms);
+  const Cancellation cancellation = within(5s);
+  InDoubtRequests in_doubt_requests;
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, cancellation, &in_doubt_requests)));
+  EXPECT_GE(in_doubt_requests.refused_after, cancellation.deadline + 300ms);
 }
 
 // The server may have read its clock as soon as the request for it was sent.
@@ -38,10 +38,10 @@ TEST_F(NodeAcquireRules, AcquireCutoffIsNeverBeforeTheDeadline) {
   set_replies({granted});
   ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, within(10s))));
   const Deadline clock_read_by = LeaseClock::now() - 150ms;
-  const Limits limits = within(5s);
-  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, limits)));
+  const Cancellation cancellation = within(5s);
+  ASSERT_TRUE(std::holds_alternative<Granted>(store.acquire(request, cancellation)));
   const std::chrono::microseconds cutoff(std::stoll(server.commands().back().at(10)) - server_time);
-  EXPECT_GE(cutoff, limits.deadline - clock_read_by);
+  EXPECT_GE(cutoff, cancellation.deadline - clock_read_by);
 }
 
 // The server's clock may run slower than ours until the end.
@@ -123,22 +123,26 @@ TEST_F(ForgottenScript, SecondNoscriptIsAnsweredWithTheText) {
 
 class InDoubtAcquireRules : public ScriptedStore {
  protected:
-  Acquisition acquire(const Limits& limits) { return store.acquire(request, limits, &doubt); }
-  ReleaseOutcome withdraw(const Limits& limits) { return store.withdraw(request, doubt, limits).outcome; }
+  Acquisition acquire(const Cancellation& cancellation) {
+    return store.acquire(request, cancellation, &in_doubt_requests);
+  }
+  ReleaseOutcome withdraw(const Cancellation& cancellation) {
+    return store.withdraw(request, in_doubt_requests, cancellation).outcome;
+  }
   // On the proxy's second connection.
   void try_without_reply() {
     EXPECT_TRUE(reachable(client));
     unknown_of(client.try_acquire<Lease>("key", limited(300ms)));
   }
 
-  Doubt doubt;
+  InDoubtRequests in_doubt_requests;
   Client client{proxy.url()};
 };
 
 TEST_F(InDoubtAcquireRules, RetriedInDoubtAcquireKeepsLatestCutoff) {
-  const Deadline later = doubt.refused_after = deadline_in(1h);
+  const Deadline later = in_doubt_requests.refused_after = deadline_in(1h);
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(within(300ms))));
-  EXPECT_EQ(doubt.refused_after, later);
+  EXPECT_EQ(in_doubt_requests.refused_after, later);
 }
 
 // Some servers drop the commands of a closed connection.
@@ -175,18 +179,18 @@ TEST_F(InDoubtAcquireRules, SecondWithdrawalLeavesSilentConnection) {
 
 TEST_F(InDoubtAcquireRules, WithdrawalOfLaterGrantLeavesLostRequestInDoubt) {
   set_replies({closed, granted, released});
-  const Limits first = within(1h);
+  const Cancellation first = within(1h);
   ASSERT_TRUE(std::holds_alternative<InDoubt>(acquire(first)));
   ASSERT_TRUE(std::holds_alternative<Granted>(acquire(within(10s))));
   EXPECT_EQ(withdraw(within(10s)), ReleaseOutcome::released);
-  EXPECT_GE(doubt.refused_after, first.deadline);
+  EXPECT_GE(in_doubt_requests.refused_after, first.deadline);
 }
 
 class NodeWaiterRules : public ScriptedStore {
  protected:
   template <class Outcome>
-  bool gets(const Limits& limits) {
-    return std::holds_alternative<Outcome>(waiter.request(QueueMode::once, 10s, limits).outcome);
+  bool gets(const Cancellation& cancellation) {
+    return std::holds_alternative<Outcome>(waiter.request(QueueMode::once, 10s, cancellation).outcome);
   }
   Notification notification() {
     EXPECT_EQ(waiter.subscribe(within(10s)), Subscribed::yes);
@@ -213,20 +217,20 @@ TEST_F(NodeWaiterRules, WaiterFollowsPendingRequestOncePerConnection) {
 
 TEST_F(NodeWaiterRules, WaiterKeepsLatestCutoffOfLostRequests) {
   set_replies({closed});
-  const Limits longer = within(1h);
+  const Cancellation longer = within(1h);
   ASSERT_TRUE(gets<InDoubt>(longer));
   ASSERT_TRUE(gets<InDoubt>(within(10s)));
-  EXPECT_GE(waiter.doubt().refused_after, longer.deadline);
+  EXPECT_GE(waiter.in_doubt_requests().refused_after, longer.deadline);
 }
 
 TEST_F(NodeWaiterRules, ReplySettlesOnlyRequestsOfItsOwnConnection) {
   set_replies({closed, silence, granted + granted});
-  const Limits lost = within(1h);
+  const Cancellation lost = within(1h);
   ASSERT_TRUE(gets<InDoubt>(lost));
   ASSERT_TRUE(store.ping(within(20s)).has_value());
   ASSERT_TRUE(gets<InDoubt>(within(700ms)));
   ASSERT_TRUE(gets<Granted>(within(10s)));
-  EXPECT_GE(waiter.doubt().refused_after, lost.deadline);
+  EXPECT_GE(waiter.in_doubt_requests().refused_after, lost.deadline);
 }
 
 TEST_F(NodeWaiterRules, WaiterSendsLeaveBehindPendingRequest) {

@@ -35,8 +35,8 @@ class SharedConnection : public ::testing::Test {
   std::vector<std::future<Acquisition>> start_acquires(const std::stop_token& stop = {}) {
     std::vector<std::future<Acquisition>> results(callers);
     for (std::size_t i = 0; i < callers; ++i) {
-      const Limits limits{deadline_in(30s), i % 2 == 1 ? stop : std::stop_token()};
-      results[i] = start([=, this] { return store.acquire(request_for(key(i)), limits); });
+      const Cancellation cancellation{deadline_in(30s), i % 2 == 1 ? stop : std::stop_token()};
+      results[i] = start([=, this] { return store.acquire(request_for(key(i)), cancellation); });
     }
     return results;
   }

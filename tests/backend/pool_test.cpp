@@ -2,7 +2,7 @@
 #include <atomic>
 #include <thread>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {

@@ -2,7 +2,7 @@
 // for another reason.
 #include <future>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/monitor.hpp"
 #include "support/scripted_server.hpp"
 

@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/blocking_store.hpp"
 #include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease::testing_support {
 
-inline Limits within(Millis limit) { return {deadline_in(limit), {}}; }
+inline Cancellation within(Millis limit) { return {deadline_in(limit), {}}; }
 
 inline AcquireRequest request_for(std::string_view key) {
   return {.key = key, .token = "token", .ttl = 60s, .holder = "host:1", .op_timeout = 10s};

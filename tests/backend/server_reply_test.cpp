@@ -1,6 +1,6 @@
 // Replies of all kinds from a server that says what the test wants: decided by an error's first word, never by its
 // text.
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/script_result.hpp"
 #include "support/scripted_server.hpp"
 

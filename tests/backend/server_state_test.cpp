@@ -3,7 +3,7 @@
 #include <future>
 #include <thread>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {

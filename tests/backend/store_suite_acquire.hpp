@@ -166,26 +166,26 @@ TYPED_TEST_P(StoreSuite, TheBoundsOfTheTtlWork) {
 TYPED_TEST_P(StoreSuite, NothingIsExecutedAfterStopOrDeadline) {
   std::stop_source source;
   source.request_stop();
-  const Limits stopped{.deadline = Deadline::max(), .stop = source.get_token()};
-  const Limits late{.deadline = deadline_in(Millis{-1}), .stop = {}};
+  const Cancellation stopped{.deadline = Deadline::max(), .stop = source.get_token()};
+  const Cancellation late{.deadline = deadline_in(Millis{-1}), .stop = {}};
   this->grant("a", this->minute);
-  for (const auto& [limits, code] : {std::pair(stopped, Errc::cancelled), std::pair(late, Errc::timed_out)}) {
-    EXPECT_EQ(this->refused(this->store.acquire(this->request("b"), limits)), code);
+  for (const auto& [cancellation, code] : {std::pair(stopped, Errc::cancelled), std::pair(late, Errc::timed_out)}) {
+    EXPECT_EQ(this->refused(this->store.acquire(this->request("b"), cancellation)), code);
     if (this->never_waits) continue;
-    for (const auto& renewal : {this->store.renew(this->key, "a", this->hour, limits),
-                                this->store.adopt(this->key, "a", this->hour, limits)}) {
+    for (const auto& renewal : {this->store.renew(this->key, "a", this->hour, cancellation),
+                                this->store.adopt(this->key, "a", this->hour, cancellation)}) {
       EXPECT_EQ(to_string(renewal.outcome), "unavailable");
       EXPECT_EQ(renewal.error.code, code);
     }
-    const auto released = this->store.release(this->key, "a", limits);
+    const auto released = this->store.release(this->key, "a", cancellation);
     EXPECT_EQ(to_string(released.outcome), "unavailable");
     EXPECT_EQ(released.error.code, code);
-    EXPECT_EQ(this->refused(this->store.inspect(this->key, limits)), code);
-    EXPECT_EQ(this->refused(this->store.break_lease(this->key, limits)), code);
-    EXPECT_EQ(this->refused(this->store.fenced_set(this->env.key(), "v", FencingToken{1}, limits)), code);
-    EXPECT_EQ(this->refused(this->store.fenced_get(this->env.key(), limits)),
+    EXPECT_EQ(this->refused(this->store.inspect(this->key, cancellation)), code);
+    EXPECT_EQ(this->refused(this->store.break_lease(this->key, cancellation)), code);
+    EXPECT_EQ(this->refused(this->store.fenced_set(this->env.key(), "v", FencingToken{1}, cancellation)), code);
+    EXPECT_EQ(this->refused(this->store.fenced_get(this->env.key(), cancellation)),
               this->refuses_fenced_get ? Errc::unsupported : code);
-    EXPECT_EQ(this->refused(this->store.ping(limits)), code);
+    EXPECT_EQ(this->refused(this->store.ping(cancellation)), code);
   }
   EXPECT_TRUE(this->busy("b"));
   EXPECT_LE(this->remaining(), this->minute);

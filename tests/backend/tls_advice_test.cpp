@@ -1,5 +1,5 @@
 // What is said when a URL and a port do not go together, or the server wants a client certificate: what to try.
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "resp/certificates.hpp"
 #include "support/temp_dir.hpp"
 

@@ -11,8 +11,8 @@ namespace {
 
 class WithdrawalQueueTest : public SimulatedLoop, WithdrawalQueue::Handler {
  protected:
-  void add(const std::string& token, Doubt doubt = {}, Millis ttl = 1h) {
-    locked([&] { queue.add({"key", token, 1s, std::move(doubt), system_.time + ttl}); });
+  void add(const std::string& token, InDoubtRequests in_doubt_requests = {}, Millis ttl = 1h) {
+    locked([&] { queue.add({"key", token, 1s, std::move(in_doubt_requests), system_.time + ttl}); });
   }
   void add_many(int count) {
     for (int i = 0; i < count; ++i) add(std::to_string(i));
@@ -24,12 +24,14 @@ class WithdrawalQueueTest : public SimulatedLoop, WithdrawalQueue::Handler {
   WithdrawalQueue queue{loop_, *this};
 
  private:
-  Task<Released> withdraw(Orphan& orphan, const Limits&) override {
-    sent.push_back(orphan.token);
+  Task<Released> withdraw(PendingWithdrawal& withdrawal, const Cancellation&) override {
+    sent.push_back(withdrawal.token);
     co_await loop_.sleep_until(system_.time + 10ms);
     co_return Released{outcome};
   }
-  void on_end(const Orphan& orphan, const Error& why_not) noexcept override { ended[orphan.token] = why_not.code; }
+  void on_end(const PendingWithdrawal& withdrawal, const Error& why_not) noexcept override {
+    ended[withdrawal.token] = why_not.code;
+  }
 };
 
 TEST_F(WithdrawalQueueTest, OrphanCostsOneRequestAndFewAreInFlight) {

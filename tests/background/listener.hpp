@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "redlease/detail/base/limits.hpp"
+#include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/os/socket.hpp"
 #include "redlease/endpoint.hpp"
 #include "support/sleepless.hpp"
@@ -121,7 +121,7 @@ class SignalStorm {
   struct sigaction before_ {};
 };
 
-inline Limits within(Millis limit, std::stop_token stop = {}) { return {deadline_in(limit), std::move(stop)}; }
+inline Cancellation within(Millis limit, std::stop_token stop = {}) { return {deadline_in(limit), std::move(stop)}; }
 
 // For real time. Tests in virtual time check how soon after its timeout a call ends.
 inline void expect_times_out(Millis timeout, const std::function<void()>& call) {

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/temp_dir.hpp"
 
 namespace redlease::testing_support {

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/children.hpp"
 

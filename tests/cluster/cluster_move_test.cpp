@@ -6,7 +6,7 @@
 
 #include "background/listener.hpp"
 #include "deployment/simulated_servers.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "support/blocking_store.hpp"
 #include "support/scripted_server.hpp"
@@ -210,14 +210,14 @@ TEST_F(ClusterSlotMigration, UnansweredAcquireIsWithdrawnAtNewSlotOwner) {
   ASSERT_TRUE(cluster.grants(client, 1s));  // a connection, and the script
   const BlockingStore store(client);
   const AcquireRequest request{.key = key, .token = "token", .ttl = 30s, .holder = "host:1"};
-  Doubt doubt;
+  InDoubtRequests in_doubt_requests;
   cluster.primary().host().pause();
-  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(200ms), &doubt)));
+  ASSERT_TRUE(std::holds_alternative<InDoubt>(store.acquire(request, within(200ms), &in_doubt_requests)));
   cluster.primary().host().resume();
   ASSERT_TRUE(eventually([&] { return stands(key); }));
   move_slot(1);
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key)), AcquireOutcome::busy);
-  EXPECT_EQ(store.withdraw(request, doubt, within(2s)).outcome, ReleaseOutcome::released);
+  EXPECT_EQ(store.withdraw(request, in_doubt_requests, within(2s)).outcome, ReleaseOutcome::released);
   EXPECT_FALSE(stands(key));
 }
 

@@ -5,7 +5,7 @@
 #include <iostream>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "test_cluster.hpp"
 
 namespace redlease::testing_support {

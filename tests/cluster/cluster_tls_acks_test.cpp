@@ -2,7 +2,7 @@
 #include <atomic>
 #include <thread>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "resp/certificates.hpp"
 #include "support/temp_dir.hpp"
 #include "test_cluster.hpp"

@@ -28,7 +28,7 @@ void holder_of_another_kind(const Client& client) {
 void for_the_library_only(const std::vector<LeaseKey>& names, Guard reader) {
   const Target<Lease> two_names_for_one_lease(names, Share{});   // error: private
   const LeaseGuard writer(detail::OfKind{}, std::move(reader));  // error: protected
-  (void)AcquireResult(detail::Refusal{});                        // error: private
+  (void)AcquireResult(detail::AcquireFailure{});                 // error: private
 }
 
 void time_without_a_unit(LeaseOptions& options) {

@@ -4,7 +4,7 @@
 #include <filesystem>
 
 #include "cluster/test_cluster.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 
 namespace redlease::testing_support::cluster_address {
 namespace {

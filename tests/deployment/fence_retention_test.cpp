@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cluster/test_cluster.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "quorum/quorum_servers.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/wall_clock.hpp"

@@ -2,7 +2,7 @@
 #include <string>
 
 #include <fmt/format.h>
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 
 namespace redlease::testing_support {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "deployment/topology.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "quorum/quorum_calls.hpp"
 #include "redlease/redlease.hpp"
 #include "support/client_list.hpp"

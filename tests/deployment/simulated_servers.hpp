@@ -3,7 +3,7 @@
 
 #include <array>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "sim/server/deployment.hpp"
 
 namespace redlease::testing_support {

@@ -62,11 +62,11 @@ void check_acquisition(const Acquisition& outcome, Deadline sent, bool error_rep
   }
 }
 
-Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, const Limits& limits) {
+Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, const Cancellation& cancellation) {
   OwnerToken owner{std::string(request.token)};
-  Doubt doubt;
-  Waiter waiter(backend.loop(), request, owner, doubt);
-  WaitReply reply = co_await backend.acquire(waiter, QueueMode::once, Millis(0), limits);
+  InDoubtRequests in_doubt_requests;
+  Waiter waiter(backend.loop(), request, owner, in_doubt_requests);
+  WaitReply reply = co_await backend.acquire(waiter, QueueMode::once, Millis(0), cancellation);
   co_return std::move(reply.outcome);
 }
 
@@ -82,20 +82,24 @@ void use_quorum(std::string_view lines, bool error_reply) {
   const ManualClock clock;
   const auto call = [&](auto start) {
     fuzz::FakeSystem system(server);
-    const Limits limits = system.limits();
+    const Cancellation cancellation = system.cancellation();
     QuorumBackend backend(system.loop(), std::make_shared<Quorum>(servers, Millis(0)), {&clock, Millis(600'000)},
                           "quorum");
-    return system.loop().run([&] { return start(backend, limits); });
+    return system.loop().run([&] { return start(backend, cancellation); });
   };
   // A request may be sent again after an error, and get the next reply.
   fuzz::take_reply(lines);
   const bool only_errors = error_reply && lines.empty();
 
   const AcquireRequest request{.key = key, .token = token, .ttl = Millis(10'000), .holder = "host:1"};
-  const auto acquire = [&](Backend& backend, const Limits& limits) { return acquire_once(backend, request, limits); };
+  const auto acquire = [&](Backend& backend, const Cancellation& cancellation) {
+    return acquire_once(backend, request, cancellation);
+  };
   check_acquisition(call(acquire), clock.now(), only_errors);
   const RenewRequest adoption{.key = key, .token = token, .ttl = request.ttl, .adopt = true};
-  const auto adopt = [&](Backend& backend, const Limits& limits) { return backend.renew(adoption, limits); };
+  const auto adopt = [&](Backend& backend, const Cancellation& cancellation) {
+    return backend.renew(adoption, cancellation);
+  };
   check_renewal(call(adopt), clock.now(), only_errors);
 }
 

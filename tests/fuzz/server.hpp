@@ -16,7 +16,7 @@
 
 namespace redlease::fuzz {
 
-using detail::Limits;
+using detail::Cancellation;
 
 // The corpus has replies as lines, which are easier to write and to vary than the protocol. Removes the first reply
 // from `lines`, and returns it as a server sends it. ":1" is an integer, "+OK" a status, "-ERR no" an error, "$text" a
@@ -61,12 +61,12 @@ class FakeSystem final : public detail::System {
   // A stopped loop starts no thread, so an input always takes the same course.
   explicit FakeSystem(Server server) : server_(std::move(server)) { loop_.stop(); }
   detail::Loop& loop() noexcept { return loop_; }
-  Limits limits() const noexcept { return {now_ + 20 * poll_time, {}}; }
+  Cancellation cancellation() const noexcept { return {now_ + 20 * poll_time, {}}; }
 
   Deadline now() noexcept override { return now_; }
   std::uint32_t random_seed() noexcept override { return 1; }
   detail::Task<Result<detail::Resolved>> resolve(detail::Loop&, const std::string&, std::uint16_t,
-                                                 const Limits&) override {
+                                                 const Cancellation&) override {
     detail::Resolved host;
     host.addresses.emplace_back();
     co_return host;

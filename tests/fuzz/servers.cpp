@@ -29,9 +29,9 @@ void shake_hands(std::string_view lines) {
     return with_all;
   }();
   fuzz::FakeSystem system(replying(lines));
-  const Limits limits = system.limits();
+  const Cancellation cancellation = system.cancellation();
   Dialer dialer(system.loop(), endpoint);
-  const Opened opened = system.loop().run([&] { return dialer.open(limits); });
+  const Opened opened = system.loop().run([&] { return dialer.open(cancellation); });
   if (!opened.has_value()) return check(opened.error().code && !opened.error().detail.empty(), "a failure says why");
   const auto time = opened.value()->state().clock.upper_bound(system.now());
   check(!time || *time >= 0, "a server's time is after its epoch");
@@ -40,10 +40,10 @@ void shake_hands(std::string_view lines) {
 void ask_a_sentinel(std::string_view lines) {
   static const ServerConfig endpoint = parse_server("redis://sentinel");
   fuzz::FakeSystem system(replying(lines));
-  const Limits limits = system.limits();
+  const Cancellation cancellation = system.cancellation();
   Loop& loop = system.loop();
-  const auto connection = loop.run([&] { return connect(loop, endpoint, limits); }).value();
-  const auto reply = loop.run([&] { return query_sentinel(*connection, "primary", limits); });
+  const auto connection = loop.run([&] { return connect(loop, endpoint, cancellation); }).value();
+  const auto reply = loop.run([&] { return query_sentinel(*connection, "primary", cancellation); });
   if (!reply.has_value()) return check(!reply.error().detail.empty(), "a failure says why");
   check(!reply.value().host.empty() && reply.value().port != 0, "a primary has a host and a port");
   const std::string bytes = fuzz::replies_in(lines);

@@ -62,7 +62,7 @@ class FakeSystem final : public System {
  public:
   Deadline now() noexcept override { return time; }
   std::uint32_t random_seed() noexcept override { return 1; }
-  Task<Result<Resolved>> resolve(Loop&, const std::string&, std::uint16_t, const Limits&) override {
+  Task<Result<Resolved>> resolve(Loop&, const std::string&, std::uint16_t, const Cancellation&) override {
     co_return resolved;
   }
 
@@ -99,7 +99,7 @@ class SimulatedLoop : public testing::Test {
  protected:
   SimulatedLoop() { loop_.stop(); }
 
-  Limits timeout(LeaseClock::duration time, std::stop_token stop = {}) const {
+  Cancellation timeout(LeaseClock::duration time, std::stop_token stop = {}) const {
     return {system_.time + time, std::move(stop)};
   }
 

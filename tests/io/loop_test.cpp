@@ -12,8 +12,8 @@ Task<int> checked_value(int value) {
   co_return value;
 }
 
-Task<void> await_signal(Signal& signal, const Limits& limits, std::optional<bool>& result) {
-  result = co_await signal.wait(limits);
+Task<void> await_signal(Signal& signal, const Cancellation& cancellation, std::optional<bool>& result) {
+  result = co_await signal.wait(cancellation);
 }
 
 TEST_F(SimulatedLoop, TasksThatNeverWaitDoNotGrowTheStack) {
@@ -74,12 +74,12 @@ class SignalTest : public SimulatedLoop {
  protected:
   void wait() {
     result_.reset();
-    limits_ = timeout(1s, stop_.get_token());
-    locked([&] { tasks_.spawn(await_signal(signal_, limits_, result_)); });
+    cancellation_ = timeout(1s, stop_.get_token());
+    locked([&] { tasks_.spawn(await_signal(signal_, cancellation_, result_)); });
   }
 
   std::stop_source stop_;
-  Limits limits_;
+  Cancellation cancellation_;
   std::optional<bool> result_;
   Signal signal_{loop_};
   TaskGroup tasks_;

@@ -19,7 +19,7 @@ class StrictSystem final : public System {
     return LeaseClock::now();
   }
   std::uint32_t random_seed() noexcept override { return 1; }
-  Task<Result<Resolved>> resolve(Loop&, const std::string&, std::uint16_t, const Limits&) override {
+  Task<Result<Resolved>> resolve(Loop&, const std::string&, std::uint16_t, const Cancellation&) override {
     co_return Resolved();
   }
   std::unique_ptr<Stream> connect(const SocketAddress&, std::error_code&) override { return nullptr; }
@@ -48,10 +48,10 @@ class LoopThreads : public testing::Test {
  protected:
   // Returns the thread that resumed the task.
   std::thread::id sleep(Deadline until, const std::stop_token& stop = {}) {
-    const Limits limits{until, stop};
+    const Cancellation cancellation{until, stop};
     const auto task = [&]() -> Task<std::thread::id> {
       ++started_;
-      co_await loop_.sleep_until(until, limits);
+      co_await loop_.sleep_until(until, cancellation);
       co_return std::this_thread::get_id();
     };
     return loop_.run(task);

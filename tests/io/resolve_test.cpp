@@ -16,9 +16,10 @@ namespace {
 
 using namespace std::chrono_literals;
 
-Result<Resolved> resolve_blocking(const std::string& host, std::uint16_t port, const Limits& limits, Lookup lookup) {
+Result<Resolved> resolve_blocking(const std::string& host, std::uint16_t port, const Cancellation& cancellation,
+                                  Lookup lookup) {
   Loop loop("test-loop");
-  return loop.run([&] { return resolve(loop, host, port, limits, lookup); });
+  return loop.run([&] { return resolve(loop, host, port, cancellation, lookup); });
 }
 
 // A name server that keeps everybody waiting until it is told to answer.

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "redlease/detail/lease/once_rules.hpp"
 #include "redlease/detail/lease/once_run.hpp"
 #include "redlease/testing/fault_proxy.hpp"

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "background/listener.hpp"
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 
 namespace redlease {
 namespace {

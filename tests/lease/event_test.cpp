@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 
 namespace redlease {
 namespace {

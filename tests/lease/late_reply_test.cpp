@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/metrics.hpp"
 #include "support/polled_clock.hpp"
 #include "support/spy.hpp"

@@ -2,7 +2,7 @@
 #include <array>
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
 
 namespace redlease {

@@ -1,7 +1,7 @@
 // The state table of lease.hpp, row by row, and what a lease says about itself.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/metrics.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/monitor.hpp"

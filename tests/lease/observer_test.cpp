@@ -2,7 +2,7 @@
 #include <atomic>
 #include <cmath>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/monitor.hpp"
 

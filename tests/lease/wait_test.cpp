@@ -2,7 +2,7 @@
 #include <thread>
 
 #include "background/listener.hpp"
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {

@@ -25,7 +25,7 @@ constexpr Millis default_retention{600'000};
 
 constexpr std::array<std::string_view, 2> names{"lease", "lease or resource"};
 
-Limits ample() { return {deadline_in(Millis(60'000)), {}}; }
+Cancellation ample() { return {deadline_in(Millis(60'000)), {}}; }
 
 // Fences follow the clock of this machine on one side, and that of the server on the other: only their order is the
 // same.

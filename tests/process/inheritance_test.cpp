@@ -17,7 +17,7 @@
 #include <thread>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "process/in_child.hpp"
 #include "redlease/detail/lease/core.hpp"
 

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "redlease/detail/backend/redis/replies.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -24,12 +24,13 @@ using namespace detail;
 inline constexpr Millis lifetime{60s};  // longer than any test
 
 // Far more than anything here takes.
-inline Limits ample() { return {deadline_in(10s), {}}; }
+inline Cancellation ample() { return {deadline_in(10s), {}}; }
 
 inline std::string describe(const WaitReply& reply) {
   if (std::holds_alternative<Granted>(reply.outcome)) return "granted";
   if (std::holds_alternative<Busy>(reply.outcome)) return reply.position ? "queued" : "busy";
-  if (const auto* doubt = std::get_if<InDoubt>(&reply.outcome)) return "in doubt: " + doubt->error.detail;
+  if (const auto* in_doubt_requests = std::get_if<InDoubt>(&reply.outcome))
+    return "in doubt: " + in_doubt_requests->error.detail;
   return "error: " + std::get<Error>(reply.outcome).detail;
 }
 

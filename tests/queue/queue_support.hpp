@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "support/client_list.hpp"
 
 namespace redlease::testing_support {

@@ -33,8 +33,8 @@ struct SystemAhead final : detail::System {
   Deadline now() noexcept override { return real().now() + ahead.load(); }
   std::uint32_t random_seed() noexcept override { return real().random_seed(); }
   detail::Task<Result<detail::Resolved>> resolve(detail::Loop& loop, const std::string& host, std::uint16_t port,
-                                                 const detail::Limits& limits) override {
-    return real().resolve(loop, host, port, limits);
+                                                 const detail::Cancellation& cancellation) override {
+    return real().resolve(loop, host, port, cancellation);
   }
   std::unique_ptr<detail::Stream> connect(const detail::SocketAddress& address, std::error_code& error) override {
     return real().connect(address, error);
@@ -52,17 +52,17 @@ TEST(QuorumClock, SlowServerGetsLeaseWhenItsClockSampleIsOld) {
   detail::Loop loop("test-loop", nullptr, system);
   detail::QuorumBackend backend(loop, std::make_shared<detail::Quorum>(detail::parse_quorum(servers.url()), 0ms),
                                 {.retention = 10min}, "quorum");
-  const detail::Limits limits{deadline_in(11min), {}};
-  loop.run([&] { return backend.inspect_each("key", limits, detail::VoteCount::Until::all); });
+  const detail::Cancellation cancellation{deadline_in(11min), {}};
+  loop.run([&] { return backend.inspect_each("key", cancellation, detail::VoteCount::Until::all); });
 
   system.ahead = 10min;
   servers[2].pause();
   const detail::AcquireRequest request{.key = "key", .token = "mine", .ttl = 60s};
-  detail::Doubt doubt;
+  detail::InDoubtRequests in_doubt_requests;
   OwnerToken token("mine");
-  detail::Waiter waiter(loop, request, token, doubt);
+  detail::Waiter waiter(loop, request, token, in_doubt_requests);
   const detail::Acquisition outcome =
-      loop.run([&] { return backend.acquire(waiter, detail::QueueMode::once, 0ms, limits); }).outcome;
+      loop.run([&] { return backend.acquire(waiter, detail::QueueMode::once, 0ms, cancellation); }).outcome;
   servers[2].resume();
   EXPECT_TRUE(std::holds_alternative<detail::Granted>(outcome));
   EXPECT_TRUE(eventually([&] { return servers.holding("key", "mine") == 3; }));

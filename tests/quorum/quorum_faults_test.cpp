@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "quorum_calls.hpp"
 #include "redlease/testing/fault_proxy.hpp"
 

@@ -13,7 +13,7 @@ namespace {
 
 using namespace testing_support;
 
-Limits soon() { return {LeaseClock::now() + std::chrono::seconds(5), {}}; }
+Cancellation soon() { return {LeaseClock::now() + std::chrono::seconds(5), {}}; }
 
 AcquireRequest request(std::string_view token, Millis ttl) {
   return {.key = "job", .token = token, .ttl = ttl, .holder = "host:1"};

@@ -102,8 +102,8 @@ class QuorumWrongUptime : public ::testing::Test {
   }
   void call_all() {
     auto& backend = static_cast<detail::QuorumBackend&>(*engine.calls);
-    const detail::Limits limits{deadline_in(Millis(10'000)), {}};
-    backend.loop().run([&] { return backend.inspect_each("job", limits, detail::VoteCount::Until::all); });
+    const detail::Cancellation cancellation{deadline_in(Millis(10'000)), {}};
+    backend.loop().run([&] { return backend.inspect_each("job", cancellation, detail::VoteCount::Until::all); });
   }
   bool quarantined_after_a_restart() {
     const Deadline now = LeaseClock::now();

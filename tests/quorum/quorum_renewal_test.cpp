@@ -21,8 +21,8 @@ RenewOutcome renew_in_background(BlockingStore& store, Millis timeout = Millis(1
   detail::Backend& backend = store.renewal_backend();
   const detail::RenewRequest request{
       .key = "job", .token = "mine", .ttl = Millis(60'000), .late_until = deadline_in(Millis(30'000))};
-  const Limits limits{deadline_in(timeout), {}};
-  return backend.loop().run([&] { return backend.renew(request, limits); }).outcome;
+  const Cancellation cancellation{deadline_in(timeout), {}};
+  return backend.loop().run([&] { return backend.renew(request, cancellation); }).outcome;
 }
 
 // Two of three servers refuse a renewal, and their replies are late.
@@ -103,14 +103,14 @@ TEST(QuorumBatch, SlowServerGetsRenewalsAfterMajorityReplied) {
   FaultProxy slow(servers[2].unix_url());
   slow.stall();
   BlockingStore store(quorum_of({servers[0].unix_url(), servers[1].unix_url(), slow.url()}), without_quarantine());
-  const Limits limits{deadline_in(Millis(30'000)), {}};
-  ASSERT_TRUE(
-      std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));
+  const Cancellation cancellation{deadline_in(Millis(30'000)), {}};
+  ASSERT_TRUE(std::holds_alternative<Granted>(
+      store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
 
   detail::Backend& backend = store.renewal_backend();
   const auto on_majority = [&](const Renewal&) { slow.heal(); };
   const detail::RenewRequest request{.key = "job", .token = "mine", .ttl = Millis(60'000), .on_majority = on_majority};
-  EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, limits); }).outcome, RenewOutcome::renewed);
+  EXPECT_EQ(backend.loop().run([&] { return backend.renew(request, cancellation); }).outcome, RenewOutcome::renewed);
   EXPECT_EQ(servers.holding("job", "mine"), 3U);
 }
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "quorum_servers.hpp"
 #include "redlease/lease_guard.hpp"
 #include "redlease/testing/fault_proxy.hpp"

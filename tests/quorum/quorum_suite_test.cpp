@@ -24,7 +24,7 @@ struct ConnectedQuorum : RealTimeEnv {
   ConnectedQuorum() : RealTimeEnv(three(), without_quarantine()) {
     // The first lease would miss a server that is slow to connect.
     auto& backend = static_cast<detail::QuorumBackend&>(store().backend());
-    const Limits none;
+    const Cancellation none;
     backend.loop().run([&] { return backend.inspect_each("any", none, detail::VoteCount::Until::all); });
   }
 };

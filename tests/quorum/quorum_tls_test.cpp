@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "backend/tls_redis_server.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "quorum_servers.hpp"
 
 namespace redlease::inline v0 {

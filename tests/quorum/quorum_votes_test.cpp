@@ -127,14 +127,14 @@ TEST(QuorumVotes, AConnectionToTheFormerServerOfAUrlHasNoVote) {
   ChangingUrl name(servers[0]);
   BlockingStore store(quorum_of({name.url(), servers[2].unix_url(), servers[3].unix_url()}), without_quarantine());
   servers[3].kill();  // so that each call needs the first URL
-  const Limits limits{deadline_in(Millis(10'000)), {}};
-  ASSERT_TRUE(store.ping(limits).has_value());
+  const Cancellation cancellation{deadline_in(Millis(10'000)), {}};
+  ASSERT_TRUE(store.ping(cancellation).has_value());
 
   name.lead_to(servers[1]);
   detail::Backend& renewals = store.renewal_backend();
-  ASSERT_TRUE(renewals.loop().run([&] { return renewals.ping(limits); }).has_value());
-  EXPECT_TRUE(
-      std::holds_alternative<Granted>(store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, limits)));
+  ASSERT_TRUE(renewals.loop().run([&] { return renewals.ping(cancellation); }).has_value());
+  EXPECT_TRUE(std::holds_alternative<Granted>(
+      store.acquire({.key = "job", .token = "mine", .ttl = Millis(60'000)}, cancellation)));
   EXPECT_FALSE(RawClient(servers[0].unix_url()).exists("job"));
 }
 

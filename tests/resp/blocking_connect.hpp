@@ -13,18 +13,19 @@ using namespace detail;
 // Gives the endpoint the context for its TLS files, as a Dialer does.
 inline std::optional<Error> load_tls_files(Loop& loop, ServerConfig& endpoint) {
   const auto loader = std::make_shared<TlsLoader>(endpoint.tls);
-  const Limits unlimited{};
+  const Cancellation unlimited{};
   const Result<TlsChoice> choice = loop.run([&] { return loader->choose(loop, endpoint, unlimited); });
   if (!choice.has_value()) return choice.error();
   endpoint.tls_context = choice.value().context;
   return std::nullopt;
 }
 
-inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, ServerConfig to, const Limits& limits) {
+inline Result<std::unique_ptr<Connection>> connect_blocking(Loop& loop, ServerConfig to,
+                                                            const Cancellation& cancellation) {
   if (to.kind == ServerConfig::Kind::tls) {
     if (std::optional<Error> error = load_tls_files(loop, to)) return *std::move(error);
   }
-  return loop.run([&] { return connect(loop, to, limits); });
+  return loop.run([&] { return connect(loop, to, cancellation); });
 }
 
 // Sends `text` in the form of a status reply, which a server can echo. Returns the text of the reply or of the error.
@@ -33,8 +34,8 @@ inline std::string echoed(Connection& connection, const std::string& text) {
     out.output.append("+").append(text).append("\r\n");
     out.replies = 1;
   };
-  const Limits limits{deadline_in(Millis(30'000)), {}};
-  const auto replies = connection.loop().run([&] { return connection.call(encode, limits); });
+  const Cancellation cancellation{deadline_in(Millis(30'000)), {}};
+  const auto replies = connection.loop().run([&] { return connection.call(encode, cancellation); });
   return replies.has_value() ? replies.value().at(0).text : replies.error().detail;
 }
 

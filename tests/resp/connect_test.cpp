@@ -15,9 +15,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-Error connect_error(const std::string& url, const Limits& limits = within(5s)) {
+Error connect_error(const std::string& url, const Cancellation& cancellation = within(5s)) {
   Loop loop("test-loop");
-  auto result = connect_blocking(loop, parse_server(url), limits);
+  auto result = connect_blocking(loop, parse_server(url), cancellation);
   if (!result.has_value()) return result.error();
   ADD_FAILURE() << "connected: " << url;
   return {};

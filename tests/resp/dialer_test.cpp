@@ -17,8 +17,8 @@ class DialerTest : public SimulatedLoop {
     ServerConfig endpoint = parse_server(url);
     endpoint.client_name = "jobs";
     Dialer dialer(loop_, endpoint);
-    const Limits limits = timeout(1s);
-    return loop_.run([&] { return dialer.open(limits); });
+    const Cancellation cancellation = timeout(1s);
+    return loop_.run([&] { return dialer.open(cancellation); });
   }
 
   // The host has an address for each peer.
@@ -27,8 +27,8 @@ class DialerTest : public SimulatedLoop {
     system_.resolved.addresses.assign(peers.size(), ip_address("127.0.0.1", 0));
     system_.resolved.addresses.front() = ip_address("::1", 0);
     const ServerConfig endpoint = parse_server("redis://example.org");
-    const Limits limits = timeout(300ms);
-    return loop_.run([&] { return connect(loop_, endpoint, limits); });
+    const Cancellation cancellation = timeout(300ms);
+    return loop_.run([&] { return connect(loop_, endpoint, cancellation); });
   }
 
   static void expect_error(const Opened& opened, Errc code, const std::string& part) {

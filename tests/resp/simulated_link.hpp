@@ -59,7 +59,7 @@ class SimulatedLink : public SimulatedLoop {
 
   struct BareDialer : Dialer {
     using Dialer::Dialer;
-    Task<Opened> open(const Limits& limits) override { return connect(loop(), endpoint(), limits); }
+    Task<Opened> open(const Cancellation& cancellation) override { return connect(loop(), endpoint(), cancellation); }
   };
   BareDialer dialer_{loop_, parse_server("redis://test")};
   std::optional<Link> link_{std::in_place, dialer_, Link::Options{}};
@@ -70,11 +70,11 @@ class SimulatedLink : public SimulatedLoop {
       out.output += call.text;
       out.replies = 1;
     };
-    const Limits limits = timeout(call.how.timeout, call.how.stop);
-    Request request(loop_, encode, limits.deadline, call);
+    const Cancellation cancellation = timeout(call.how.timeout, call.how.stop);
+    Request request(loop_, encode, cancellation.deadline, call);
     link_->submit(request, call.how.priority, call.how.behind);
-    const bool done = co_await request.wait(limits);
-    if (!done) link_->give_up(request, limits.stop.stop_requested());
+    const bool done = co_await request.wait(cancellation);
+    if (!done) link_->give_up(request, cancellation.stop.stop_requested());
   }
 
   std::deque<Call> calls_;

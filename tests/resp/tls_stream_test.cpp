@@ -43,14 +43,15 @@ class TlsStreamTest : public testing::Test {
     std::error_code error;
     raw_.socket = System::real().connect(ip_address(endpoint.host, endpoint.port), error);
     ASSERT_FALSE(error);
-    ASSERT_FALSE(loop_.run([&] { return start_tls(loop_, stream_, endpoint, limits_); }));
+    ASSERT_FALSE(loop_.run([&] { return start_tls(loop_, stream_, endpoint, cancellation_); }));
   }
 
   // Less than `size` if the stream ends.
   std::string read(std::size_t size) {
     std::string all;
     while (all.size() < size) {
-      if (!stream_->has_buffered_input() && !loop_.run([&] { return loop_.wait_ready(*stream_, POLLIN, limits_); }))
+      if (!stream_->has_buffered_input() &&
+          !loop_.run([&] { return loop_.wait_ready(*stream_, POLLIN, cancellation_); }))
         break;
       const Transfer received = stream_->receive(buffer_);
       if (received.status == Transfer::Status::closed || received.error) break;
@@ -63,7 +64,7 @@ class TlsStreamTest : public testing::Test {
   Identity identity_{dir_.path() + "/server", {.name = "server", .san = ""}};
   TlsServer server_{identity_, {.version = TLS1_3_VERSION, .client_ca = ""}};
   Loop loop_{"test-loop"};
-  const Limits limits_ = within(60s);
+  const Cancellation cancellation_ = within(60s);
   std::unique_ptr<Stream> stream_ = std::make_unique<ThrottledStream>();
   ThrottledStream& raw_ = static_cast<ThrottledStream&>(*stream_);
   std::array<char, 1'000> buffer_{};
@@ -93,7 +94,7 @@ TEST_F(TlsStreamTest, RecordCountsAsSentThoughAnAlertBehindItIsNot) {
 TEST_F(TlsStreamTest, ShortWritesAndReadsCarryManyRecords) {
   std::string much, all;
   for (int i = 0; i < 30'000; ++i) much += std::to_string(i);
-  while (all.size() < much.size() && LeaseClock::now() < limits_.deadline) {
+  while (all.size() < much.size() && LeaseClock::now() < cancellation_.deadline) {
     raw_.room = 5'000;
     all += read(stream_->send(std::string_view(much).substr(all.size())).bytes);
   }

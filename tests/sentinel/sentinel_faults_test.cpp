@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "background/listener.hpp"
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "sentinel_group.hpp"
 #include "support/children.hpp"
 #include "support/sanitized.hpp"

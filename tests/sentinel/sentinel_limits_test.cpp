@@ -4,7 +4,7 @@
 #include <chrono>
 #include <string>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "sentinel_group.hpp"
 #include "support/client_list.hpp"
 #include "support/sleepless.hpp"

@@ -3,7 +3,7 @@
 #include <iostream>
 #include <string_view>
 
-#include "lease/promise_support.hpp"
+#include "lease/lease_support.hpp"
 #include "safety/contest.hpp"
 #include "sentinel_group.hpp"
 

@@ -8,10 +8,11 @@ namespace redlease::testing_support {
 using namespace detail;
 namespace {
 
-Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
+Task<Acquisition> acquire_once(Backend& backend, const AcquireRequest& request, InDoubtRequests& in_doubt_requests,
+                               const Cancellation& cancellation) {
   OwnerToken token{std::string(request.token)};
-  Waiter waiter(backend.loop(), request, token, doubt);
-  WaitReply reply = co_await backend.acquire(waiter, QueueMode::once, Millis(0), limits);
+  Waiter waiter(backend.loop(), request, token, in_doubt_requests);
+  WaitReply reply = co_await backend.acquire(waiter, QueueMode::once, Millis(0), cancellation);
   co_return std::move(reply.outcome);
 }
 
@@ -21,39 +22,43 @@ Backend& BlockingStore::backend() const { return Core::of(client_)->backend(); }
 
 Backend& BlockingStore::renewal_backend() const { return *Core::of(client_)->engine.get().renewals; }
 
-Acquisition BlockingStore::acquire(const AcquireRequest& request, const Limits& limits, Doubt* doubt) const {
-  Doubt ignored;
+Acquisition BlockingStore::acquire(const AcquireRequest& request, const Cancellation& cancellation,
+                                   InDoubtRequests* in_doubt_requests) const {
+  InDoubtRequests ignored;
   Backend& calls = backend();
-  return calls.loop().run([&] { return acquire_once(calls, request, doubt != nullptr ? *doubt : ignored, limits); });
+  return calls.loop().run([&] {
+    return acquire_once(calls, request, in_doubt_requests != nullptr ? *in_doubt_requests : ignored, cancellation);
+  });
 }
 
-Renewal BlockingStore::renew(const RenewRequest& request, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().renew(request, limits); });
+Renewal BlockingStore::renew(const RenewRequest& request, const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().renew(request, cancellation); });
 }
 
-Released BlockingStore::release(const ReleaseRequest& request, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().release(request, limits); });
+Released BlockingStore::release(const ReleaseRequest& request, const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().release(request, cancellation); });
 }
 
-Result<LeaseInfo> BlockingStore::inspect(std::string_view key, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().inspect(key, limits); });
+Result<LeaseInfo> BlockingStore::inspect(std::string_view key, const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().inspect(key, cancellation); });
 }
 
-Result<bool> BlockingStore::break_lease(std::string_view key, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, BreakMode::force, limits); });
+Result<bool> BlockingStore::break_lease(std::string_view key, const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().break_lease(key, std::nullopt, BreakMode::force, cancellation); });
 }
 
 Result<Fenced> BlockingStore::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                         const Limits& limits) const {
-  return backend().loop().run([&] { return backend().fenced_set(key, value, fence, limits); });
+                                         const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().fenced_set(key, value, fence, cancellation); });
 }
 
-Result<std::optional<std::string>> BlockingStore::fenced_get(std::string_view key, const Limits& limits) const {
-  return backend().loop().run([&] { return backend().fenced_get(key, limits); });
+Result<std::optional<std::string>> BlockingStore::fenced_get(std::string_view key,
+                                                             const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().fenced_get(key, cancellation); });
 }
 
-Result<Unit> BlockingStore::ping(const Limits& limits) const {
-  return backend().loop().run([&] { return backend().ping(limits); });
+Result<Unit> BlockingStore::ping(const Cancellation& cancellation) const {
+  return backend().loop().run([&] { return backend().ping(cancellation); });
 }
 
 }  // namespace redlease::testing_support

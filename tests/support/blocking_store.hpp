@@ -5,7 +5,7 @@
 
 #include "redlease/client.hpp"
 #include "redlease/detail/backend/requests.hpp"
-#include "redlease/detail/base/limits.hpp"
+#include "redlease/detail/base/cancellation.hpp"
 
 namespace redlease::inline v0::detail {
 class Backend;
@@ -15,10 +15,10 @@ namespace redlease::testing_support {
 
 using detail::AcquireRequest;
 using detail::Acquisition;
-using detail::Doubt;
+using detail::Cancellation;
 using detail::Granted;
 using detail::InDoubt;
-using detail::Limits;
+using detail::InDoubtRequests;
 using detail::Released;
 using detail::Renewal;
 
@@ -37,31 +37,37 @@ class BlockingStore {
   std::string_view server() const noexcept { return client_.server(); }
 
   // Sends one request, without joining the queue. `doubt` learns what may be left of it.
-  Acquisition acquire(const AcquireRequest&, const Limits&, Doubt* doubt = nullptr) const;
-  Renewal renew(const detail::RenewRequest&, const Limits&) const;
-  Released release(const detail::ReleaseRequest&, const Limits&) const;
-  Result<LeaseInfo> inspect(std::string_view key, const Limits&) const;
+  Acquisition acquire(const AcquireRequest&, const Cancellation&, InDoubtRequests* in_doubt_requests = nullptr) const;
+  Renewal renew(const detail::RenewRequest&, const Cancellation&) const;
+  Released release(const detail::ReleaseRequest&, const Cancellation&) const;
+  Result<LeaseInfo> inspect(std::string_view key, const Cancellation&) const;
   // This break is forced, since the tokens that tests choose do not look like ours.
-  Result<bool> break_lease(std::string_view key, const Limits&) const;
-  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) const;
-  Result<std::optional<std::string>> fenced_get(std::string_view key, const Limits&) const;
-  Result<Unit> ping(const Limits&) const;
+  Result<bool> break_lease(std::string_view key, const Cancellation&) const;
+  Result<Fenced> fenced_set(std::string_view key, std::string_view value, FencingToken, const Cancellation&) const;
+  Result<std::optional<std::string>> fenced_get(std::string_view key, const Cancellation&) const;
+  Result<Unit> ping(const Cancellation&) const;
 
-  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) const {
-    return renew({key, token, ttl}, limits);
+  Renewal renew(std::string_view key, std::string_view token, Millis ttl, const Cancellation& cancellation) const {
+    return renew({key, token, ttl}, cancellation);
   }
-  Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Limits& limits) const {
-    return renew({.key = key, .token = token, .ttl = ttl, .adopt = true}, limits);
+  Renewal adopt(std::string_view key, std::string_view token, Millis ttl, const Cancellation& cancellation) const {
+    return renew({.key = key, .token = token, .ttl = ttl, .adopt = true}, cancellation);
   }
-  Released release(std::string_view key, std::string_view token, const Limits& limits) const {
-    return release({key, token}, limits);
+  Released release(std::string_view key, std::string_view token, const Cancellation& cancellation) const {
+    return release({key, token}, cancellation);
   }
-  Released release_after(std::string_view key, std::string_view token, Millis min_hold, const Limits& limits) const {
-    return release({key, token, detail::ReleaseKind::release, min_hold}, limits);
+  Released release_after(std::string_view key, std::string_view token, Millis min_hold,
+                         const Cancellation& cancellation) const {
+    return release({key, token, detail::ReleaseKind::release, min_hold}, cancellation);
   }
   // Sends one withdrawal, behind the requests that are in doubt.
-  Released withdraw(const AcquireRequest& of, Doubt& doubt, const Limits& limits) const {
-    return release({.key = of.key, .token = of.token, .kind = detail::ReleaseKind::withdraw, .doubt = &doubt}, limits);
+  Released withdraw(const AcquireRequest& of, InDoubtRequests& in_doubt_requests,
+                    const Cancellation& cancellation) const {
+    return release({.key = of.key,
+                    .token = of.token,
+                    .kind = detail::ReleaseKind::withdraw,
+                    .in_doubt_requests = &in_doubt_requests},
+                   cancellation);
   }
 
  private:

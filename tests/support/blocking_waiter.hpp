@@ -16,7 +16,7 @@ class BlockingWaiter {
   BlockingWaiter(const BlockingStore& store, const AcquireRequest& request, const Share& share = {})
       : backend_(store.backend()), token_(detail::generate_token(share)) {
     const std::scoped_lock lock(backend_.loop());
-    subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, doubt_));
+    subscribed_at_once_ = backend_.attach(waiter_.emplace(backend_.loop(), request, token_, in_doubt_requests_));
   }
   ~BlockingWaiter() {
     const std::scoped_lock lock(backend_.loop());
@@ -24,35 +24,35 @@ class BlockingWaiter {
   }
 
   const OwnerToken& token() const noexcept { return token_; }
-  const Doubt& doubt() const noexcept { return doubt_; }
+  const InDoubtRequests& in_doubt_requests() const noexcept { return in_doubt_requests_; }
   bool subscribed_at_once() const noexcept { return subscribed_at_once_; }
 
-  detail::WaitReply request(QueueMode how, Millis lifetime, const Limits& limits) {
-    return backend_.loop().run([&] { return backend_.acquire(*waiter_, how, lifetime, limits); });
+  detail::WaitReply request(QueueMode how, Millis lifetime, const Cancellation& cancellation) {
+    return backend_.loop().run([&] { return backend_.acquire(*waiter_, how, lifetime, cancellation); });
   }
-  detail::Subscribed subscribe(const Limits& limits) {
-    return backend_.loop().run([&] { return backend_.subscribe(*waiter_, limits); });
+  detail::Subscribed subscribe(const Cancellation& cancellation) {
+    return backend_.loop().run([&] { return backend_.subscribe(*waiter_, cancellation); });
   }
   // Empty: the limits were reached.
-  std::optional<detail::Notification> listen(const Limits& limits) {
-    return backend_.loop().run([&] { return next_notification(limits); });
+  std::optional<detail::Notification> listen(const Cancellation& cancellation) {
+    return backend_.loop().run([&] { return next_notification(cancellation); });
   }
-  Released leave(const Limits& limits) {
-    return backend_.loop().run([&] { return backend_.leave(*waiter_, limits); });
+  Released leave(const Cancellation& cancellation) {
+    return backend_.loop().run([&] { return backend_.leave(*waiter_, cancellation); });
   }
 
  private:
-  detail::Task<std::optional<detail::Notification>> next_notification(const Limits& limits) {
-    for (bool woken = true; woken && !limits.stop.stop_requested();) {
+  detail::Task<std::optional<detail::Notification>> next_notification(const Cancellation& cancellation) {
+    for (bool woken = true; woken && !cancellation.stop.stop_requested();) {
       if (const auto notification = waiter_->mailbox ? waiter_->mailbox->take() : std::nullopt) co_return notification;
-      woken = co_await waiter_->wakeup.wait(limits);
+      woken = co_await waiter_->wakeup.wait(cancellation);
     }
     co_return std::nullopt;
   }
 
   detail::Backend& backend_;
   OwnerToken token_;
-  Doubt doubt_;
+  InDoubtRequests in_doubt_requests_;
   std::optional<detail::Waiter> waiter_;
   bool subscribed_at_once_{false};
 };

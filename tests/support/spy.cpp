@@ -15,43 +15,45 @@ class SpyBackend final : public Backend {
   SpyBackend(testing_support::Spy& spy, std::unique_ptr<Backend> real)
       : Backend(real->loop(), real->server()), spy_(spy), real_(std::move(real)) {}
 
-  Task<WaitReply> acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) override {
-    return spied("acquire", limits, real_->acquire(waiter, how, lifetime, limits));
+  Task<WaitReply> acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Cancellation& cancellation) override {
+    return spied("acquire", cancellation, real_->acquire(waiter, how, lifetime, cancellation));
   }
-  Task<Renewal> renew(const RenewRequest& request, const Limits& limits) override {
-    return spied("renew", limits, real_->renew(request, limits));
+  Task<Renewal> renew(const RenewRequest& request, const Cancellation& cancellation) override {
+    return spied("renew", cancellation, real_->renew(request, cancellation));
   }
-  Task<Released> release(const ReleaseRequest& request, const Limits& limits) override {
-    return spied("release", limits, real_->release(request, limits));
+  Task<Released> release(const ReleaseRequest& request, const Cancellation& cancellation) override {
+    return spied("release", cancellation, real_->release(request, cancellation));
   }
 
   bool has_queue() const noexcept override { return real_->has_queue(); }
   bool attach(Waiter& waiter) override { return real_->attach(waiter); }
-  Task<Subscribed> subscribe(Waiter& waiter, const Limits& limits) override { return real_->subscribe(waiter, limits); }
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits& limits) override {
-    return real_->inspect(key, limits);
+  Task<Subscribed> subscribe(Waiter& waiter, const Cancellation& cancellation) override {
+    return real_->subscribe(waiter, cancellation);
+  }
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation& cancellation) override {
+    return real_->inspect(key, cancellation);
   }
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
-                                 const Limits& limits) override {
-    return real_->break_lease(key, only, mode, limits);
+                                 const Cancellation& cancellation) override {
+    return real_->break_lease(key, only, mode, cancellation);
   }
   Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                  const Limits& limits) override {
-    return real_->fenced_set(key, value, fence, limits);
+                                  const Cancellation& cancellation) override {
+    return real_->fenced_set(key, value, fence, cancellation);
   }
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits& limits) override {
-    return real_->fenced_get(key, limits);
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation& cancellation) override {
+    return real_->fenced_get(key, cancellation);
   }
-  Task<Result<Unit>> ping(const Limits& limits) override { return real_->ping(limits); }
-  Task<Result<RecordReply>> swap_record(const RecordRequest& request, const Limits& limits) override {
-    return real_->swap_record(request, limits);
+  Task<Result<Unit>> ping(const Cancellation& cancellation) override { return real_->ping(cancellation); }
+  Task<Result<RecordReply>> swap_record(const RecordRequest& request, const Cancellation& cancellation) override {
+    return real_->swap_record(request, cancellation);
   }
 
  private:
   // `request` has not begun, since a Task starts when it is awaited.
   template <class Reply>
-  Task<Reply> spied(std::string_view verb, const Limits& limits, Task<Reply> request) {
-    spy_.limit = limits.deadline;
+  Task<Reply> spied(std::string_view verb, const Cancellation& cancellation, Task<Reply> request) {
+    spy_.limit = cancellation.deadline;
     spy_.before(verb);
     while (verb == "renew" && spy_.stalls_renewals) co_await loop().sleep_until(loop().now() + Millis(5));
     Reply reply = co_await request.in_place();
@@ -67,7 +69,7 @@ class SpyBackend final : public Backend {
 }  // namespace redlease::inline v0::detail
 
 redlease::Client redlease::testing_support::Spy::client(std::string_view url, const ClientOptions& options) {
-  detail::Store store = detail::open_store(url, options);
+  detail::BackendFactory store = detail::make_backend_factory(url, options);
   store.add_backends = [this, add_real = store.add_backends](detail::Engine& engine) {
     add_real(engine);
     for (auto* backend : {&engine.calls, &engine.renewals})

@@ -6,8 +6,8 @@
 #include <cmath>
 #include <thread>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
@@ -27,9 +27,9 @@ LeaseClock::duration window(LeaseClock::duration round_trip) {
 
 double micros(LeaseClock::duration d) { return std::chrono::duration<double, std::micro>(d).count(); }
 
-Verdict offset(Exam& exam) {
-  const auto sample = exam.best_time(9);
-  if (!sample) return exam.unknown();
+Verdict offset(Probe& probe) {
+  const auto sample = probe.best_time(9);
+  if (!sample) return probe.unknown();
   const double off = static_cast<double>(sample->server - sample->here), error = micros(sample->round_trip()) / 2;
   const auto size = [](double us) {
     const double unit = std::abs(us) < 60e6 ? 1e3 : 1e6;  // in full seconds where milliseconds say nothing
@@ -43,22 +43,22 @@ Verdict offset(Exam& exam) {
       fmt::format("the server's clock is {} {} this host's", size(off), off < 0 ? "behind" : "ahead of"),
       "one of the two clocks is wrong. Leases do not depend on the offset, but if the server's clock is "
       "stepped, they expire early (forward) or late (backward)",
-      exam.advise("run chrony or ntpd on both hosts, set to slew the clock and never step it while the server runs",
-                  "run chrony or ntpd on this host, and report an offset that remains to your provider"));
+      probe.advise("run chrony or ntpd on both hosts, set to slew the clock and never step it while the server runs",
+                   "run chrony or ntpd on this host, and report an offset that remains to your provider"));
 }
 
 // Behind everything else, so that much time has passed since the first sample.
-Verdict rate(Exam& exam) {
-  const auto& first = exam.first_time();
-  if (!first) return exam.time(), exam.unknown();
+Verdict rate(Probe& probe) {
+  const auto& first = probe.first_time();
+  if (!first) return probe.time(), probe.unknown();
   if (micros(first->round_trip()) / micros(window(first->round_trip())) > drift / 2) {
     return unknown(
         fmt::format("a round trip takes {}: too long to measure the rate", show(Micros(first->round_trip()))));
   }
-  while (LeaseClock::now() - first->after < window(first->round_trip()) && !exam.stop().stop_requested())
+  while (LeaseClock::now() - first->after < window(first->round_trip()) && !probe.stop().stop_requested())
     std::this_thread::sleep_for(20ms);
-  const auto last = exam.best_time(9);
-  if (!last) return exam.unknown();
+  const auto last = probe.best_time(9);
+  if (!last) return probe.unknown();
   const double here = micros((last->before - first->before) + (last->after - first->after)) / 2;
   const auto there = static_cast<double>(last->server - first->server);
   const double error = micros(first->round_trip() + last->round_trip()) / 2 / here;
@@ -70,7 +70,7 @@ Verdict rate(Exam& exam) {
         "the server's clock runs at " + found,
         "the clock was stepped, or drifts by more than the 1 % that holders allow for: a lease may expire "
         "before its holder expects it",
-        exam.advise(
+        probe.advise(
             "let chrony or ntpd slew slowly (maxslewrate) and never step; set ClientOptions::drift higher than the "
             "difference",
             managed_rate));
@@ -78,7 +78,7 @@ Verdict rate(Exam& exam) {
   if (std::abs(off) - error > drift / 2) {
     return warn(
         "the server's clock runs at " + found, "that is more than half of the 1 % drift that holders allow for",
-        exam.advise("let chrony or ntpd slew more slowly (maxslewrate), or raise ClientOptions::drift", managed_rate));
+        probe.advise("let chrony or ntpd slew more slowly (maxslewrate), or raise ClientOptions::drift", managed_rate));
   }
   return ok(found);
 }

@@ -151,7 +151,7 @@ Verdict primaries(Cluster& cluster) {
   for (std::size_t i = 0; i < all; ++i) {
     const Member& member = cluster.members[i];
     const auto& error = cluster.primaries[i].error;
-    if (member.exam) {
+    if (member.probe) {
       examined.push_back(member.context->server());
     } else if (member.failure) {
       reasons.emplace_back(member.failure->what());
@@ -202,8 +202,8 @@ Verdict replicas(Cluster& cluster) {
       ++all;
       if (!node.able) unfit.push_back(node.address);
     }
-    Exam* const exam = cluster.members[i].exam.get();
-    const std::size_t online = exam != nullptr && exam->info("role") ? replicas_online(exam->info()) : all;
+    Probe* const probe = cluster.members[i].probe.get();
+    const std::size_t online = probe != nullptr && probe->info("role") ? replicas_online(probe->info()) : all;
     const std::size_t able = std::min(all - unfit.size(), online);
     if (able == all && all > 0) continue;
     const std::string what = all == 0 ? view.at.display
@@ -261,22 +261,23 @@ Verdict hosts(Cluster& cluster) {
 std::map<std::string, Names> setting(Cluster& cluster, const std::string& name) {
   std::map<std::string, Names> values;
   for (const Member& member : cluster.members) {
-    if (!member.exam) continue;
-    if (const auto value = member.exam->config(name)) values[*value].push_back(member.context->server());
+    if (!member.probe) continue;
+    if (const auto value = member.probe->config(name)) values[*value].push_back(member.context->server());
   }
   return values;
 }
 
 // Null if no primary was examined.
-Exam* first_exam(Cluster& cluster) {
-  const auto found = std::ranges::find_if(cluster.members, [](const Member& member) { return member.exam != nullptr; });
-  return found == cluster.members.end() ? nullptr : found->exam.get();
+Probe* first_exam(Cluster& cluster) {
+  const auto found =
+      std::ranges::find_if(cluster.members, [](const Member& member) { return member.probe != nullptr; });
+  return found == cluster.members.end() ? nullptr : found->probe.get();
 }
 
 Verdict no_setting(Cluster& cluster) {
-  const Exam* const exam = first_exam(cluster);
-  if (exam == nullptr) return unknown("no primary can be reached");
-  Verdict verdict = exam->unknown();
+  const Probe* const probe = first_exam(cluster);
+  if (probe == nullptr) return unknown("no primary can be reached");
+  Verdict verdict = probe->unknown();
   verdict.rule.clear();  // the fix names it
   return verdict;
 }
@@ -322,8 +323,9 @@ void explore(Cluster& cluster, const std::stop_token& stop) {
   std::vector<ServerConfig> at;
   const ServerConfig whole = server_config(context);
   for (const ServerConfig& seed : whole.cluster) at.push_back(server_config(*context.node(seed)));
-  const Limits limits{deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
-  cluster.seeds = ask_nodes(at, limits);
+  const Cancellation cancellation{
+      deadline_in(std::min(cluster.context.timeout(node_query_timeout), cluster.options.limit)), stop};
+  cluster.seeds = ask_nodes(at, cancellation);
   for (const NodeView& seed : cluster.seeds) {
     // One that has been cut off or reset knows fewer primaries.
     if (!seed.error && (cluster.map == nullptr || seed.primaries().size() > cluster.map->primaries().size())) {

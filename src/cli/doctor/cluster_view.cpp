@@ -7,7 +7,7 @@
 #include <future>
 #include <sstream>
 
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/address_text.hpp"
 
@@ -24,12 +24,12 @@ Error refusal(const std::string& node, const Reply& reply) {
   return {Errc::unsupported, result + ". If it is not a cluster node, use a redis:// URL"};
 }
 
-NodeView ask(const ServerConfig& at, const Limits& limits) {
+NodeView ask(const ServerConfig& at, const Cancellation& cancellation) {
   NodeView view{at};
   const auto encode = [](Encoder& out) {
     for (const auto* what : {"INFO", "NODES", "SLOTS"}) out.command({"CLUSTER", what});
   };
-  const auto replies = BlockingConnection(at, BlockingConnection::ReplySize::large).call(encode, limits);
+  const auto replies = BlockingConnection(at, BlockingConnection::ReplySize::large).call(encode, cancellation);
   if (!replies.has_value()) return view.error = replies.error(), view;
   const Reply &info = replies.value()[0], &nodes = replies.value()[1], &slots = replies.value()[2];
   auto map = slot_map(slots);
@@ -93,10 +93,10 @@ const KnownNode* NodeView::itself() const {
   return found == nodes.end() ? nullptr : &*found;
 }
 
-std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>& nodes, const Limits& limits) {
+std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>& nodes, const Cancellation& cancellation) {
   std::vector<std::future<NodeView>> results;
   for (const ServerConfig& at : nodes) {
-    results.push_back(std::async(std::launch::async, [&] { return ask(at, limits); }));
+    results.push_back(std::async(std::launch::async, [&] { return ask(at, cancellation); }));
   }
   std::vector<NodeView> views;
   for (auto& result : results) views.push_back(result.get());

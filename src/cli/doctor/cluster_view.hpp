@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "redlease/clock.hpp"
-#include "redlease/detail/base/limits.hpp"
+#include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/base/server_config.hpp"
 #include "redlease/detail/route/cluster/slots.hpp"
 #include "redlease/error.hpp"
@@ -40,6 +40,6 @@ struct NodeView {
 };
 
 /// Asks all of them at the same time.
-std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>&, const Limits&);
+std::vector<NodeView> ask_nodes(const std::vector<ServerConfig>&, const Cancellation&);
 
 }  // namespace redlease::cli::doctor

@@ -11,7 +11,7 @@
 
 #include "cli/commands/commands.hpp"
 #include "cli/doctor/cluster.hpp"
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/doctor/quorum.hpp"
 #include "cli/doctor/report.hpp"
 #include "cli/input/duration_option.hpp"
@@ -70,10 +70,10 @@ Finding finding_of(std::string_view id, std::string_view stake, Verdict verdict,
 constexpr std::array<std::string_view, 4> not_at_quorums{"acl.queue", "durability.persistence", "durability.restart",
                                                          "lease.handover"};
 
-Report examined(Exam& exam, const StopOnSignal& signals, StatusLine* progress) {
-  const DoctorOptions& options = exam.options();
+Report examined(Probe& probe, const StopOnSignal& signals, StatusLine* progress) {
+  const DoctorOptions& options = probe.options();
   std::vector<Check> of_server =
-      checks_of_server(!options.nodes.empty(), !exam.endpoint().sentinels.empty(), options.cluster != nullptr);
+      checks_of_server(!options.nodes.empty(), !probe.endpoint().sentinels.empty(), options.cluster != nullptr);
   if (options.in_quorum) {
     std::erase_if(of_server, [](const Check& check) {
       return std::ranges::find(not_at_quorums, check.id) != not_at_quorums.end();
@@ -87,12 +87,12 @@ Report examined(Exam& exam, const StopOnSignal& signals, StatusLine* progress) {
     if (progress != nullptr) {
       progress->draw(fmt::format("checking {} ({} of {})", check.id, report.findings.size() + 1, all));
     }
-    Verdict verdict = in_time ? check.look(exam)
+    Verdict verdict = in_time ? check.look(probe)
                               : unknown(fmt::format("not checked: the --limit of {} was reached", show(options.limit)));
     report.findings.push_back(finding_of(check.id, check.stake, std::move(verdict), options));
   };
   for (const Check& check : of_server) {
-    if (exam.wrong_server.empty()) look(check, exam.left() > Millis(0));
+    if (probe.wrong_server.empty()) look(check, probe.left() > Millis(0));
   }
   for (const Check& check : of_host) look(check, true);
   return report;
@@ -105,8 +105,8 @@ void examine_members(Group& group, const StopOnSignal& signals) {
     exams.push_back(std::async(std::launch::async, [&] {
       if (member.options.cluster != nullptr && member.options.scratch_key.empty())
         return;  // no lease of ours can be there
-      member.exam = std::make_unique<Exam>(*member.context, member.options, signals.token());
-      member.report = examined(*member.exam, signals, nullptr);
+      member.probe = std::make_unique<Probe>(*member.context, member.options, signals.token());
+      member.report = examined(*member.probe, signals, nullptr);
     }));
   }
   for (std::size_t i = 0; i < exams.size(); ++i) {
@@ -126,10 +126,11 @@ void examine_together(Servers& group, std::span<const CheckOf<Servers>> checks) 
   for (const CheckOf<Servers>& check : checks) {
     findings.push_back(finding_of(check.id, check.stake, check.look(group), group.options));
   }
-  const auto reached = std::ranges::find_if(group.members, [](const Member& member) { return member.exam != nullptr; });
+  const auto reached =
+      std::ranges::find_if(group.members, [](const Member& member) { return member.probe != nullptr; });
   if (group.options.server_only || reached == group.members.end()) return;
   for (const Check& check : host_checks()) {
-    findings.push_back(finding_of(check.id, check.stake, check.look(*reached->exam), group.options));
+    findings.push_back(finding_of(check.id, check.stake, check.look(*reached->probe), group.options));
   }
 }
 
@@ -187,10 +188,10 @@ int run(const Context& context, const DoctorOptions& options) {
   };
   if (context.on_quorum()) return examined_together(Quorum{{context, options}});
   if (context.on_cluster()) return examined_together(Cluster{{context, options}});
-  Exam exam(context, options, signals.token());
-  const Report report = examined(exam, signals, progress ? &*progress : nullptr);
+  Probe probe(context, options, signals.token());
+  const Report report = examined(probe, signals, progress ? &*progress : nullptr);
   end();
-  return print_result(context, report, report, exam);
+  return print_result(context, report, report, probe);
 }
 
 }  // namespace

@@ -4,8 +4,8 @@
 #include <array>
 #include <chrono>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
@@ -20,58 +20,58 @@ constexpr std::string_view managed_durability =
     "durability.persistence";
 constexpr std::string_view managed_disk = "report the failed write to your provider";
 
-Verdict persistence(Exam& exam) {
-  const auto aof = exam.fact("aof_enabled", "appendonly");
-  if (!aof) return exam.unknown();
+Verdict persistence(Probe& probe) {
+  const auto aof = probe.fact("aof_enabled", "appendonly");
+  if (!aof) return probe.unknown();
   const bool on = *aof == "1" || *aof == "yes";
   if (!on && *aof != "0" && *aof != "no") return unknown("the append-only file is '" + *aof + "'");
   if (!on) {
-    const std::string fix = exam.advise_settings({"appendonly yes"}, managed_durability);
-    const auto save = exam.config("save");
+    const std::string fix = probe.advise_settings({"appendonly yes"}, managed_durability);
+    const auto save = probe.config("save");
     if (!save) {
-      return warn("no append-only file; the snapshot settings are unknown: " + exam.last_error(), std::string(forgets),
+      return warn("no append-only file; the snapshot settings are unknown: " + probe.last_error(), std::string(forgets),
                   fix);
     }
     if (save->empty()) return fail("none: no append-only file, no snapshots", std::string(forgets), fix);
     return warn(fmt::format("snapshots only (save {}), no append-only file", *save),
                 "a crash undoes every grant and release since the last snapshot: " + std::string(forgets), fix);
   }
-  const auto fsync = exam.config("appendfsync");
-  if (!fsync) return exam.unknown("an append-only file; appendfsync is unknown: ");
+  const auto fsync = probe.config("appendfsync");
+  if (!fsync) return probe.unknown("an append-only file; appendfsync is unknown: ");
   const std::string found = fmt::format("an append-only file, appendfsync {}", *fsync);
   const std::string risk = "a crash of the machine loses up to half a minute of leases: " + std::string(forgets);
-  if (*fsync != "no" && exam.pauses_sync()) {
+  if (*fsync != "no" && probe.pauses_sync()) {
     return warn(found + ", but not while the server saves (no-appendfsync-on-rewrite yes)", risk,
-                exam.advise_settings({"no-appendfsync-on-rewrite no"}));
+                probe.advise_settings({"no-appendfsync-on-rewrite no"}));
   }
   if (*fsync == "always") return ok(found);
   if (*fsync == "everysec") {
     Verdict verdict = ok(found + ": a crash of the server or of its machine loses up to two seconds");
     verdict.risk = "after such a crash, the leases of the last two seconds may be granted a second time";
-    verdict.fix = exam.advise_settings({"appendfsync always"}) + "; this costs a disk write for each lease";
+    verdict.fix = probe.advise_settings({"appendfsync always"}) + "; this costs a disk write for each lease";
     return verdict;
   }
   if (*fsync != "no") return unknown(found);
-  return warn(found, risk, exam.advise_settings({"appendfsync everysec"}) + "; appendfsync always is safer still");
+  return warn(found, risk, probe.advise_settings({"appendfsync everysec"}) + "; appendfsync always is safer still");
 }
 
-Verdict disk(Exam& exam) {
-  const auto snapshot = exam.info("rdb_last_bgsave_status"), log = exam.info("aof_last_write_status");
+Verdict disk(Probe& probe) {
+  const auto snapshot = probe.info("rdb_last_bgsave_status"), log = probe.info("aof_last_write_status");
   const auto bad = [](const std::optional<std::string>& status) { return status && *status != "ok"; };
-  const auto aof = exam.fact("aof_enabled", "appendonly");
+  const auto aof = probe.fact("aof_enabled", "appendonly");
   if (bad(log) && aof != "0" && aof != "no") {  // it stays bad when the append-only file is switched off
     return fail(
         "the last write to the append-only file failed",
         "the server refuses all writes (MISCONF): no lease is granted or renewed",
-        exam.advise(
+        probe.advise(
             "free disk space or fix the permissions of the server's data directory; the server then recovers by itself",
             managed_disk));
   }
   if (bad(snapshot)) {
-    const auto stops = exam.config("stop-writes-on-bgsave-error"), save = exam.config("save");
+    const auto stops = probe.config("stop-writes-on-bgsave-error"), save = probe.config("save");
     const bool refuses = stops == "yes" && save && !save->empty();
     const bool goes_on = stops == "no" || (save && save->empty());
-    const std::string fix = exam.advise(
+    const std::string fix = probe.advise(
         "free disk space or fix the permissions of the server's data directory, then `BGSAVE`", managed_disk);
     if (refuses) {
       return fail("the last snapshot failed, and stop-writes-on-bgsave-error is yes",
@@ -82,19 +82,19 @@ Verdict disk(Exam& exam) {
                         : "unless stop-writes-on-bgsave-error is no, the server refuses all writes (MISCONF)",
                 fix);
   }
-  if (!snapshot) return exam.unknown();
+  if (!snapshot) return probe.unknown();
   return ok("no disk errors");
 }
 
-Verdict restart(Exam& exam) {
-  const auto uptime = exam.number("uptime_in_seconds");
-  if (!uptime) return exam.unknown();
+Verdict restart(Probe& probe) {
+  const auto uptime = probe.number("uptime_in_seconds");
+  if (!uptime) return probe.unknown();
   const std::chrono::seconds up{*uptime};
-  if (up >= exam.options().ttl) return ok("up for " + show(up));
+  if (up >= probe.options().ttl) return ok("up for " + show(up));
   return warn("up for " + show(up) + ": less than the ttl",
               "the server may have lost leases from before the restart whose holders are still working",
               fmt::format("wait another {} before you rely on leases, and see durability.persistence",
-                          show(std::chrono::ceil<std::chrono::seconds>(exam.options().ttl - up))));
+                          show(std::chrono::ceil<std::chrono::seconds>(probe.options().ttl - up))));
 }
 
 }  // namespace

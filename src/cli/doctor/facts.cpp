@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "redlease/detail/base/number.hpp"
 
 namespace redlease::cli::doctor {
@@ -27,7 +27,7 @@ std::optional<std::int64_t> to_integer(const std::optional<std::string>& text) {
   return text ? number_in<std::int64_t>(*text) : std::nullopt;
 }
 
-void Exam::learn_info() {
+void Probe::learn_info() {
   if (!asked_info_) {
     asked_info_ = true;
     if (const auto reply = ask_for(Reply::Kind::text, {"INFO"})) {
@@ -39,14 +39,14 @@ void Exam::learn_info() {
   if (no_info_) last_error_ = *no_info_;
 }
 
-std::optional<std::string> Exam::info(const std::string& field) {
+std::optional<std::string> Probe::info(const std::string& field) {
   learn_info();
   if (const auto found = info_.find(field); found != info_.end()) return found->second;
   if (!no_info_) set_last_error(fmt::format("INFO does not report {}", field));
   return std::nullopt;
 }
 
-std::optional<std::string> Exam::fact(const std::string& field, const std::string& setting) {
+std::optional<std::string> Probe::fact(const std::string& field, const std::string& setting) {
   // INFO reports no append-only file while the server loads one.
   if (field == "aof_enabled" && info("loading") == "1") return config(setting);
   if (auto reported = info(field)) return reported;
@@ -55,7 +55,7 @@ std::optional<std::string> Exam::fact(const std::string& field, const std::strin
   return std::nullopt;
 }
 
-std::optional<std::int64_t> Exam::number(const std::string& field) {
+std::optional<std::int64_t> Probe::number(const std::string& field) {
   const auto text = info(field);
   const auto value = to_integer(text);
   if (text && !value) set_last_error(fmt::format("{} in INFO is not a number", field));
@@ -63,7 +63,7 @@ std::optional<std::int64_t> Exam::number(const std::string& field) {
 }
 
 // Once one may be asked for, all come in one round trip. Not before: each refusal counts in the server's ACL LOG.
-std::optional<std::string> Exam::config(const std::string& name) {
+std::optional<std::string> Probe::config(const std::string& name) {
   static const std::vector<std::string> settings{"active-replica",
                                                  "appendfsync",
                                                  "appendonly",
@@ -100,13 +100,13 @@ std::optional<std::string> Exam::config(const std::string& name) {
   return std::nullopt;
 }
 
-std::string Exam::advise(std::string_view own, std::string_view managed) {
+std::string Probe::advise(std::string_view own, std::string_view managed) {
   config("appendonly");  // may_be_managed() needs the answer, and perhaps no check has asked yet
   if (!may_be_managed()) return std::string(own);
   return fmt::format("on a managed service, {}. On your own server, {}", managed, own);
 }
 
-std::string Exam::advise_settings(const Names& settings) {
+std::string Probe::advise_settings(const Names& settings) {
   const std::string& first = settings.front();
   if (!config(first.substr(0, first.find(' ')))) {
     return fmt::format("set \"{}\" in your provider's settings (parameter group) or the configuration file",
@@ -115,12 +115,12 @@ std::string Exam::advise_settings(const Names& settings) {
   return fmt::format("`CONFIG SET {}`, then CONFIG REWRITE to keep it", fmt::join(settings, "` and `CONFIG SET "));
 }
 
-std::string Exam::advise_settings(const Names& settings, std::string_view managed) {
+std::string Probe::advise_settings(const Names& settings, std::string_view managed) {
   if (config("appendonly")) return advise_settings(settings);
   return advise(fmt::format("set \"{}\"", fmt::join(settings, "\" and \"")), managed);
 }
 
-std::optional<TimeSample> Exam::time() {
+std::optional<TimeSample> Probe::time() {
   const auto wall = [] { return std::chrono::system_clock::now().time_since_epoch(); };
   const auto wall_before = wall();
   const Deadline before = LeaseClock::now();
@@ -140,7 +140,7 @@ std::optional<TimeSample> Exam::time() {
   return TimeSample{before, after, *seconds * 1'000'000 + *micros, here.count()};
 }
 
-std::optional<TimeSample> Exam::best_time(int of) {
+std::optional<TimeSample> Probe::best_time(int of) {
   std::optional<TimeSample> best;
   const Deadline enough = deadline_in(Millis(200));
   for (int i = 0; i < of && (i == 0 || LeaseClock::now() < enough); ++i) {

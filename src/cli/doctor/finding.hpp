@@ -8,7 +8,7 @@
 
 namespace redlease::cli::doctor {
 
-class Exam;
+class Probe;
 
 using Names = std::vector<std::string>;
 /// The names with commas between them.
@@ -41,7 +41,7 @@ inline Verdict fail(std::string found, std::string risk, std::string fix) {
 }
 
 /// One row of the table. The id is "group.what" and never changes: programs know it. `Subject` is what is looked at: an
-/// Exam of one server, or several servers together.
+/// Probe of one server, or several servers together.
 template <class Subject>
 struct CheckOf {
   std::string_view id;
@@ -50,7 +50,7 @@ struct CheckOf {
   /// change the exit code.
   std::string_view stake{};
 };
-using Check = CheckOf<Exam>;
+using Check = CheckOf<Probe>;
 
 // The groups, each in a file of its own, in the order in which they are looked at.
 std::span<const Check> topology_checks();

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/doctor/report.hpp"
 #include "cli/input/exit_code.hpp"
 
@@ -15,7 +15,7 @@ namespace redlease::cli::doctor {
 struct Member {
   std::unique_ptr<const Context> context;
   DoctorOptions options;
-  std::unique_ptr<Exam> exam{};      ///< null: the server was not examined
+  std::unique_ptr<Probe> probe{};    ///< null: the server was not examined
   std::optional<Failure> failure{};  ///< why it could not be reached
   Report report{};
   bool grants{true};  ///< of a quorum: false once a check has found that it grants no leases now
@@ -31,7 +31,7 @@ struct Group {
 
   /// All findings, of the servers too.
   Report all() const;
-  /// Like Exam::advise(): `managed` is included if any of the servers may be managed.
+  /// Like Probe::advise(): `managed` is included if any of the servers may be managed.
   std::string advise(std::string_view own, std::string_view managed);
 };
 

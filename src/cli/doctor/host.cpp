@@ -87,12 +87,12 @@ std::chrono::nanoseconds read_clock(clockid_t clock) {
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-Verdict look_suspended(Exam&) {
+Verdict look_suspended(Probe&) {
   const auto monotonic = read_clock(CLOCK_MONOTONIC);
   return suspended(read_clock(CLOCK_BOOTTIME) - monotonic);
 }
 
-Verdict look_throttled(Exam&) {
+Verdict look_throttled(Probe&) {
   std::ifstream groups("/proc/self/cgroup");
   return throttled(groups, "/sys/fs/cgroup");
 }

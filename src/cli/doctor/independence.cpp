@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/flags.hpp"
 #include "redlease/detail/backend/blocking.hpp"
 #include "redlease/detail/base/server_config.hpp"
@@ -68,18 +68,18 @@ Crowd largest_host_group(const std::vector<ServerConfig>& servers) {
 
 namespace {
 
-std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, std::string& error) {
+std::optional<Identity> ask_identity(const Probe& probe, const std::string& url, std::string& error) {
   ServerConfig endpoint = parse_server(url);
-  endpoint.client_name = exam.endpoint().client_name;
-  detail::set_up_tls({&endpoint, 1}, exam.endpoint().tls);
+  endpoint.client_name = probe.endpoint().client_name;
+  detail::set_up_tls({&endpoint, 1}, probe.endpoint().tls);
   if (endpoint.user.empty() && !endpoint.password) {
-    endpoint.user = exam.endpoint().user;
-    endpoint.password = exam.endpoint().password;
-    endpoint.credential_cache = exam.endpoint().credential_cache;
+    endpoint.user = probe.endpoint().user;
+    endpoint.password = probe.endpoint().password;
+    endpoint.credential_cache = probe.endpoint().credential_cache;
   }
-  const Limits limits{deadline_in(std::min(exam.left(), exam.call_timeout())), exam.stop()};
+  const Cancellation cancellation{deadline_in(std::min(probe.left(), probe.call_timeout())), probe.stop()};
   const auto encode = [](Encoder& out) { out.command({"INFO"}); };
-  const auto replies = BlockingConnection(endpoint).call(encode, limits);
+  const auto replies = BlockingConnection(endpoint).call(encode, cancellation);
   if (!replies.has_value()) return error = user_message(replies.error()), std::nullopt;
   const Reply& reply = replies.value().front();
   auto found = identity(endpoint.display, reply.kind == Reply::Kind::text ? info_fields(reply.text)
@@ -88,16 +88,16 @@ std::optional<Identity> ask_identity(const Exam& exam, const std::string& url, s
   return found;
 }
 
-Verdict independence(Exam& exam) {
+Verdict independence(Probe& probe) {
   std::vector<Identity> nodes;
   std::string error;
-  if (auto first = identity(exam.endpoint().display, exam.info())) {
+  if (auto first = identity(probe.endpoint().display, probe.info())) {
     nodes.push_back(*std::move(first));
   } else {
     error = "the first server does not report its run id";
   }
-  for (const std::string& url : exam.options().nodes) {
-    if (auto node = ask_identity(exam, url, error)) nodes.push_back(*std::move(node));
+  for (const std::string& url : probe.options().nodes) {
+    if (auto node = ask_identity(probe, url, error)) nodes.push_back(*std::move(node));
   }
   return independent(nodes, error);
 }

@@ -6,8 +6,8 @@
 #include <array>
 #include <unordered_set>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/glob.hpp"
 #include "cli/input/quantity.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -21,38 +21,38 @@ constexpr Millis longest_scan{5'000};
 constexpr std::size_t batch = 5'000;
 
 // Looked for once.
-std::optional<Exam::Keys> scan(Exam& exam) {
-  if (exam.keys) return exam.keys;
-  Exam::Keys scanned;
+std::optional<Probe::Keys> scan(Probe& probe) {
+  if (probe.keys) return probe.keys;
+  Probe::Keys scanned;
   std::unordered_set<std::string> seen;  // SCAN may tell a key twice
-  const std::string pattern = glob_escaped(exam.context().prefix()) + "*";
+  const std::string pattern = glob_escaped(probe.context().prefix()) + "*";
   const Deadline end = deadline_in(longest_scan);
   std::string cursor = "0";
   do {
     auto reply =
-        exam.ask_for(Reply::Kind::array, {"SCAN", cursor, "MATCH", pattern, "COUNT", "1000", "TYPE", "string"});
+        probe.ask_for(Reply::Kind::array, {"SCAN", cursor, "MATCH", pattern, "COUNT", "1000", "TYPE", "string"});
     if (!reply) return std::nullopt;
     if (reply->elements != 2 || reply->items[0].kind != Reply::Kind::text ||
         reply->items[1].kind != Reply::Kind::array) {
-      return exam.set_last_error("SCAN got a reply of the wrong type"), std::nullopt;
+      return probe.set_last_error("SCAN got a reply of the wrong type"), std::nullopt;
     }
     cursor = reply->items[0].text;
     for (std::size_t i = 0; i < reply->items[1].elements; ++i) seen.insert(std::move(reply->items[1].items[i].text));
-  } while (cursor != "0" && seen.size() < max_keys && LeaseClock::now() < end && !exam.stop().stop_requested());
+  } while (cursor != "0" && seen.size() < max_keys && LeaseClock::now() < end && !probe.stop().stop_requested());
   scanned.complete = cursor == "0";
   scanned.names.assign(seen.begin(), seen.end());
   std::sort(scanned.names.begin(), scanned.names.end());
-  return exam.keys = std::move(scanned);
+  return probe.keys = std::move(scanned);
 }
 
 // `command key` for each key, in few round trips.
-std::optional<std::vector<Reply>> ask_each(Exam& exam, const std::string& command,
+std::optional<std::vector<Reply>> ask_each(Probe& probe, const std::string& command,
                                            const std::vector<std::string>& keys) {
   std::vector<Reply> replies;
   for (std::size_t i = 0; i < keys.size(); i += batch) {
     std::vector<Words> commands;
     for (std::size_t k = i; k < std::min(i + batch, keys.size()); ++k) commands.push_back({command, keys[k]});
-    for (QueryResult& result : exam.ask_all(commands)) {
+    for (QueryResult& result : probe.ask_all(commands)) {
       if (!result.reply) return std::nullopt;
       replies.push_back(*std::move(result.reply));
     }
@@ -82,17 +82,17 @@ std::string removal_advice(const Context& context, const std::string& key, bool 
       show, context.command_line({"break", "--yes", "--force"}, name));
 }
 
-Verdict expiry(Exam& exam) {
-  auto scanned = scan(exam);
-  if (!scanned) return exam.unknown();
-  const bool all = !exam.context().prefix().empty();
+Verdict expiry(Probe& probe) {
+  auto scanned = scan(probe);
+  if (!scanned) return probe.unknown();
+  const bool all = !probe.context().prefix().empty();
   // Without a prefix a key that never expires may be anybody's data; one that has been leased is a lease.
   const std::unordered_set<std::string> names(scanned->names.begin(), scanned->names.end());
   std::erase_if(scanned->names, [&](const std::string& key) {
     return is_helper_name(key) || (!all && !names.contains(helper_name(key, meta_suffix)));
   });
-  const auto left = ask_each(exam, "PTTL", scanned->names);
-  if (!left) return exam.unknown();
+  const auto left = ask_each(probe, "PTTL", scanned->names);
+  if (!left) return probe.unknown();
   std::vector<std::string> endless;
   for (std::size_t i = 0; i < left->size(); ++i) {
     const Reply& reply = (*left)[i];
@@ -108,16 +108,16 @@ Verdict expiry(Exam& exam) {
   const bool was_leased = names.contains(helper_name(endless.front(), meta_suffix));
   return warn(fmt::format("{}: {}", endless.size(), some_of(endless)),
               "a lease without an expiry stays held forever if its holder dies",
-              removal_advice(exam.context(), endless.front(), was_leased));
+              removal_advice(probe.context(), endless.front(), was_leased));
 }
 
-Verdict fences(Exam& exam) {
-  auto scanned = scan(exam);
-  const auto now = exam.best_time(3);
-  if (!scanned || !now) return exam.unknown();
+Verdict fences(Probe& probe) {
+  auto scanned = scan(probe);
+  const auto now = probe.best_time(3);
+  if (!scanned || !now) return probe.unknown();
   std::erase_if(scanned->names, [](const std::string& key) { return !key.ends_with(meta_suffix); });
-  const auto metas = ask_each(exam, "GET", scanned->names);
-  if (!metas) return exam.unknown();
+  const auto metas = ask_each(probe, "GET", scanned->names);
+  if (!metas) return probe.unknown();
   // As the scripts count: seconds * 2^20 + microseconds. One second for what passes meanwhile.
   const std::int64_t clock = (now->server / 1'000'000 + 1) * (1 << 20) + now->server % 1'000'000;
   std::int64_t highest = 0;

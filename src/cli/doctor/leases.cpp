@@ -5,8 +5,8 @@
 #include <array>
 #include <thread>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
 #include "redlease/detail/base/mutex.hpp"
@@ -22,8 +22,8 @@ constexpr Millis scratch_ttl{10'000};  // at least
 constexpr std::size_t renewals = 200;
 constexpr auto renewing = 2'000ms;  // at most
 
-LeaseOptions scratch_options(const Exam& exam) {
-  const Millis limit = std::clamp<Millis>(exam.left(), 100ms, exam.call_timeout());
+LeaseOptions scratch_options(const Probe& probe) {
+  const Millis limit = std::clamp<Millis>(probe.left(), 100ms, probe.call_timeout());
   return {.ttl = std::max(scratch_ttl, limit * 3), .op_timeout = limit, .label = "redlease doctor"};
 }
 
@@ -43,39 +43,39 @@ Verdict failed(std::string_view what, const Error& error) {
 
 // CLIENT PAUSE WRITE holds back commands that may write, and so all scripts. Some failovers use it. Servers that have
 // no CLIENT UNPAUSE (Redis 6.0) hold back TIME as well, and are not found here.
-Verdict silent(Exam& exam) {
-  if (!exam.time()) return exam.unknown();
+Verdict silent(Probe& probe) {
+  if (!probe.time()) return probe.unknown();
   Verdict verdict = unknown("the server replies to TIME, but not to scripts: writes seem to be paused (CLIENT PAUSE)");
   verdict.risk = "nothing is granted, renewed or released, and leases expire meanwhile";
   verdict.fix = "`CLIENT UNPAUSE`, unless a failover is under way, which ends the pause";
   return verdict;
 }
 
-Verdict cycle(Exam& exam) {
-  if (exam.scripts_silent) return silent(exam);
-  if (!exam.may_lease) return unknown("not tried: see acl.lease");
-  Client client = exam.client();
-  const LeaseKey key(exam.options().scratch_key);
+Verdict cycle(Probe& probe) {
+  if (probe.scripts_silent) return silent(probe);
+  if (!probe.may_lease) return unknown("not tried: see acl.lease");
+  Client client = probe.client();
+  const LeaseKey key(probe.options().scratch_key);
   std::optional<Verdict> verdict;
-  auto held = client.try_acquire<Lease>(key, scratch_options(exam))
+  auto held = client.try_acquire<Lease>(key, scratch_options(probe))
                   .match([](Lease lease) { return std::optional(std::move(lease)); },
                          [&](Busy) { return verdict = unknown("the scratch key is in use"), std::optional<Lease>(); },
                          [&](Unknown u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); },
                          [&](Unavailable u) { return verdict = failed("acquire", u.error), std::optional<Lease>(); });
-  exam.expire_scratch();  // of one in doubt too, and what a refused one may have written before the refusal
+  probe.expire_scratch();  // of one in doubt too, and what a refused one may have written before the refusal
   if (!held) return *verdict;
-  exam.leased = true;
-  const Deadline end = deadline_in(std::min<Millis>(renewing, exam.left()));
+  probe.leased = true;
+  const Deadline end = deadline_in(std::min<Millis>(renewing, probe.left()));
   do {
     const Deadline before = LeaseClock::now();
     if (held->renew() != RenewOutcome::renewed) return failed("renew", held->last_error());
-    exam.renewals.push_back(LeaseClock::now() - before);
-  } while (exam.renewals.size() < renewals && LeaseClock::now() < end && !exam.stop().stop_requested());
+    probe.renewals.push_back(LeaseClock::now() - before);
+  } while (probe.renewals.size() < renewals && LeaseClock::now() < end && !probe.stop().stop_requested());
   const auto seen = client.inspect(key);
   if (!seen.has_value()) return failed("inspect", seen.error());
   if (held->release() != ReleaseOutcome::released) return failed("release", held->last_error());
   return ok(fmt::format("acquired, renewed {}, inspected and released",
-                        counted(static_cast<std::int64_t>(exam.renewals.size()), "time")));
+                        counted(static_cast<std::int64_t>(probe.renewals.size()), "time")));
 }
 
 struct PollingObserver final : Observer {
@@ -87,26 +87,26 @@ struct PollingObserver final : Observer {
   std::string why REDLEASE_GUARDED_BY(mutex);
 };
 
-Verdict handover(Exam& exam) {
-  if (!exam.may_lease || exam.renewals.empty()) return unknown("not tried: see acl.lease and lease.cycle");
-  if (!exam.may_queue) return unknown("not tried: see acl.queue");
+Verdict handover(Probe& probe) {
+  if (!probe.may_lease || probe.renewals.empty()) return unknown("not tried: see acl.lease and lease.cycle");
+  if (!probe.may_queue) return unknown("not tried: see acl.queue");
   const auto observer = std::make_shared<PollingObserver>();
-  Client client = exam.client({.observer = observer});
-  const LeaseKey key(exam.options().scratch_key);
-  auto held = client.try_acquire<Lease>(key, scratch_options(exam)).lease();
+  Client client = probe.client({.observer = observer});
+  const LeaseKey key(probe.options().scratch_key);
+  auto held = client.try_acquire<Lease>(key, scratch_options(probe)).lease();
   if (!held) return unknown("the scratch lease could not be acquired a second time");
-  exam.expire_scratch();
-  LeaseOptions waiting = scratch_options(exam);
+  probe.expire_scratch();
+  LeaseOptions waiting = scratch_options(probe);
   waiting.wait = *waiting.op_timeout;
   bool acquired = false;
   Deadline at{};
   std::jthread waiter([&] {
-    auto next = client.try_acquire<Lease>(key, waiting, exam.stop()).lease();
+    auto next = client.try_acquire<Lease>(key, waiting, probe.stop()).lease();
     at = LeaseClock::now();
     acquired = next.has_value();
     if (next) next->release();
   });
-  for (const Deadline end = deadline_in(waiting.wait); LeaseClock::now() < end && !exam.stop().stop_requested();) {
+  for (const Deadline end = deadline_in(waiting.wait); LeaseClock::now() < end && !probe.stop().stop_requested();) {
     const auto seen = client.inspect(key);
     if (!seen.has_value() || seen.value().waiters > 0) break;
     std::this_thread::sleep_for(5ms);
@@ -114,7 +114,7 @@ Verdict handover(Exam& exam) {
   const Deadline released = LeaseClock::now();
   held->release();
   waiter.join();
-  exam.expire_scratch();
+  probe.expire_scratch();
   if (!acquired) return unknown("the waiter did not get the lease in time");
   const MutexLock lock(observer->mutex);
   if (!observer->why.empty()) {
@@ -126,24 +126,24 @@ Verdict handover(Exam& exam) {
             " after its release");
 }
 
-Verdict latency(Exam& exam) {
+Verdict latency(Probe& probe) {
   std::string_view of = "renewal";
-  std::vector<LeaseClock::duration> times = exam.renewals;
+  std::vector<LeaseClock::duration> times = probe.renewals;
   if (times.empty()) {
     of = "request";
     for (const Deadline end = deadline_in(1s); times.size() < renewals && LeaseClock::now() < end;) {
-      const auto sample = exam.time();
+      const auto sample = probe.time();
       if (!sample) break;
       times.push_back(sample->round_trip());
     }
   }
-  if (times.empty()) return exam.unknown();
+  if (times.empty()) return probe.unknown();
   std::sort(times.begin(), times.end());
   const auto p99 = times[(times.size() * 99 + 99) / 100 - 1];
-  const Millis limit = exam.op_timeout();
+  const Millis limit = probe.op_timeout();
   const std::string found =
       fmt::format("{}: p50 {}, p99 {}; op_timeout {}, ttl {}", counted(static_cast<std::int64_t>(times.size()), of),
-                  show(Micros(times[times.size() / 2])), show(Micros(p99)), show(limit), show(exam.options().ttl));
+                  show(Micros(times[times.size() / 2])), show(Micros(p99)), show(limit), show(probe.options().ttl));
   if (p99 * 2 < limit) return ok(found);
   const Millis needed = std::chrono::ceil<Millis>(p99 * 4);
   const std::string fix = fmt::format(
@@ -155,12 +155,12 @@ Verdict latency(Exam& exam) {
   return fail(found, "requests time out: outcomes are unknown, and leases expire because renewals fail", fix);
 }
 
-Verdict scratch(Exam& exam) {
-  if (!exam.wrote_scratch()) return unknown("nothing was written, so nothing was removed");
-  if (exam.remove_scratch())
-    return exam.leased ? ok("removed") : unknown("no lease was acquired, and no keys are left");
-  const Millis left = exam.scratch_remaining();
-  return warn("the scratch keys could not be removed: " + exam.last_error(), "harmless keys remain for a while",
+Verdict scratch(Probe& probe) {
+  if (!probe.wrote_scratch()) return unknown("nothing was written, so nothing was removed");
+  if (probe.remove_scratch())
+    return probe.leased ? ok("removed") : unknown("no lease was acquired, and no keys are left");
+  const Millis left = probe.scratch_remaining();
+  return warn("the scratch keys could not be removed: " + probe.last_error(), "harmless keys remain for a while",
               left > 0ms ? fmt::format("none needed: they expire in {}", show(left)) : "none needed: they expire");
 }
 

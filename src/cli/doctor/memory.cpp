@@ -3,19 +3,19 @@
 
 #include <array>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
 namespace {
 
-Verdict policy(Exam& exam) {
-  const auto limit = to_integer(exam.fact("maxmemory", "maxmemory"));
-  if (!limit) return exam.unknown();
+Verdict policy(Probe& probe) {
+  const auto limit = to_integer(probe.fact("maxmemory", "maxmemory"));
+  if (!limit) return probe.unknown();
   if (*limit == 0) return ok("no maxmemory: nothing is evicted");
-  const auto policy = exam.fact("maxmemory_policy", "maxmemory-policy");
-  if (!policy) return exam.unknown();
+  const auto policy = probe.fact("maxmemory_policy", "maxmemory-policy");
+  if (!policy) return probe.unknown();
   const std::string found = fmt::format("{} with a maxmemory of {}", *policy, show_bytes(*limit));
   if (*policy == "noeviction") return ok(found);
   const bool first = policy->starts_with("volatile-");
@@ -25,34 +25,34 @@ Verdict policy(Exam& exam) {
       first ? "when memory is full, the server evicts keys with a ttl, and every lease is one: an evicted lease can "
               "have two holders"
             : "when memory is full, the server evicts any key: an evicted lease can have two holders",
-      exam.advise_settings({"maxmemory-policy noeviction"}) +
+      probe.advise_settings({"maxmemory-policy noeviction"}) +
           ". All writes then fail when memory is full; if this server is a cache, or its policy cannot be changed, use "
           "a separate one for leases");
 }
 
-Verdict evictions(Exam& exam) {
-  const auto evicted = exam.number("evicted_keys");
-  if (!evicted) return exam.unknown();
+Verdict evictions(Probe& probe) {
+  const auto evicted = probe.number("evicted_keys");
+  if (!evicted) return probe.unknown();
   if (*evicted == 0) return ok("none since the server started");
-  const std::string reset = exam.config("maxmemory-policy")
+  const std::string reset = probe.config("maxmemory-policy")
                                 ? "; `CONFIG RESETSTAT` resets this count"
                                 : "; after that, ignore this count with --accept memory.evictions";
   return warn(counted(*evicted, "key") + " since the server started",
               "leases may have been evicted while their holders were still working",
-              exam.advise_settings({"maxmemory-policy noeviction"}) + reset);
+              probe.advise_settings({"maxmemory-policy noeviction"}) + reset);
 }
 
-Verdict room(Exam& exam) {
-  const auto limit = to_integer(exam.fact("maxmemory", "maxmemory"));
-  if (!limit) return exam.unknown();
+Verdict room(Probe& probe) {
+  const auto limit = to_integer(probe.fact("maxmemory", "maxmemory"));
+  if (!limit) return probe.unknown();
   if (*limit == 0) return ok("no maxmemory");
-  const auto used = exam.number("used_memory");
-  if (!used) return exam.unknown();
+  const auto used = probe.number("used_memory");
+  if (!used) return probe.unknown();
   const std::string found = fmt::format("{} of {} used", show_bytes(*used), show_bytes(*limit));
   if (*used < *limit / 10 * 9) return ok(found);
   return warn(found, "when memory is full, no lease is granted (OOM); renewals and releases still work",
               "move other data elsewhere, or give the server more memory: " +
-                  exam.advise_settings({fmt::format("maxmemory {}", *limit * 2)}, "choose a larger node or plan"));
+                  probe.advise_settings({fmt::format("maxmemory {}", *limit * 2)}, "choose a larger node or plan"));
 }
 
 }  // namespace

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <array>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/glob.hpp"
 #include "redlease/detail/base/key_names.hpp"
 
@@ -77,8 +77,8 @@ constexpr std::array<Rule, 2> cluster_rules{{
 }};
 constexpr std::array<Rule, 1> name_rules{{{"+client|setname", "CLIENT SETNAME redlease-cli", Kind::status}}};
 
-Words words_of(const Exam& exam, std::string_view command) {
-  const std::string key = exam.scratch_key();
+Words words_of(const Probe& probe, std::string_view command) {
+  const std::string key = probe.scratch_key();
   const HelperNames names(key);
   Words words;
   while (!command.empty()) {
@@ -134,10 +134,10 @@ struct Asked {
 };
 
 // In one round trip.
-Asked ask(Exam& exam, std::span<const Rule> rules) {
+Asked ask(Probe& probe, std::span<const Rule> rules) {
   std::vector<Words> commands;
-  for (const Rule& rule : rules) commands.push_back(words_of(exam, rule.command));
-  const auto results = exam.ask_all(commands);
+  for (const Rule& rule : rules) commands.push_back(words_of(probe, rule.command));
+  const auto results = probe.ask_all(commands);
   Asked asked;
   for (std::size_t i = 0; i < rules.size(); ++i) asked.add(rules[i], results[i]);
   return asked;
@@ -147,16 +147,16 @@ bool contains(const std::vector<std::string>& rules, std::string_view rule) {
   return std::find(rules.begin(), rules.end(), rule) != rules.end();
 }
 
-std::string grant(const Exam& exam, const std::vector<std::string>& rules) {
+std::string grant(const Probe& probe, const std::vector<std::string>& rules) {
   return fmt::format("`ACL SETUSER {} {}`, then make it permanent (ACL SAVE, or the configuration file)",
-                     exam.context().user(), fmt::join(rules, " "));
+                     probe.context().user(), fmt::join(rules, " "));
 }
 
 // What is to be said of rules that are not all there; `worst` is what their lack amounts to.
-Verdict judged(const Exam& exam, const Asked& asked, Status worst, std::string_view risk) {
+Verdict judged(const Probe& probe, const Asked& asked, Status worst, std::string_view risk) {
   if (!asked.refused.empty()) {
     return {worst, fmt::format("refused: {}", fmt::join(asked.refused, " ")), std::string(risk),
-            grant(exam, asked.refused)};
+            grant(probe, asked.refused)};
   }
   if (!asked.not_there.empty()) {
     return {worst, fmt::format("not on this server: {}", fmt::join(asked.not_there, " ")), std::string(risk),
@@ -172,99 +172,99 @@ Verdict judged(const Exam& exam, const Asked& asked, Status worst, std::string_v
   return unknown(fmt::format("no usable reply: {}", fmt::join(asked.unknown, " ")));
 }
 
-Verdict lease(Exam& exam) {
+Verdict lease(Probe& probe) {
   constexpr std::string_view risk = "leases are refused (denied), or cannot be renewed or released";
   // Whether keys with this beginning are allowed is told by an EVAL that names them, if EVAL itself is allowed.
   constexpr std::array<Rule, 2> first{eval_rule, keys_rule};
-  const Asked keys = ask(exam, first);
+  const Asked keys = ask(probe, first);
   if (keys.unknown.size() == first.size()) {
-    exam.scripts_silent = true;
+    probe.scripts_silent = true;
     return unknown("no reply to any script: see lease.cycle");
   }
   if (keys.refused == std::vector<std::string>{std::string(keys_rule.rule)}) {
-    exam.keys_refused = true;
-    const std::string& prefix = exam.context().prefix();
-    std::string fix = grant(exam, {"~" + glob_escaped(prefix) + "*"}) + ", and run doctor again";
+    probe.keys_refused = true;
+    const std::string& prefix = probe.context().prefix();
+    std::string fix = grant(probe, {"~" + glob_escaped(prefix) + "*"}) + ", and run doctor again";
     if (prefix.empty()) fix = "use --prefix if this user is limited to keys with a prefix; otherwise " + fix;
     return fail(prefix.empty() ? "refused: keys of any name" : "refused: keys that begin with " + prefix,
                 std::string(risk), std::move(fix));
   }
-  const Asked asked = ask(exam, lease_rules);
-  exam.may_lease = !asked.short_of_some() && asked.unknown.empty();
-  if (!asked.all()) return judged(exam, asked, Status::fail, risk);
-  const Asked efficiency = ask(exam, efficiency_rules);
+  const Asked asked = ask(probe, lease_rules);
+  probe.may_lease = !asked.short_of_some() && asked.unknown.empty();
+  if (!asked.all()) return judged(probe, asked, Status::fail, risk);
+  const Asked efficiency = ask(probe, efficiency_rules);
   if (efficiency.all()) return ok("everything that leases need is allowed");
-  return judged(exam, efficiency, Status::warn, "leases are safe, but cost the server more time or memory");
+  return judged(probe, efficiency, Status::warn, "leases are safe, but cost the server more time or memory");
 }
 
 // The replies to a user who may touch no keys tell nothing about the commands, and a silent server gives none.
-bool in_vain(const Exam& exam) { return exam.keys_refused || exam.scripts_silent; }
+bool in_vain(const Probe& probe) { return probe.keys_refused || probe.scripts_silent; }
 Verdict see_lease() { return unknown("not tried: see acl.lease"); }
 
-Verdict queue(Exam& exam) {
-  if (in_vain(exam)) return see_lease();
-  const Asked asked = ask(exam, queue_rules);
-  exam.may_queue = !asked.short_of_some() && asked.unknown.empty();
+Verdict queue(Probe& probe) {
+  if (in_vain(probe)) return see_lease();
+  const Asked asked = ask(probe, queue_rules);
+  probe.may_queue = !asked.short_of_some() && asked.unknown.empty();
   if (asked.all()) return ok("everything that the wait queue needs is allowed");
   return judged(
-      exam, asked, Status::warn,
+      probe, asked, Status::warn,
       "waiters cannot queue, so they are served in no order, wait longer and cause more load; safety is not affected");
 }
 
-Verdict wake(Exam& exam) {
-  if (exam.scripts_silent) return see_lease();
-  Asked asked = ask(exam, wake_rules);
-  asked.add(subscribe_rule, exam.ask_and_close(words_of(exam, subscribe_rule.command)));
+Verdict wake(Probe& probe) {
+  if (probe.scripts_silent) return see_lease();
+  Asked asked = ask(probe, wake_rules);
+  asked.add(subscribe_rule, probe.ask_and_close(words_of(probe, subscribe_rule.command)));
   if (asked.all()) return ok("waiters can be woken");
   if (asked.refused == Words{"+unsubscribe"}) {
     return judged(
-        exam, asked, Status::warn,
+        probe, asked, Status::warn,
         "a waiter that fails to leave the queue closes the shared connection, and the others subscribe again");
   }
   // Command or channel: servers do not tell which. If one of the two commands passes, the channel is allowed. Redis 6.0
   // has no rules for channels, and refuses a rule with one.
-  const auto version = exam.info("redis_version");
+  const auto version = probe.info("redis_version");
   const bool has_channels = !version.value_or("").starts_with("6.0.");
   const bool channel = has_channels && contains(asked.refused, "+publish") && contains(asked.refused, "+subscribe");
   if (channel) asked.refused.emplace_back("&redlease:notify:*");
   Verdict verdict =
-      judged(exam, asked, Status::warn,
+      judged(probe, asked, Status::warn,
              "waiters are not notified and have to poll, which delays a hand-over by up to several seconds");
   if (channel) verdict.fix += "; leave out &redlease:notify:* if this user may use all channels, as on Redis 6.0";
   return verdict;
 }
 
-Verdict optional(Exam& exam, std::span<const Rule> rules, std::string_view yes, std::string_view no) {
-  const Asked asked = ask(exam, rules);
+Verdict optional(Probe& probe, std::span<const Rule> rules, std::string_view yes, std::string_view no) {
+  const Asked asked = ask(probe, rules);
   if (asked.all()) return ok(std::string(yes));
-  if (!asked.short_of_some()) return judged(exam, asked, Status::warn, "");
-  Verdict verdict = judged(exam, asked, Status::ok, "");
+  if (!asked.short_of_some()) return judged(probe, asked, Status::warn, "");
+  Verdict verdict = judged(probe, asked, Status::ok, "");
   verdict.found = fmt::format("{} ({})", no, verdict.found);
   return verdict;
 }
 
-Verdict fenced(Exam& exam) {
-  if (in_vain(exam)) return see_lease();
-  return optional(exam, fenced_rules, "fenced_set is allowed",
+Verdict fenced(Probe& probe) {
+  if (in_vain(probe)) return see_lease();
+  return optional(probe, fenced_rules, "fenced_set is allowed",
                   "fenced_set is not allowed, which matters only where it is used");
 }
 
-Verdict shares(Exam& exam) {
-  if (in_vain(exam)) return see_lease();
-  return optional(exam, share_rules, "semaphores and readers are allowed",
+Verdict shares(Probe& probe) {
+  if (in_vain(probe)) return see_lease();
+  return optional(probe, share_rules, "semaphores and readers are allowed",
                   "semaphores and readers are not allowed, which matters only where they are used");
 }
 
-Verdict cluster(Exam& exam) {
-  const Asked asked = ask(exam, cluster_rules);
+Verdict cluster(Probe& probe) {
+  const Asked asked = ask(probe, cluster_rules);
   if (asked.all()) return ok("leases can follow their slots to other nodes");
-  return judged(exam, asked, Status::warn,
+  return judged(probe, asked, Status::warn,
                 contains(asked.refused, "+asking") ? "a lease can be lost while its slot moves to another node"
                                                    : "the first request to each slot takes one more round trip");
 }
 
-Verdict name(Exam& exam) {
-  return optional(exam, name_rules, "connections have a name in CLIENT LIST",
+Verdict name(Probe& probe) {
+  return optional(probe, name_rules, "connections have a name in CLIENT LIST",
                   "connections have no name in CLIENT LIST, and each leaves an entry in ACL LOG");
 }
 

@@ -21,19 +21,19 @@ std::string which_servers(const Names& names, const Quorum& quorum) {
 }
 
 // Whether every lease is on the disk before the server answers. Empty: the server does not tell.
-std::optional<bool> keeps_leases(Exam& exam) {
-  const auto log = exam.fact("aof_enabled", "appendonly");
+std::optional<bool> keeps_leases(Probe& probe) {
+  const auto log = probe.fact("aof_enabled", "appendonly");
   if (!log) return std::nullopt;
   if (*log != "1" && *log != "yes") return false;
-  const auto fsync = exam.config("appendfsync");
+  const auto fsync = probe.config("appendfsync");
   if (!fsync) return std::nullopt;
-  return *fsync == "always" && !exam.pauses_sync();
+  return *fsync == "always" && !probe.pauses_sync();
 }
 
 Verdict servers(Quorum& quorum) {
   Names reasons;
   for (Member& member : quorum.members) {
-    if (member.exam) continue;
+    if (member.probe) continue;
     member.grants = false;
     reasons.emplace_back(member.failure->what());
   }
@@ -49,8 +49,8 @@ Verdict servers(Quorum& quorum) {
 Verdict info(Quorum& quorum) {
   Names silent, rules;
   for (Member& member : quorum.members) {
-    if (!member.exam || member.exam->info("run_id")) continue;
-    silent.push_back(fmt::format("{} ({})", member.context->server(), member.exam->last_error()));
+    if (!member.probe || member.probe->info("run_id")) continue;
+    silent.push_back(fmt::format("{} ({})", member.context->server(), member.probe->last_error()));
     rules.push_back(fmt::format("`ACL SETUSER {} +info`", member.context->user()));
     member.grants = member.grants && quorum.context.quarantine() == 0ms;
   }
@@ -68,8 +68,8 @@ Verdict independence(Quorum& quorum) {
   std::map<std::string, std::vector<Member*>> by_run;
   std::string last_error;
   for (Member& member : quorum.members) {
-    if (!member.exam) continue;
-    auto one = identity(member.context->server(), member.exam->info());
+    if (!member.probe) continue;
+    auto one = identity(member.context->server(), member.probe->info());
     if (!one) {
       last_error = member.context->server() + " does not report its run id";
       continue;
@@ -103,16 +103,16 @@ Verdict hosts(Quorum& quorum) {
 
 Verdict persistence(Quorum& quorum) {
   Names forget, silent;
-  Exam* forgetful = nullptr;  // one of `forget`: one without CONFIG, if there is any
+  Probe* forgetful = nullptr;  // one of `forget`: one without CONFIG, if there is any
   Verdict why = ok("");
   for (const Member& member : quorum.members) {
-    if (!member.exam) continue;
-    if (const std::optional<bool> keeps = keeps_leases(*member.exam); !keeps) {
+    if (!member.probe) continue;
+    if (const std::optional<bool> keeps = keeps_leases(*member.probe); !keeps) {
       silent.push_back(member.context->server());
-      why = member.exam->unknown();
+      why = member.probe->unknown();
     } else if (!*keeps) {
       forget.push_back(member.context->server());
-      if (forgetful == nullptr || !member.exam->config("appendonly")) forgetful = member.exam.get();
+      if (forgetful == nullptr || !member.probe->config("appendonly")) forgetful = member.probe.get();
     }
   }
   const Millis quarantine = quorum.context.quarantine();
@@ -154,8 +154,8 @@ Verdict quarantine(Quorum& quorum) {
   Names waiting;
   Millis longest{0};
   for (Member& member : quorum.members) {
-    const auto uptime = member.exam ? member.exam->number("uptime_in_seconds") : std::nullopt;
-    if (!uptime || std::chrono::seconds(*uptime) >= quarantine || keeps_leases(*member.exam).value_or(false)) {
+    const auto uptime = member.probe ? member.probe->number("uptime_in_seconds") : std::nullopt;
+    if (!uptime || std::chrono::seconds(*uptime) >= quarantine || keeps_leases(*member.probe).value_or(false)) {
       continue;
     }
     member.grants = false;
@@ -176,7 +176,7 @@ Verdict clocks(Quorum& quorum) {
   };
   std::vector<Clock> clocks;
   for (const Member& member : quorum.members) {
-    const auto sample = member.exam ? member.exam->first_time() : std::nullopt;
+    const auto sample = member.probe ? member.probe->first_time() : std::nullopt;
     if (!sample) continue;
     const auto micros = [](auto d) { return std::chrono::duration_cast<std::chrono::microseconds>(d).count(); };
     const std::int64_t error = micros(sample->round_trip()) / 2;
@@ -206,8 +206,8 @@ Verdict clocks(Quorum& quorum) {
 
 // By the examination of the server itself.
 bool refuses_leases(const Member& member) {
-  if (!member.exam) return true;
-  return !member.exam->wrong_server.empty() || std::ranges::any_of(member.report.findings, [](const Finding& finding) {
+  if (!member.probe) return true;
+  return !member.probe->wrong_server.empty() || std::ranges::any_of(member.report.findings, [](const Finding& finding) {
     return finding.verdict.status == Status::fail && (finding.id == "acl.lease" || finding.id == "lease.cycle");
   });
 }

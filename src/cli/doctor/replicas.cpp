@@ -3,8 +3,8 @@
 
 #include <array>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
@@ -20,28 +20,28 @@ constexpr std::string_view upgrade =
 
 // Whether min-replicas-to-write holds for scripts, by which every lease is taken. While replicas are missing, a write
 // that would change nothing tells. Else what scripts can do tells: acl_check_cmd came with the same release.
-std::optional<bool> scripts_obey(Exam& exam, bool replicas_are_missing) {
-  const std::string key = exam.scratch_key();
-  const auto reply = replicas_are_missing ? exam.ask({"EVAL",
-                                                      "local r = redis.pcall('SET', KEYS[1], '', 'XX') return type(r) "
-                                                      "== 'table' and r.err and r.err:find('NOREPLICAS') and 1 or 0",
-                                                      "1", key})
-                                          : exam.ask({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"});
+std::optional<bool> scripts_obey(Probe& probe, bool replicas_are_missing) {
+  const std::string key = probe.scratch_key();
+  const auto reply = replicas_are_missing ? probe.ask({"EVAL",
+                                                       "local r = redis.pcall('SET', KEYS[1], '', 'XX') return type(r) "
+                                                       "== 'table' and r.err and r.err:find('NOREPLICAS') and 1 or 0",
+                                                       "1", key})
+                                          : probe.ask({"EVAL", "return redis.acl_check_cmd and 1 or 0", "0"});
   if (!reply) return std::nullopt;
   return reply->kind != Reply::Kind::integer || reply->integer == 1;  // acl.lease reports refused scripts
 }
 
-Verdict replicas(Exam& exam) {
-  const auto role = exam.info("role");
-  const auto count = exam.number("connected_slaves");
-  if (!role || !count) return exam.unknown();
+Verdict replicas(Probe& probe) {
+  const auto role = probe.info("role");
+  const auto count = probe.number("connected_slaves");
+  if (!role || !count) return probe.unknown();
   if (*role != "master") return unknown("not a primary");
-  const auto wanted = to_integer(exam.config("min-replicas-to-write"));
-  const auto good = exam.number("min_slaves_good_slaves");  // told only where some are wanted
+  const auto wanted = to_integer(probe.config("min-replicas-to-write"));
+  const auto good = probe.number("min_slaves_good_slaves");  // told only where some are wanted
   const bool missing = good && (wanted ? *good < *wanted : *good == 0);
   if (*count == 0 && !missing) return ok("no replicas, so no failover");
-  const auto obeyed = scripts_obey(exam, missing);
-  if (!obeyed) return exam.unknown();
+  const auto obeyed = scripts_obey(probe, missing);
+  if (!obeyed) return probe.unknown();
   if (missing) {
     const std::string found = wanted ? fmt::format("{} of the {} that min-replicas-to-write requires", *good, *wanted)
                                      : "none of the replicas that min-replicas-to-write requires";
@@ -51,12 +51,12 @@ Verdict replicas(Exam& exam) {
     }
     return fail(
         found, "the server refuses all writes (NOREPLICAS): nothing is granted, renewed or released",
-        "bring the replicas back, or " + exam.advise_settings({fmt::format("min-replicas-to-write {}", *good)}));
+        "bring the replicas back, or " + probe.advise_settings({fmt::format("min-replicas-to-write {}", *good)}));
   }
   const std::string replicas = counted(*count, "replica");
   if (!wanted && !good) {
-    exam.config("min-replicas-to-write");
-    return exam.unknown(replicas + "; ");
+    probe.config("min-replicas-to-write");
+    return probe.unknown(replicas + "; ");
   }
   if (!*obeyed) {
     return warn(replicas + ", and this server does not apply min-replicas-to-write to scripts, which leases use",
@@ -76,7 +76,7 @@ Verdict replicas(Exam& exam) {
       std::string(cut_off),
       fmt::format(
           "{}. Run two or more replicas, so that one may fail. This makes a lost lease rarer, not impossible. {}",
-          exam.advise_settings({"min-replicas-to-write 1", "min-replicas-max-lag 10"}), acks));
+          probe.advise_settings({"min-replicas-to-write 1", "min-replicas-max-lag 10"}), acks));
 }
 
 }  // namespace

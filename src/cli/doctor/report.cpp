@@ -91,13 +91,13 @@ Status worst_of(const Shown& shown) {
   return worst;
 }
 
-using Exams = std::vector<const Exam*>;
+using Exams = std::vector<const Probe*>;
 
 // How to get answers to what is unknown at these servers.
 std::string missing_rules(const Shown& shown, const Exams& exams) {
   if (std::ranges::all_of(shown, [](const Finding* finding) { return finding->verdict.rule.empty(); })) return "";
   std::set<std::string> rules;
-  for (const Exam* exam : exams) rules.insert(exam->missing_rules().begin(), exam->missing_rules().end());
+  for (const Probe* probe : exams) rules.insert(probe->missing_rules().begin(), probe->missing_rules().end());
   if (rules.contains("+info")) rules.erase("+role");  // INFO reports the role as well
   return line("fix", fmt::format("`ACL SETUSER {} {}`, to allow these checks; or connect as another user",
                                  exams.front()->context().user(), fmt::join(rules, " ")));
@@ -135,14 +135,14 @@ bool suggests_server_commands(const Shown& shown) {
 
 std::string how_to_reach(const Shown& shown, const Exams& exams) {
   if (!suggests_server_commands(shown)) return "";
-  const Exam& exam = *exams.front();
-  const bool fails_over = !exam.endpoint().sentinels.empty() || exam.options().cluster != nullptr;
+  const Probe& probe = *exams.front();
+  const bool fails_over = !probe.endpoint().sentinels.empty() || probe.options().cluster != nullptr;
   const bool is_one = exams.size() == 1;
   std::string text =
-      fmt::format("Run server commands in `{}`{}, as an admin user.", exam.context().server_shell(exam.server()),
+      fmt::format("Run server commands in `{}`{}, as an admin user.", probe.context().server_shell(probe.server()),
                   is_one ? "" : " and likewise on the others");
   if (fails_over) text += fmt::format(" {} replicas need the same settings for a failover.", is_one ? "Its" : "Their");
-  if (exam.may_be_managed()) {
+  if (probe.may_be_managed()) {
     text +=
         " A managed service may refuse them. There, add ACL rules to the user in your provider's console, and leave "
         "out +config|get if it is not offered.";
@@ -226,7 +226,7 @@ std::int64_t count(const Report& report, Status status) {
 
 std::size_t refusals(const Group& group) {
   std::size_t sum = 0;
-  for (const Member& member : group.members) sum += member.exam ? member.exam->refusals() : 0;
+  for (const Member& member : group.members) sum += member.probe ? member.probe->refusals() : 0;
   return sum;
 }
 
@@ -241,18 +241,18 @@ int Report::exit() const {
   return exit;
 }
 
-void print_report(const Report& report, const Exam& exam) {
-  const bool quiet = exam.context().quiet();
+void print_report(const Report& report, const Probe& probe) {
+  const bool quiet = probe.context().quiet();
   std::string out;
   if (!quiet) {
-    out += fmt::format("{}, ttl {}, scratch key {}\n", exam.endpoint().display, show(exam.options().ttl),
-                       printable(exam.scratch_key()));
+    out += fmt::format("{}, ttl {}, scratch key {}\n", probe.endpoint().display, show(probe.options().ttl),
+                       printable(probe.scratch_key()));
   }
   const Shown shown = shown_of(report, quiet);
-  const std::string fixes = missing_rules(shown, {&exam}) + how_to_accept(shown, exam.context(), exam.options());
+  const std::string fixes = missing_rules(shown, {&probe}) + how_to_accept(shown, probe.context(), probe.options());
   add_paragraph(out, findings_text(shown, fixes));
-  add_paragraph(out, how_to_reach(shown, {&exam}));
-  if (!quiet) add_paragraph(out, summary(report, exam.refusals(), exam.wrong_server));
+  add_paragraph(out, how_to_reach(shown, {&probe}));
+  if (!quiet) add_paragraph(out, summary(report, probe.refusals(), probe.wrong_server));
   print(out);
 }
 
@@ -266,7 +266,7 @@ Report Group::all() const {
 
 std::string Group::advise(std::string_view own, std::string_view managed) {
   for (const Member& member : members) {
-    if (member.exam && member.exam->may_be_managed()) return member.exam->advise(own, managed);
+    if (member.probe && member.probe->may_be_managed()) return member.probe->advise(own, managed);
   }
   return std::string(own);
 }
@@ -279,12 +279,12 @@ void print_report(const Group& group) {
   std::multimap<Status, std::string> parts{{worst_of(all), findings_text(all)}};  // printed from best to worst
   std::vector<std::size_t> well;  // the findings about the group tell of servers that were not examined
   for (std::size_t i = 0; i < group.members.size(); ++i) {
-    if (group.members[i].exam) well.push_back(i);
+    if (group.members[i].probe) well.push_back(i);
   }
   for (const auto& [at, shown] : sections_of(group)) {
     Exams exams;
     for (const std::size_t i : at) {
-      exams.push_back(group.members[i].exam.get());
+      exams.push_back(group.members[i].probe.get());
       std::erase(well, i);
     }
     all.insert(all.end(), shown.begin(), shown.end());

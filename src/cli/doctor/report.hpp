@@ -1,8 +1,8 @@
 #pragma once
 #include <vector>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 
 namespace redlease::cli::doctor {
 
@@ -19,8 +19,8 @@ bool is_blind_spot(const Finding&);
 std::int64_t count(const Report&, Status);
 
 /// Prints the report for people. The worst findings come last, so that they stay on the screen.
-void print_report(const Report&, const Exam&);
+void print_report(const Report&, const Probe&);
 /// The document of docs/tool.md.
-Json to_json(const Report&, const Exam&);
+Json to_json(const Report&, const Probe&);
 
 }  // namespace redlease::cli::doctor

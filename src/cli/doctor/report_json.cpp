@@ -33,21 +33,21 @@ Json checks_json(const Report& report) {
 
 }  // namespace
 
-Json to_json(const Report& report, const Exam& exam) {
-  return {{"server", exam.endpoint().display},
-          {"ttl_ms", exam.options().ttl.count()},
-          {"scratch_key", exam.scratch_key()},
+Json to_json(const Report& report, const Probe& probe) {
+  return {{"server", probe.endpoint().display},
+          {"ttl_ms", probe.options().ttl.count()},
+          {"scratch_key", probe.scratch_key()},
           {"checks", checks_json(report)},
-          {"wrong_server", exam.wrong_server.empty() ? Json() : Json(exam.wrong_server)},
-          {"summary", summary_json(report, exam.refusals())},
+          {"wrong_server", probe.wrong_server.empty() ? Json() : Json(probe.wrong_server)},
+          {"summary", summary_json(report, probe.refusals())},
           {"exit", report.exit()}};
 }
 
 Json to_json(const Group& group) {
   Json servers = Json::array();
   for (const Member& member : group.members) {
-    if (member.exam) {
-      servers.push_back(to_json(member.report, *member.exam));
+    if (member.probe) {
+      servers.push_back(to_json(member.report, *member.probe));
     } else if (member.failure) {
       const Failure& failure = *member.failure;
       servers.push_back(

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/exit_code.hpp"
 #include "cli/terminal/output.hpp"
 #include "redlease/detail/base/key_names.hpp"
@@ -14,14 +14,14 @@ using namespace detail;
 
 std::string random_scratch_key() { return "redlease:doctor:" + OwnerToken::generate().str().substr(0, 16); }
 
-Words Exam::scratch_names() const {
+Words Probe::scratch_names() const {
   const std::string key = scratch_key();
   const HelperNames names(key);
   return {key, std::string(names.meta()), std::string(names.queue()), std::string(names.seen())};
 }
 
 // One that the user names may be a lease, whose helpers would be removed at the end.
-void Exam::insist_on_free_scratch() {
+void Probe::insist_on_free_scratch() {
   for (const std::string& name : scratch_names()) {
     const auto left = ask_for(Reply::Kind::integer, {"PTTL", name});
     if (left && left->integer == -2) continue;
@@ -32,19 +32,19 @@ void Exam::insist_on_free_scratch() {
 }
 
 // By scripts, as leases are written: there are servers that refuse plain writes and let scripts write.
-std::optional<Reply> Exam::on_scratch(const std::string& script) {
+std::optional<Reply> Probe::on_scratch(const std::string& script) {
   Words words = scratch_names();
   words.insert(words.begin(), {"EVAL", script, std::to_string(words.size())});
   return ask_for(Reply::Kind::integer, words);
 }
 
-void Exam::expire_scratch() {
+void Probe::expire_scratch() {
   wrote_scratch_ = true;
   // The lease itself has its ttl.
   on_scratch("for i = 2, #KEYS do redis.call('PEXPIRE', KEYS[i], 60000) end return 1");
 }
 
-bool Exam::remove_scratch() {
+bool Probe::remove_scratch() {
   const std::stop_token stop = std::exchange(stop_, {});
   const Deadline end = std::exchange(end_, Deadline::max());
   if (on_scratch("return redis.call('DEL', unpack(KEYS))")) {

@@ -9,8 +9,8 @@
 #include <future>
 #include <set>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/independence.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/flags.hpp"
 #include "cli/input/quantity.hpp"
 #include "redlease/detail/backend/blocking.hpp"
@@ -19,7 +19,7 @@
 namespace redlease::cli::doctor {
 namespace {
 
-Sentinel asked(const ServerConfig& at, const std::string& name, const Limits& limits) {
+Sentinel asked(const ServerConfig& at, const std::string& name, const Cancellation& cancellation) {
   Sentinel sentinel{at};
   const auto encode = [&](Encoder& out) {
     for (const auto* what : {"GET-MASTER-ADDR-BY-NAME", "SENTINELS", "REPLICAS", "CKQUORUM", "MASTER"}) {
@@ -27,7 +27,7 @@ Sentinel asked(const ServerConfig& at, const std::string& name, const Limits& li
     }
     out.command({"SENTINEL", "MYID"});
   };
-  const auto replies = BlockingConnection(at).call(encode, limits);
+  const auto replies = BlockingConnection(at).call(encode, cancellation);
   if (!replies.has_value()) return sentinel.last_error = user_message(replies.error()), sentinel;
   auto next = replies.value().begin();
   const Reply& primary = *next++;
@@ -44,12 +44,13 @@ Sentinel asked(const ServerConfig& at, const std::string& name, const Limits& li
   return sentinel;
 }
 
-std::vector<Sentinel> ask_each_address(const ServerConfig& host, const std::string& name, const Limits& limits) {
-  const auto addresses = resolve_endpoint(host, limits);
+std::vector<Sentinel> ask_each_address(const ServerConfig& host, const std::string& name,
+                                       const Cancellation& cancellation) {
+  const auto addresses = resolve_endpoint(host, cancellation);
   if (!addresses.has_value()) return {{host, user_message(addresses.error())}};
   std::vector<std::future<Sentinel>> results;
   for (const ServerConfig& at : addresses.value()) {
-    results.push_back(std::async(std::launch::async, [&] { return asked(at, name, limits); }));
+    results.push_back(std::async(std::launch::async, [&] { return asked(at, name, cancellation); }));
   }
   std::vector<Sentinel> sentinels(results.size());
   std::ranges::transform(results, sentinels.begin(), [](auto& result) { return result.get(); });
@@ -72,30 +73,30 @@ Verdict coverage(const std::vector<Sentinel>& sentinels) {
       "list every sentinel in the URL, or use a host name that resolves to all of them; do not use a load balancer");
 }
 
-Verdict servers(Exam& exam) {
-  const Limits limits{deadline_in(std::min(exam.left(), exam.call_timeout())), exam.stop()};
+Verdict servers(Probe& probe) {
+  const Cancellation cancellation{deadline_in(std::min(probe.left(), probe.call_timeout())), probe.stop()};
   std::vector<std::future<std::vector<Sentinel>>> results;
-  for (const ServerConfig& at : exam.endpoint().sentinels) {
+  for (const ServerConfig& at : probe.endpoint().sentinels) {
     results.push_back(
-        std::async(std::launch::async, [&] { return ask_each_address(at, exam.endpoint().primary, limits); }));
+        std::async(std::launch::async, [&] { return ask_each_address(at, probe.endpoint().primary, cancellation); }));
   }
   Names errors;
   for (auto& result : results) {
     for (Sentinel& sentinel : result.get()) {
       if (!sentinel.last_error.empty()) errors.push_back(sentinel.last_error);
-      exam.sentinels.push_back(std::move(sentinel));
+      probe.sentinels.push_back(std::move(sentinel));
     }
   }
-  const std::size_t all = exam.sentinels.size();
-  if (errors.empty()) return coverage(exam.sentinels);
+  const std::size_t all = probe.sentinels.size();
+  if (errors.empty()) return coverage(probe.sentinels);
   return warn(fmt::format("{} of {} in the URL cannot be used: {}", errors.size(), all, fmt::join(errors, "; ")),
               "clients that reach no sentinel do not learn which server is the primary",
               "start these sentinels, fix the network between them and this host, or correct the URL");
 }
 
-Verdict primary(Exam& exam) {
+Verdict primary(Probe& probe) {
   std::map<std::string, Names> named;
-  for (const Sentinel& sentinel : exam.sentinels) {
+  for (const Sentinel& sentinel : probe.sentinels) {
     if (sentinel.last_error.empty()) named[sentinel.primary].push_back(sentinel.at.display);
   }
   if (named.empty()) return unknown("no sentinel reports it");
@@ -109,10 +110,10 @@ Verdict primary(Exam& exam) {
 }
 
 // What one of the sentinels answered; null if none did.
-const Sentinel* first_to_reply(const Exam& exam, Reply Sentinel::*what) {
+const Sentinel* first_to_reply(const Probe& probe, Reply Sentinel::*what) {
   const auto replied = [&](const Sentinel& each) { return each.last_error.empty() && !(each.*what).is_error(); };
-  const auto found = std::ranges::find_if(exam.sentinels, replied);
-  return found == exam.sentinels.end() ? nullptr : &*found;
+  const auto found = std::ranges::find_if(probe.sentinels, replied);
+  return found == probe.sentinels.end() ? nullptr : &*found;
 }
 
 Verdict refused(std::string_view command) {
@@ -121,8 +122,8 @@ Verdict refused(std::string_view command) {
   return verdict;
 }
 
-Verdict count(Exam& exam) {
-  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::others);
+Verdict count(Probe& probe) {
+  const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::others);
   if (sentinel == nullptr) return refused("SENTINELS");
   const std::size_t all = sentinel->others.elements + 1;
   const std::string found = counted(static_cast<std::int64_t>(all), "sentinel");
@@ -137,10 +138,10 @@ Verdict count(Exam& exam) {
       fmt::format("run {} or {}", all - 1, all + 1));
 }
 
-Verdict majority(Exam& exam) {
+Verdict majority(Probe& probe) {
   Names without;
   std::string reachable, missing;
-  for (const Sentinel& sentinel : exam.sentinels) {
+  for (const Sentinel& sentinel : probe.sentinels) {
     if (!sentinel.last_error.empty()) continue;
     const std::string& text = sentinel.quorum.text;
     if (text.starts_with("OK ")) reachable = text.substr(3);
@@ -172,8 +173,8 @@ ServerConfig server_in(const Reply& item, ServerConfig::Kind kind) {
   return server;
 }
 
-Verdict hosts(Exam& exam) {
-  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::others);
+Verdict hosts(Probe& probe) {
+  const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::others);
   if (sentinel == nullptr) return refused("SENTINELS");
   std::vector<ServerConfig> all{sentinel->at};
   for (std::size_t i = 0; i < sentinel->others.elements; ++i) {
@@ -189,8 +190,8 @@ Verdict hosts(Exam& exam) {
               "run each sentinel on a separate host");
 }
 
-Verdict known_replicas(Exam& exam) {
-  const Sentinel* const sentinel = first_to_reply(exam, &Sentinel::replicas);
+Verdict known_replicas(Probe& probe) {
+  const Sentinel* const sentinel = first_to_reply(probe, &Sentinel::replicas);
   if (sentinel == nullptr) return refused("REPLICAS");
   Names unfit;
   const std::size_t all = sentinel->replicas.elements;

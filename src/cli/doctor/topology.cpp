@@ -6,8 +6,8 @@
 #include <chrono>
 #include <vector>
 
-#include "cli/doctor/exam.hpp"
 #include "cli/doctor/finding.hpp"
+#include "cli/doctor/probe.hpp"
 #include "cli/input/quantity.hpp"
 
 namespace redlease::cli::doctor {
@@ -17,24 +17,24 @@ constexpr std::string_view two_masters =
     "two servers accept writes for the same key, so a lease can have two holders at any time";
 constexpr std::string_view one_master = "use a single Redis or Valkey primary, with or without replicas";
 
-Verdict product(Exam& exam) {
-  if (exam.info("role") == "active-replica") {
+Verdict product(Probe& probe) {
+  if (probe.info("role") == "active-replica") {
     return fail("KeyDB as an active replica (multi-master)", std::string(two_masters), std::string(one_master));
   }
-  if (exam.info("module:name=crdt")) {
+  if (probe.info("module:name=crdt")) {
     return fail("an active-active database (the module crdt is loaded)", std::string(two_masters),
                 std::string(one_master));
   }
-  if (exam.info("executable").value_or("").find("keydb") != std::string::npos) {
-    const auto active = exam.config("active-replica");
-    if (!active) return exam.unknown("KeyDB; whether it is an active replica (multi-master): ");
+  if (probe.info("executable").value_or("").find("keydb") != std::string::npos) {
+    const auto active = probe.config("active-replica");
+    if (!active) return probe.unknown("KeyDB; whether it is an active replica (multi-master): ");
     if (*active == "yes") {
       return fail(
           "KeyDB with active-replica yes (multi-master)", std::string(two_masters),
-          "on every node, " + exam.advise_settings({"active-replica no"}) + "; better, " + std::string(one_master));
+          "on every node, " + probe.advise_settings({"active-replica no"}) + "; better, " + std::string(one_master));
     }
   }
-  if (const auto version = exam.info("garnet_version")) {
+  if (const auto version = probe.info("garnet_version")) {
     return fail(
         "Garnet " + *version + ", whose scripts are not atomic by default",
         "other commands may run inside a script: a release can remove the next holder's lease, and fences can repeat",
@@ -44,15 +44,15 @@ Verdict product(Exam& exam) {
   constexpr std::array<std::string_view, 4> others{"dragonfly_version", "kvrocks_version", "rlec_version",
                                                    "keydb_version"};
   for (const auto field : others) {
-    if (const auto version = exam.info(std::string(field))) {
+    if (const auto version = probe.info(std::string(field))) {
       return warn(fmt::format("{} {}", field.substr(0, field.find('_')), *version),
                   "redlease is tested only on Redis and Valkey; scripts, expiry and replication may differ here",
                   "run the tests of redlease against this product, or " + std::string(one_master));
     }
   }
-  if (const auto version = exam.info("valkey_version")) return ok("Valkey " + *version);
-  const auto version = exam.info("redis_version");
-  if (!version) return exam.unknown();
+  if (const auto version = probe.info("valkey_version")) return ok("Valkey " + *version);
+  const auto version = probe.info("redis_version");
+  if (!version) return probe.unknown();
   const auto major = to_integer(version->substr(0, version->find('.')));
   if (!major) return unknown("INFO reports an invalid redis_version");
   if (*major < 6) {
@@ -63,23 +63,23 @@ Verdict product(Exam& exam) {
 }
 
 // Like the URL that was given, for another server.
-std::string url_at(const Exam& exam, const std::string& host, const std::string& port) {
-  const bool tls = exam.endpoint().kind == ServerConfig::Kind::tls;
-  return fmt::format("{}://{}/{}", tls ? "rediss" : "redis", host_and_port(host, port), exam.endpoint().db);
+std::string url_at(const Probe& probe, const std::string& host, const std::string& port) {
+  const bool tls = probe.endpoint().kind == ServerConfig::Kind::tls;
+  return fmt::format("{}://{}/{}", tls ? "rediss" : "redis", host_and_port(host, port), probe.endpoint().db);
 }
 
 // A URL for each primary that this sentinel watches, with all sentinels that it knows.
-std::vector<std::string> watched(Exam& exam) {
-  const ServerConfig& here = exam.endpoint();
+std::vector<std::string> watched(Probe& probe) {
+  const ServerConfig& here = probe.endpoint();
   const std::string first = here.kind == ServerConfig::Kind::unix_socket
-                                ? host_and_port("127.0.0.1", exam.info("tcp_port").value_or("26379"))
+                                ? host_and_port("127.0.0.1", probe.info("tcp_port").value_or("26379"))
                                 : host_and_port(here.host, std::to_string(here.port));
   std::vector<std::string> urls;
-  const auto masters = exam.ask_for(Reply::Kind::array, {"SENTINEL", "MASTERS"});
+  const auto masters = probe.ask_for(Reply::Kind::array, {"SENTINEL", "MASTERS"});
   for (std::size_t i = 0; masters && i < masters->elements; ++i) {
     const std::string name = fields_of(masters->items[i])["name"];
     std::string hosts = first;
-    const auto others = exam.ask_for(Reply::Kind::array, {"SENTINEL", "SENTINELS", name});
+    const auto others = probe.ask_for(Reply::Kind::array, {"SENTINEL", "SENTINELS", name});
     for (std::size_t k = 0; others && k < others->elements; ++k) {
       auto other = fields_of(others->items[k]);
       hosts += "," + host_and_port(other["ip"], other["port"]);
@@ -90,80 +90,80 @@ std::vector<std::string> watched(Exam& exam) {
   return urls;
 }
 
-Verdict sentinel(Exam& exam) {
-  const auto urls = watched(exam);
+Verdict sentinel(Probe& probe) {
+  const auto urls = watched(probe);
   std::string fix = urls.empty()
                         ? "use redis+sentinel://host,host,host/name, with the name of a primary that it monitors"
                         : fmt::format("use {}", fmt::join(urls, " or "));
-  if (exam.endpoint().password || exam.endpoint().credential_cache) {
+  if (probe.endpoint().password || probe.endpoint().credential_cache) {
     fix += ". This URL's password belongs to the sentinels: put it in REDLEASE_SENTINEL_PASSWORD";
   }
   return fail("a sentinel, which stores no data", "no lease can be acquired here", std::move(fix));
 }
 
-Verdict mode(Exam& exam) {
-  auto kind = exam.info("redis_mode");
-  if (!kind) kind = exam.info("server_mode");  // its name in Valkey 8.1
+Verdict mode(Probe& probe) {
+  auto kind = probe.info("redis_mode");
+  if (!kind) kind = probe.info("server_mode");  // its name in Valkey 8.1
   if (kind == "sentinel") {
-    exam.wrong_server = "topology.mode";
-    return sentinel(exam);
+    probe.wrong_server = "topology.mode";
+    return sentinel(probe);
   }
-  const auto cluster = exam.info("cluster_enabled");
+  const auto cluster = probe.info("cluster_enabled");
   if (kind == "cluster" || cluster == "1") {
-    if (exam.options().cluster != nullptr) return ok("a node of the cluster");
-    exam.wrong_server = "topology.mode";
+    if (probe.options().cluster != nullptr) return ok("a node of the cluster");
+    probe.wrong_server = "topology.mode";
     return fail("a cluster node, but the URL is not a cluster URL",
                 "keys in the slots of other nodes are refused (MOVED): such leases are unavailable",
                 "use a cluster URL: redis+cluster:// followed by some of its nodes");
   }
-  if (!kind && !cluster) return exam.unknown();
+  if (!kind && !cluster) return probe.unknown();
   return ok("a standalone server");
 }
 
-Verdict role(Exam& exam) {
-  auto role = exam.info("role");
+Verdict role(Probe& probe) {
+  auto role = probe.info("role");
   if (!role) {
-    const auto reply = exam.ask_for(Reply::Kind::array, {"ROLE"});
+    const auto reply = probe.ask_for(Reply::Kind::array, {"ROLE"});
     if (!reply || reply->elements == 0) {
-      exam.info("role");  // whose error is the one to report: INFO reports more
-      return exam.unknown();
+      probe.info("role");  // whose error is the one to report: INFO reports more
+      return probe.unknown();
     }
     role = reply->items[0].text;
   }
   if (*role == "master" || *role == "active-replica") return ok("a primary");
   if (*role != "slave") return unknown(fmt::format("the role '{}'", *role));
-  exam.wrong_server = "topology.role";
-  const auto host = exam.info("master_host"), port = exam.info("master_port");
+  probe.wrong_server = "topology.role";
+  const auto host = probe.info("master_host"), port = probe.info("master_port");
   const std::string fix =
       host && port
           ? fmt::format("use the URL of its primary, {}; if the old primary is gone for good, `REPLICAOF NO ONE`",
-                        url_at(exam, *host, *port))
+                        url_at(probe, *host, *port))
           : "use the URL of its primary; if that is gone for good, `REPLICAOF NO ONE`";
   return fail("a replica", "a replica refuses writes, so every lease is unavailable; a writable replica loses leases",
-              exam.advise(fix, "use the primary endpoint, not that of the readers or of one node"));
+              probe.advise(fix, "use the primary endpoint, not that of the readers or of one node"));
 }
 
-Verdict loading(Exam& exam) {
-  const auto loading = exam.number("loading");
-  if (!loading) return exam.unknown();
-  if (*loading == 0 && exam.number("async_loading").value_or(0) == 0) return ok("its data is loaded");
-  const auto eta = exam.number("loading_eta_seconds");
+Verdict loading(Probe& probe) {
+  const auto loading = probe.number("loading");
+  if (!loading) return probe.unknown();
+  if (*loading == 0 && probe.number("async_loading").value_or(0) == 0) return ok("its data is loaded");
+  const auto eta = probe.number("loading_eta_seconds");
   return fail(fmt::format("loading its data{}", eta ? ", for another " + show(std::chrono::seconds(*eta)) : ""),
               "until that is done nothing is granted, renewed or released; leases expire meanwhile",
               "wait, and keep leases on a server with little other data, which restarts quickly");
 }
 
-Verdict connections(Exam& exam) {
-  const auto limit = to_integer(exam.fact("maxclients", "maxclients"));
-  if (!limit) return exam.unknown();
-  const auto used = exam.number("connected_clients");
-  if (!used) return exam.unknown();
+Verdict connections(Probe& probe) {
+  const auto limit = to_integer(probe.fact("maxclients", "maxclients"));
+  if (!limit) return probe.unknown();
+  const auto used = probe.number("connected_clients");
+  if (!used) return probe.unknown();
   const std::string found = fmt::format("{} of {} connections in use", *used, *limit);
   if (*used * 10 < *limit * 9) return ok(found);
   return warn(found, "at maxclients the server rejects new clients, and running ones cannot reconnect",
               "close idle connections, or raise the limit: " +
-                  exam.advise_settings({fmt::format("maxclients {}", *limit * 2)},
-                                       "choose a plan with more connections, or give leases their own server"));
+                  probe.advise_settings({fmt::format("maxclients {}", *limit * 2)},
+                                        "choose a plan with more connections, or give leases their own server"));
 }
 
 }  // namespace

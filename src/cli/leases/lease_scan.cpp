@@ -110,13 +110,13 @@ class Pass {
     out.command({"SCAN", cursor_, "MATCH", match_, "COUNT", std::to_string(count_)});
   }
 
-  Limits limits() const { return {deadline_in(context_.timeout(reply_limit)), stop_}; }
+  Cancellation cancellation() const { return {deadline_in(context_.timeout(reply_limit)), stop_}; }
 
   // If the names of a page are too long for one reply, sends the commands again with a smaller page.
   std::vector<Reply> call(FunctionRef<void(Encoder&)> encode) {
     for (;; count_ = std::max(min_keys, count_ / 4)) {
-      if (const auto opened = connection_.open(limits()); !opened.has_value()) throw failure(opened.error());
-      auto replies = connection_.call(encode, limits());
+      if (const auto opened = connection_.open(cancellation()); !opened.has_value()) throw failure(opened.error());
+      auto replies = connection_.call(encode, cancellation());
       if (replies.has_value()) return std::move(replies).value();
       if (replies.error().code != Errc::bad_reply || count_ <= min_keys) throw failure(replies.error());
     }

@@ -38,9 +38,9 @@ class Backend {
 
   // Sends one request for the waiter's lease. The server drops the waiter's queue entry, if the mode makes one, unless
   // another request comes within `lifetime`.
-  virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) = 0;
-  virtual Task<Renewal> renew(const RenewRequest&, const Limits&) = 0;
-  virtual Task<Released> release(const ReleaseRequest&, const Limits&) = 0;
+  virtual Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) = 0;
+  virtual Task<Renewal> renew(const RenewRequest&, const Cancellation&) = 0;
+  virtual Task<Released> release(const ReleaseRequest&, const Cancellation&) = 0;
   // Whether the key's server has just left a release unanswered. A destructor then leaves its own to the background, so
   // that a program with many leases ends in time.
   bool is_silent(std::string_view key);
@@ -53,20 +53,20 @@ class Backend {
   virtual bool attach(Waiter&) = 0;
   // When the waiter may send its first request. Deadline::max(): call this again after a wake-up.
   virtual Deadline turn_of(const Waiter&) { return Deadline::min(); }
-  virtual Task<Subscribed> subscribe(Waiter&, const Limits&) { co_return Subscribed::refused; }
+  virtual Task<Subscribed> subscribe(Waiter&, const Cancellation&) { co_return Subscribed::refused; }
   // Leaves the queue, and releases the lease if it was granted meanwhile. No other step may follow.
-  Task<Released> leave(Waiter&, const Limits&);
+  Task<Released> leave(Waiter&, const Cancellation&);
 
   // Client and fenced.hpp document these. `only`: the fence of the one grant that is to end.
-  virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) = 0;
+  virtual Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) = 0;
   virtual Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
-                                         const Limits&) = 0;
+                                         const Cancellation&) = 0;
   virtual Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
-                                          const Limits&) = 0;
-  virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) = 0;
-  virtual Task<Result<Unit>> ping(const Limits&) = 0;
+                                          const Cancellation&) = 0;
+  virtual Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) = 0;
+  virtual Task<Result<Unit>> ping(const Cancellation&) = 0;
   // The error is unknown_outcome if the record may have changed.
-  virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) = 0;
+  virtual Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) = 0;
 
   // Why the backend cannot grant this kind of share, or keep records of runs. Empty: it can.
   virtual std::string_view refusal_of(Share::Kind) const noexcept { return {}; }

@@ -45,13 +45,13 @@ void Backend::on_release_failed(std::string_view key, Deadline begun, Millis tim
   silent_servers_[server_of(key)] = {loop_.cached_now(), until};
 }
 
-Task<Released> Backend::leave(Waiter& waiter, const Limits& limits) {
+Task<Released> Backend::leave(Waiter& waiter, const Cancellation& cancellation) {
   const ReleaseRequest withdrawal{.key = waiter.request.key,
                                   .token = waiter.request.token,
                                   .kind = ReleaseKind::withdraw,
-                                  .queue_entry = waiter.doubt.queue_entry,
-                                  .doubt = &waiter.doubt};
-  Released left = co_await release(withdrawal, limits);
+                                  .queue_entry = waiter.in_doubt_requests.queue_entry,
+                                  .in_doubt_requests = &waiter.in_doubt_requests};
+  Released left = co_await release(withdrawal, cancellation);
   waiter.in_queue = !nothing_left(left.outcome);
   waiter.mailbox.reset();
   co_return std::move(left);

@@ -18,9 +18,9 @@ std::unique_ptr<Dialer> make_dialer(Loop& loop, const ServerConfig& server) {
   return std::make_unique<PrimaryDialer>(loop, std::make_shared<Sentinels>(loop, server));
 }
 
-Task<std::optional<Error>> refresh_once(Loop& loop, ClusterTopology& topology, const Limits& limits) {
+Task<std::optional<Error>> refresh_once(Loop& loop, ClusterTopology& topology, const Cancellation& cancellation) {
   SlotRefresher refresher(loop, topology);
-  co_return co_await refresher.refresh(limits);
+  co_return co_await refresher.refresh(cancellation);
 }
 
 }  // namespace
@@ -44,13 +44,13 @@ BlockingConnection::~BlockingConnection() {
   state_->dialer.reset();
 }
 
-Result<std::string> BlockingConnection::open(const Limits& limits) {
+Result<std::string> BlockingConnection::open(const Cancellation& cancellation) {
   if (!is_open()) {
-    Opened opened = state_->loop.run([&] { return state_->dialer->open(limits); });
+    Opened opened = state_->loop.run([&] { return state_->dialer->open(cancellation); });
     if (!opened.has_value()) return opened.error();
     const std::scoped_lock lock(state_->loop);
     state_->connection = std::move(opened).value();
-    if (state_->reply_size == ReplySize::large) state_->connection->reader().raise_limits();
+    if (state_->reply_size == ReplySize::large) state_->connection->reader().raise_cancellation();
   }
   return state_->connection->server();
 }
@@ -65,22 +65,23 @@ void BlockingConnection::close() noexcept {
   state_->connection.reset();
 }
 
-Result<std::vector<Reply>> BlockingConnection::call(FunctionRef<void(Encoder&)> encode, const Limits& limits) {
-  if (const auto opened = open(limits); !opened.has_value()) return opened.error();
-  auto replies = state_->loop.run([&] { return state_->connection->call(encode, limits); });
+Result<std::vector<Reply>> BlockingConnection::call(FunctionRef<void(Encoder&)> encode,
+                                                    const Cancellation& cancellation) {
+  if (const auto opened = open(cancellation); !opened.has_value()) return opened.error();
+  auto replies = state_->loop.run([&] { return state_->connection->call(encode, cancellation); });
   if (!replies.has_value()) close();
   return replies;
 }
 
-Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig& server, const Limits& limits) {
+Result<std::vector<ServerConfig>> resolve_endpoint(const ServerConfig& server, const Cancellation& cancellation) {
   Loop loop(blocking_thread_name);
-  return loop.run([&] { return resolve_sentinels(loop, server, limits); });
+  return loop.run([&] { return resolve_sentinels(loop, server, cancellation); });
 }
 
-Result<std::vector<ServerConfig>> cluster_primaries(const ServerConfig& seeds, const Limits& limits) {
+Result<std::vector<ServerConfig>> cluster_primaries(const ServerConfig& seeds, const Cancellation& cancellation) {
   ClusterTopology topology(seeds);
   Loop loop(blocking_thread_name);
-  if (auto error = loop.run([&] { return refresh_once(loop, topology, limits); })) return *std::move(error);
+  if (auto error = loop.run([&] { return refresh_once(loop, topology, cancellation); })) return *std::move(error);
   std::vector<ServerConfig> primaries;
   for (const ClusterTopology::Member* owner : topology.owners()) {
     if (owner->endpoint.port == 0) return no_address(owner->endpoint.host);

@@ -28,13 +28,13 @@ struct Engine {
 };
 
 // Where a Client's leases are.
-struct Store {
+struct BackendFactory {
   std::string server;                         // for messages
   std::function<void(Engine&)> add_backends;  // is called once in each process
 };
 
 // Returns the store that a URL names. The options are valid. Throws std::invalid_argument for a URL that is not, and
 // for options that do not fit it. For a URL with TLS, it blocks while the certificates are loaded.
-Store open_store(std::string_view url, const ClientOptions&);
+BackendFactory make_backend_factory(std::string_view url, const ClientOptions&);
 
 }  // namespace redlease::inline v0::detail

@@ -32,7 +32,7 @@ struct Granted {
 };
 
 // The requests of one token that have got no reply, and that a withdrawal must undo.
-struct Doubt {
+struct InDoubtRequests {
   // From this time on the server refuses those that it has not executed yet. Until then a withdrawal may overtake them,
   // so it is repeated afterwards. Deadline::min(): none can still be executed. Deadline::max(): the time is unknown.
   Deadline refused_after{Deadline::min()};
@@ -95,7 +95,7 @@ struct ReleaseRequest {
   // With 0 the key is freed at once, unless the lease was released like this before.
   std::optional<Millis> min_hold{};
   std::string_view queue_entry{};
-  Doubt* doubt{nullptr};  // the requests to go behind; the reply updates it
+  InDoubtRequests* in_doubt_requests{nullptr};  // the requests to go behind; the reply updates it
   // A request that was sent waits for its reply until then, unless its connection is replaced. So a server that has
   // stalled is not sent the request again.
   Deadline late_until{Deadline::min()};

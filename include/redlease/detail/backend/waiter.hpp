@@ -37,20 +37,20 @@ class Mailbox {
 // One acquire, from its first request until it holds the lease or gives up.
 struct Waiter {
   // The last two belong to the caller, who withdraws what is in doubt even after an exception.
-  Waiter(Loop& loop, const AcquireRequest& wanted, OwnerToken& owner, Doubt& unanswered)
-      : request(wanted), token(owner), doubt(unanswered), wakeup(loop) {
+  Waiter(Loop& loop, const AcquireRequest& wanted, OwnerToken& owner, InDoubtRequests& unanswered)
+      : request(wanted), token(owner), in_doubt_requests(unanswered), wakeup(loop) {
     request.token = token.str();
   }
 
   AcquireRequest request;
   OwnerToken& token;  // without a queue, each request has a new one
-  Doubt& doubt;
+  InDoubtRequests& in_doubt_requests;
   Signal wakeup;                             // the mailbox may have something
   std::optional<Sleepers::Sleeper> sleeper;  // only with a test's clock
 
   RoundTrip round_trip;
   std::int64_t arrival{0};    // in the queue, by the server's clock
-  std::uint64_t followed{0};  // Doubt::connection at the latest request
+  std::uint64_t followed{0};  // InDoubtRequests::connection at the latest request
   bool has_requested{false};  // a server may have executed a request of this waiter
   bool in_doubt{false};       // a request may have been executed since the latest reply
   bool in_queue{false};

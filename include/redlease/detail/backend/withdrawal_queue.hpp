@@ -9,12 +9,12 @@
 namespace redlease::inline v0::detail {
 
 // An owner token that may still be on a server although no caller wants it any more.
-struct Orphan {
+struct PendingWithdrawal {
   std::string key, token;  // key: with the prefix
   Millis op_timeout{};
-  Doubt doubt{};                     // the requests that may still create the lease
-  Deadline expires_by{};             // by then its ttl has passed for certain
-  std::optional<Millis> min_hold{};  // see ReleaseRequest
+  InDoubtRequests in_doubt_requests{};  // the requests that may still create the lease
+  Deadline expires_by{};                // by then its ttl has passed for certain
+  std::optional<Millis> min_hold{};     // see ReleaseRequest
 };
 
 // Withdraws the orphans of one server in the background, until the server's reply is final or their ttl has passed. It
@@ -30,22 +30,22 @@ class WithdrawalQueue {
    public:
     virtual ~Handler() = default;
     // Sends one withdrawal. It may update the orphan's doubt, as Backend::release does.
-    virtual Task<Released> withdraw(Orphan&, const Limits&) = 0;
+    virtual Task<Released> withdraw(PendingWithdrawal&, const Cancellation&) = 0;
     // The orphan leaves the queue. `why_not`: why it was not withdrawn; no code if it was.
-    virtual void on_end(const Orphan&, const Error& /*why_not*/) noexcept {}
+    virtual void on_end(const PendingWithdrawal&, const Error& /*why_not*/) noexcept {}
   };
 
   WithdrawalQueue(Loop& loop, Handler& handler) : loop_(loop), handler_(handler), changed_(loop) {}
 
   // If the orphan's requests are in doubt on a connection, its withdrawal is sent behind them before this returns.
-  void add(Orphan, Deadline not_before = Deadline::min());
+  void add(PendingWithdrawal, Deadline not_before = Deadline::min());
   // For a Client that ends: every withdrawal is due now, and the first reply to it is final.
   void hurry();
   bool empty() const noexcept { return waiting_.empty() && in_flight_ == 0; }
 
  private:
   struct Entry {
-    Orphan orphan;
+    PendingWithdrawal withdrawal;
     Backoff backoff{Millis(50), Millis(5'000)};
   };
   // By the time when they are due. Deadline::min(): never tried, which goes before all retries.

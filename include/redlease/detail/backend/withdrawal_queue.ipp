@@ -8,12 +8,12 @@
 
 namespace redlease::inline v0::detail {
 
-void WithdrawalQueue::add(Orphan orphan, Deadline not_before) {
+void WithdrawalQueue::add(PendingWithdrawal withdrawal, Deadline not_before) {
   if (waiting_.size() >= max_size)
-    return handler_.on_end(orphan, {Errc::overloaded, "too many others were to be withdrawn"});
+    return handler_.on_end(withdrawal, {Errc::overloaded, "too many others were to be withdrawn"});
   // The window of that connection has bounded how many such orphans there are.
-  const bool follows_requests = orphan.doubt.connection != 0;
-  const auto added = waiting_.emplace(not_before, Entry{std::move(orphan)});
+  const bool follows_requests = withdrawal.in_doubt_requests.connection != 0;
+  const auto added = waiting_.emplace(not_before, Entry{std::move(withdrawal)});
   if (follows_requests) return requests_.spawn(send(waiting_.extract(added)));
   wake();
 }
@@ -41,27 +41,28 @@ Task<void> WithdrawalQueue::run() {
     const bool has_room = in_flight_ < (is_throttled ? 1 : max_in_flight);
     const Deadline send_at = !has_room ? Deadline::max() : is_throttled ? std::max(due, *next_retry_) : due;
     const Deadline now = loop_.now();
-    if (now >= entry.orphan.expires_by) {
+    if (now >= entry.withdrawal.expires_by) {
       const Waiting::node_type expired = waiting_.extract(waiting_.begin());
-      handler_.on_end(expired.mapped().orphan, {Errc::timed_out, "the server did not reply before the lease expired"});
+      handler_.on_end(expired.mapped().withdrawal,
+                      {Errc::timed_out, "the server did not reply before the lease expired"});
     } else if (now >= send_at) {
       requests_.spawn(send(waiting_.extract(waiting_.begin())));
     } else {
-      co_await changed_.wait(std::min(send_at, entry.orphan.expires_by));
+      co_await changed_.wait(std::min(send_at, entry.withdrawal.expires_by));
     }
   }
 }
 
 Task<void> WithdrawalQueue::send(Waiting::node_type node) {
-  Orphan& orphan = node.mapped().orphan;
+  PendingWithdrawal& withdrawal = node.mapped().withdrawal;
   const Deadline sent = loop_.now();
-  const Limits limits{sent + orphan.op_timeout, {}};
+  const Cancellation cancellation{sent + withdrawal.op_timeout, {}};
   ++in_flight_;
-  const Released released = co_await handler_.withdraw(orphan, limits);
+  const Released released = co_await handler_.withdraw(withdrawal, cancellation);
   --in_flight_;
   changed_.set();
 
-  const Deadline now = loop_.now(), refused_after = orphan.doubt.refused_after;
+  const Deadline now = loop_.now(), refused_after = withdrawal.in_doubt_requests.refused_after;
   node.key() = now + loop_.jittered(node.mapped().backoff.next());
   if (nothing_left(released.outcome)) {
     next_retry_.reset();
@@ -70,10 +71,10 @@ Task<void> WithdrawalQueue::send(Waiting::node_type node) {
     // may do so, only finding the lease is final.
     const bool is_unbounded = refused_after == Deadline::max();
     if (hurried_ || sent >= refused_after || (is_unbounded && released.outcome == ReleaseOutcome::released))
-      co_return handler_.on_end(orphan, {});
+      co_return handler_.on_end(withdrawal, {});
     if (!is_unbounded) node.key() = refused_after;
   } else if (hurried_ && is_final(released.error.code)) {  // otherwise an operator has time to fix a login or an ACL
-    co_return handler_.on_end(orphan, released.error);
+    co_return handler_.on_end(withdrawal, released.error);
   } else if (!next_retry_ || sent >= *next_retry_) {  // those that fail together count once
     next_retry_ = now + loop_.jittered(backoff_.next());
   }

@@ -46,7 +46,7 @@ class Dispatcher {
   class Release;
   // Waits until the first `submitted` operations have started, since any of them may be a release of this key. Then it
   // waits for the key's releases that are in flight. Not for later ones: with shares there may be no gap between them.
-  Task<void> await_release(std::string_view key, std::uint64_t submitted, const Limits&);
+  Task<void> await_release(std::string_view key, std::uint64_t submitted, const Cancellation&);
   // Whether await_release() may have anything to wait for.
   bool may_have_releases(std::uint64_t submitted) const noexcept {
     return started_count_ < submitted || !releases_.empty();

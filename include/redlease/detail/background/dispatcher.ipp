@@ -89,19 +89,19 @@ Task<void> Dispatcher::execute(Operation& operation, Signal& progress) {
   progress.set();
 }
 
-Task<void> Dispatcher::await_release(std::string_view key, std::uint64_t submitted, const Limits& limits) {
-  while (started_count_ < submitted && !loop_.expired(limits)) {
+Task<void> Dispatcher::await_release(std::string_view key, std::uint64_t submitted, const Cancellation& cancellation) {
+  while (started_count_ < submitted && !loop_.expired(cancellation)) {
     Follower started(loop_);
     awaiting_start_.push_back(started);
-    co_await started.wait(limits);
+    co_await started.wait(cancellation);
   }
   const Releases::key_type first{key, 0}, last{key, last_release_};
   for (;;) {
     const auto found = releases_.lower_bound(first);
-    if (found == releases_.end() || found->first > last || loop_.expired(limits)) co_return;
+    if (found == releases_.end() || found->first > last || loop_.expired(cancellation)) co_return;
     Follower released(loop_);
     found->second.push_back(released);
-    co_await released.wait(limits);
+    co_await released.wait(cancellation);
   }
 }
 

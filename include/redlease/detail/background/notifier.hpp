@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "redlease/clock.hpp"
-#include "redlease/detail/background/notice.hpp"
+#include "redlease/detail/background/loss_callback.hpp"
 #include "redlease/detail/base/event_queue.hpp"
 #include "redlease/observer.hpp"
 

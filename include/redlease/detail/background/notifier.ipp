@@ -94,14 +94,14 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   // Makes the next call; at least one must be posted. If every kind has reached its limit, the limits are ignored.
   void call_next(std::unique_lock<std::mutex>& lock) noexcept {
     if (!stops.empty() && (stopping < max_threads || !ready())) {
-      call(lock, stopping, [notice = stops.pop()]() mutable {
-        notice->stop();
-        notice.reset();
+      call(lock, stopping, [loss_callback = stops.pop()]() mutable {
+        loss_callback->stop();
+        loss_callback.reset();
       });
     } else if (!losses.empty() && (losing < max_threads || !ready())) {
-      call(lock, losing, [notice = losses.pop()]() mutable {
-        notice->lose();
-        notice.reset();  // may destroy what on_lost captured
+      call(lock, losing, [loss_callback = losses.pop()]() mutable {
+        loss_callback->lose();
+        loss_callback.reset();  // may destroy what on_lost captured
       });
     } else {
       in_delivery.take(events);

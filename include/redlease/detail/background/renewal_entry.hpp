@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "redlease/detail/background/notice.hpp"
+#include "redlease/detail/background/loss_callback.hpp"
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/plan/renewal_plan.hpp"
 
@@ -45,7 +45,8 @@ class RenewalEntry {
  public:
   static constexpr std::uint32_t no_slot = (std::uint32_t{1} << 30) - 1;
 
-  RenewalEntry(const RenewedLease& lease, const RenewalPlan& first_plan, std::shared_ptr<Notice> loss_notice) noexcept
+  RenewalEntry(const RenewedLease& lease, const RenewalPlan& first_plan,
+               std::shared_ptr<LossCallback> callback) noexcept
       : key_(lease.key.data()),
         token_(lease.token.data()),
         key_size_(static_cast<std::uint16_t>(lease.key.size())),
@@ -56,7 +57,7 @@ class RenewalEntry {
         acquired(lease.acquired),
         fence(lease.fence),
         label(lease.label),
-        notice(std::move(loss_notice)),
+        loss_callback(std::move(callback)),
         min_hold(lease.min_hold) {
     static_assert(LeaseKey::max_size <= 0xffff && OwnerToken::max_size <= 0x100);
   }
@@ -86,7 +87,7 @@ class RenewalEntry {
   const Deadline acquired;
   const FencingToken fence;
   const std::string* const label;
-  std::shared_ptr<Notice> notice;  // null: no on_lost, and stop_token() was not called
+  std::shared_ptr<LossCallback> loss_callback;  // null: no on_lost, and stop_token() was not called
   const std::chrono::duration<std::int32_t, std::milli> min_hold;
   std::atomic<bool> has_stop_source{false};  // from then on, the holder may read the notice's source at any time
   bool use_call_loop{false};                 // for the next renewal

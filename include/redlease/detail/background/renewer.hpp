@@ -91,8 +91,8 @@ class Renewer {
 
   void start();
   void stand_by();
-  static bool needs_notice(const RenewalEntry& entry) noexcept {
-    return entry.notice && entry.slot != RenewalEntry::no_slot && !entry.loss.load();
+  static bool needs_loss_callback(const RenewalEntry& entry) noexcept {
+    return entry.loss_callback && entry.slot != RenewalEntry::no_slot && !entry.loss.load();
   }
   Task<void> run();
   bool is_idle() noexcept;
@@ -111,7 +111,7 @@ class Renewer {
   void remember_failure(RenewalEntry&, const Error&, Deadline now);
   Renewal unanswered() const;
   void expire_in_flight(Deadline now) noexcept;
-  Task<Renewal> renew_on_call_loop(const RenewRequest&, const Limits&);
+  Task<Renewal> renew_on_call_loop(const RenewRequest&, const Cancellation&);
   Task<void> withdraw_lost(const RenewalEntry&);
 
   // Timers and signals: renewer_step.ipp.
@@ -149,11 +149,11 @@ class Renewer {
   Deadline window_began_{};
 
   Millis max_op_timeout_{1};
-  Signal* wakeup_{nullptr};            // of run(), while it runs
-  Deadline wake_at_{Deadline::min()};  // when its current wait ends
-  Deadline busy_until_{};              // when there was work last
-  std::size_t pending_notices_{0};     // kept leases with a Notice that are not lost
-  bool stands_by_{false};              // the Notifier keeps a thread ready
+  Signal* wakeup_{nullptr};                // of run(), while it runs
+  Deadline wake_at_{Deadline::min()};      // when its current wait ends
+  Deadline busy_until_{};                  // when there was work last
+  std::size_t pending_loss_callbacks_{0};  // kept leases with a LossCallback that are not lost
+  bool stands_by_{false};                  // the Notifier keeps a thread ready
   TaskGroup task_;
 };
 

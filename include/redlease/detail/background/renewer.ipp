@@ -32,7 +32,7 @@ void Renewer::keep(RenewalEntry& entry) {
   timers_.make_room(std::max(timers_.size(), entry_count_) + 1);
   take_slot(entry);
   try {
-    if (needs_notice(entry)) stand_by();
+    if (needs_loss_callback(entry)) stand_by();
   } catch (...) {
     free_slot(entry);
     throw;
@@ -48,7 +48,7 @@ void Renewer::keep(RenewalEntry& entry) {
 
 // One more lease has a loss to report. A thread stands by for that, since it may be impossible to start one then.
 void Renewer::stand_by() {
-  ++pending_notices_;
+  ++pending_loss_callbacks_;
   if (!stands_by_) notifier_.stand_by(true);
   stands_by_ = true;
 }
@@ -70,22 +70,22 @@ void Renewer::unregister(RenewalEntry& entry) noexcept {
     busy_until_ = loop_.cached_now();
     entry.plan.end();
   }
-  if (entry.notice) entry.notice->withdraw();
+  if (entry.loss_callback) entry.loss_callback->withdraw();
 }
 
 const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
-  if (entry.has_stop_source.load(std::memory_order_acquire)) return entry.notice->stop_source();
+  if (entry.has_stop_source.load(std::memory_order_acquire)) return entry.loss_callback->stop_source();
   const std::scoped_lock lock(loop_);
-  const bool counted = needs_notice(entry);
-  if (!entry.notice) entry.notice = std::make_shared<Notice>();
-  entry.notice->make_stop_source(entry.stopped);
+  const bool counted = needs_loss_callback(entry);
+  if (!entry.loss_callback) entry.loss_callback = std::make_shared<LossCallback>();
+  entry.loss_callback->make_stop_source(entry.stopped);
   entry.has_stop_source.store(true, std::memory_order_release);
   try {
-    if (!counted && needs_notice(entry)) stand_by();
+    if (!counted && needs_loss_callback(entry)) stand_by();
   } catch (const std::system_error&) {
     // Then a thread is started when there is something to report.
   }
-  return entry.notice->stop_source();
+  return entry.loss_callback->stop_source();
 }
 
 std::shared_ptr<const std::string> Renewer::last_failure(const RenewalEntry& entry) noexcept {
@@ -127,7 +127,7 @@ void Renewer::take_slot(RenewalEntry& entry) {
 
 void Renewer::free_slot(RenewalEntry& entry) {
   if (entry.slot == RenewalEntry::no_slot) return;
-  if (needs_notice(entry)) --pending_notices_;
+  if (needs_loss_callback(entry)) --pending_loss_callbacks_;
   entry.renewals.cancel();
   Slot& slot = slots_[entry.slot];
   slot.entry = nullptr;
@@ -154,7 +154,8 @@ Task<void> Renewer::run() {
   do {
     co_await wakeup.wait(until);
     // All losses were handed to the Notifier in the last step.
-    if (pending_notices_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() && std::exchange(stands_by_, false))
+    if (pending_loss_callbacks_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() &&
+        std::exchange(stands_by_, false))
       notifier_.stand_by(false);
     if (const auto late = loop_.now() - until; late > stall && config_.is_observed)
       outbox_.events.add({.kind = Event::Kind::stalled, .elapsed = late});

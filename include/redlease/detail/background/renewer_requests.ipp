@@ -29,7 +29,8 @@ constexpr Millis near_the_end{50};
 // A renewal on the call loop. It copies the key and the token, since the lease may end before it.
 class RenewOperation final : public Dispatcher::Operation {
  public:
-  RenewOperation(Backend& backend, const RenewRequest& request, Limits limits, std::shared_ptr<Future<Renewal>> result)
+  RenewOperation(Backend& backend, const RenewRequest& request, Cancellation cancellation,
+                 std::shared_ptr<Future<Renewal>> result)
       : backend_(backend),
         key_(request.key),
         token_(request.token),
@@ -41,11 +42,11 @@ class RenewOperation final : public Dispatcher::Operation {
                  {},
                  request.held_for,
                  request.confirmed_after},
-        limits_(std::move(limits)),
+        cancellation_(std::move(cancellation)),
         result_(std::move(result)) {}
 
   Task<void> run(Dispatcher&) override {
-    Renewal renewal = co_await backend_.renew(request_, limits_);
+    Renewal renewal = co_await backend_.renew(request_, cancellation_);
     result_->fulfil([&] { return std::move(renewal); });
   }
   void finish() noexcept override {}
@@ -54,20 +55,21 @@ class RenewOperation final : public Dispatcher::Operation {
   Backend& backend_;
   const std::string key_, token_;
   const RenewRequest request_;
-  const Limits limits_;
+  const Cancellation cancellation_;
   const std::shared_ptr<Future<Renewal>> result_;
 };
 
 class WithdrawOperation final : public Dispatcher::Operation {
  public:
-  WithdrawOperation(Withdrawals& withdrawals, Orphan orphan) : withdrawals_(withdrawals), orphan_(std::move(orphan)) {}
+  WithdrawOperation(Withdrawals& withdrawals, PendingWithdrawal withdrawal)
+      : withdrawals_(withdrawals), withdrawal_(std::move(withdrawal)) {}
 
-  Task<void> run(Dispatcher&) override { co_return withdrawals_.add_locked(std::move(orphan_)); }
+  Task<void> run(Dispatcher&) override { co_return withdrawals_.add_locked(std::move(withdrawal_)); }
   void finish() noexcept override {}
 
  private:
   Withdrawals& withdrawals_;
-  Orphan orphan_;
+  PendingWithdrawal withdrawal_;
 };
 
 }  // namespace
@@ -126,15 +128,17 @@ void Renewer::send(RenewalEntry& entry, Deadline now) {
 // A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
 Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const auto left = entry.plan.deadline() - now;
-  const Limits limits{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left), {}};
-  InFlight in_flight(*this, entry, entry.plan.sent(now), now, limits.deadline);
+  const Cancellation cancellation{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left),
+                                  {}};
+  InFlight in_flight(*this, entry, entry.plan.sent(now), now, cancellation.deadline);
   const auto on_result = [&](const Renewal& renewal) { on_renewal(in_flight, renewal); };
   // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
   RenewRequest request{entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left,
                        on_result};
   request.set_age(entry.fence, entry.acquired, entry.plan.deadline(), now);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
-  const Task<Renewal> renewing = on_call_loop ? renew_on_call_loop(request, limits) : backend_.renew(request, limits);
+  const Task<Renewal> renewing =
+      on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
   const Renewal& renewal = co_await renewing.in_place();
   // A server that accepts no more connections still answers on the one that the calls have.
   if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
@@ -211,20 +215,20 @@ Renewal Renewer::unanswered() const {
   return {.outcome = RenewOutcome::unknown, .error = std::move(error)};
 }
 
-Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Limits& limits) {
+Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Cancellation& cancellation) {
   struct StopAtExit {
     ~StopAtExit() { source.request_stop(); }
     std::stop_source source;
   } stop;  // the end of the guard destroys this task, and must end the operation too
   const auto result = std::make_shared<Future<Renewal>>();
   std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<RenewOperation>(
-      call_loop_.backend, request, Limits{limits.deadline, stop.source.get_token()}, result);
+      call_loop_.backend, request, Cancellation{cancellation.deadline, stop.source.get_token()}, result);
   try {
     call_loop_.dispatcher.submit(operation);
   } catch (const std::system_error& error) {
     co_return Renewal{.error = {Errc::not_ready, fmt::format("no thread could be started for it ({})", error.what())}};
   }
-  const Limits late{request.late_until, {}};
+  const Cancellation late{request.late_until, {}};
   std::optional<Renewal> renewal = co_await result->get(loop_, late);
   if (!renewal) co_return unanswered();
   co_return *std::move(renewal);
@@ -235,13 +239,14 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Lim
 Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
   const Deadline lost_at = loop_.cached_now();
   co_await loop_.sleep_until(deadline_after(lost_at, entry.plan.margin()));
-  Orphan orphan{.key = std::string(entry.key()),
-                .token = std::string(entry.token()),
-                .op_timeout = entry.plan.op_timeout(),
-                .expires_by = deadline_after(lost_at, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
-                .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
+  PendingWithdrawal withdrawal{
+      .key = std::string(entry.key()),
+      .token = std::string(entry.token()),
+      .op_timeout = entry.plan.op_timeout(),
+      .expires_by = deadline_after(lost_at, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
+      .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
   std::unique_ptr<Dispatcher::Operation> operation =
-      std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(orphan));
+      std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(withdrawal));
   try {
     call_loop_.dispatcher.submit(operation);
   } catch (const std::system_error&) {

@@ -110,16 +110,16 @@ void Renewer::signal(RenewalEntry& entry) {
 }
 
 void Renewer::ask_to_stop(RenewalEntry& entry) {
-  if (!entry.stopped && entry.notice && entry.notice->has_stop()) outbox_.stops.push(entry.notice);
+  if (!entry.stopped && entry.loss_callback && entry.loss_callback->has_stop()) outbox_.stops.push(entry.loss_callback);
   entry.stopped = true;
 }
 
 void Renewer::lose(RenewalEntry& entry, LossCause cause) {
-  if (needs_notice(entry)) --pending_notices_;
+  if (needs_loss_callback(entry)) --pending_loss_callbacks_;
   ask_to_stop(entry);
-  if (entry.notice && entry.notice->has_on_lost()) {
-    entry.notice->set_loss(cause);
-    outbox_.losses.push(entry.notice);
+  if (entry.loss_callback && entry.loss_callback->has_on_lost()) {
+    entry.loss_callback->set_loss(cause);
+    outbox_.losses.push(entry.loss_callback);
   }
   entry.loss.store(cause);
   if (config_.is_observed && entry.is_announced) report_loss(entry, cause);

@@ -20,17 +20,17 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   ~Withdrawals() override;
 
   // Call it without the lock.
-  void add(Orphan);
+  void add(PendingWithdrawal);
   // The same for a task of the loop.
-  void add_locked(Orphan);
+  void add_locked(PendingWithdrawal);
   // Makes all withdrawals due, and waits for them for up to one op_timeout. Returns the end of that time.
   Deadline close() noexcept;
   // Gives the coming close() less time than that.
   void close_by(Deadline) noexcept;
 
  private:
-  Task<Released> withdraw(Orphan&, const Limits&) override;
-  void on_end(const Orphan&, const Error& why_not) noexcept override;
+  Task<Released> withdraw(PendingWithdrawal&, const Cancellation&) override;
+  void on_end(const PendingWithdrawal&, const Error& why_not) noexcept override;
   Task<Deadline> drain();
 
   Backend& backend_;

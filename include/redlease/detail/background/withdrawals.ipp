@@ -15,41 +15,42 @@ Withdrawals::~Withdrawals() {
   queues_.clear();
 }
 
-void Withdrawals::add(Orphan orphan) {
+void Withdrawals::add(PendingWithdrawal withdrawal) {
   const std::scoped_lock lock(backend_.loop());
-  add_locked(std::move(orphan));
+  add_locked(std::move(withdrawal));
 }
 
-void Withdrawals::add_locked(Orphan orphan) {
-  max_op_timeout_ = std::max(max_op_timeout_, orphan.op_timeout);
+void Withdrawals::add_locked(PendingWithdrawal withdrawal) {
+  max_op_timeout_ = std::max(max_op_timeout_, withdrawal.op_timeout);
   // The caller's own withdrawal has got no reply, so this one has to follow the requests too.
-  orphan.doubt.withdrawn = false;
+  withdrawal.in_doubt_requests.withdrawn = false;
   WithdrawalQueue::Handler& handler = *this;
-  WithdrawalQueue& queue = queues_.try_emplace(backend_.server_of(orphan.key), backend_.loop(), handler).first->second;
-  queue.add(std::move(orphan));
+  WithdrawalQueue& queue =
+      queues_.try_emplace(backend_.server_of(withdrawal.key), backend_.loop(), handler).first->second;
+  queue.add(std::move(withdrawal));
 }
 
-Task<Released> Withdrawals::withdraw(Orphan& orphan, const Limits& limits) {
-  const ReleaseRequest request{.key = orphan.key,
-                               .token = orphan.token,
+Task<Released> Withdrawals::withdraw(PendingWithdrawal& withdrawal, const Cancellation& cancellation) {
+  const ReleaseRequest request{.key = withdrawal.key,
+                               .token = withdrawal.token,
                                .kind = ReleaseKind::withdraw,
-                               .min_hold = orphan.min_hold,
-                               .queue_entry = orphan.doubt.queue_entry,
-                               .doubt = &orphan.doubt,
-                               .late_until = orphan.expires_by};
-  co_return co_await backend_.release(request, limits);
+                               .min_hold = withdrawal.min_hold,
+                               .queue_entry = withdrawal.in_doubt_requests.queue_entry,
+                               .in_doubt_requests = &withdrawal.in_doubt_requests,
+                               .late_until = withdrawal.expires_by};
+  co_return co_await backend_.release(request, cancellation);
 }
 
-void Withdrawals::on_end(const Orphan& orphan, const Error& why_not) noexcept {
+void Withdrawals::on_end(const PendingWithdrawal& withdrawal, const Error& why_not) noexcept {
   if (on_progress_ != nullptr) on_progress_->set();
   if (notifier_ == nullptr) return;
-  Event event{.kind = Event::Kind::withdrawn, .key = name_under(prefix_, orphan.key)};
+  Event event{.kind = Event::Kind::withdrawn, .key = name_under(prefix_, withdrawal.key)};
   Error error{why_not.code, {}};
   if (why_not.code) {
     error.detail = fmt::format(
         "what a lost call or a lost lease may have left of {} at {} was not withdrawn: {}. It ends with its ttl at the "
         "latest",
-        in_quotes(orphan.key), backend_.server(), why_not.detail);
+        in_quotes(withdrawal.key), backend_.server(), why_not.detail);
     event.kind = Event::Kind::withdraw_failed;
     event.error = &error;
   }

@@ -24,9 +24,9 @@ class Future {
   }
 
   // Empty: the limits were reached. Throws what the work threw.
-  Task<std::optional<T>> get(Loop& loop, const Limits& limits) {
+  Task<std::optional<T>> get(Loop& loop, const Cancellation& cancellation) {
     Broadcast::Listener changed(loop, changed_);
-    if (!ready_) co_await changed.wait(limits);
+    if (!ready_) co_await changed.wait(cancellation);
     if (!ready_) co_return std::nullopt;
     if (exception_) std::rethrow_exception(std::exchange(exception_, nullptr));
     co_return std::move(value_);

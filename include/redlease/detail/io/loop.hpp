@@ -123,15 +123,17 @@ class Loop {
   Deadline now() noexcept { return now_ = system_.now(); }
   // The latest reading of the clock, from this turn of the loop.
   Deadline cached_now() const noexcept { return now_; }
-  bool expired(const Limits& limits) noexcept { return limits.stop.stop_requested() || now() >= limits.deadline; }
+  bool expired(const Cancellation& cancellation) noexcept {
+    return cancellation.stop.stop_requested() || now() >= cancellation.deadline;
+  }
   std::uint64_t random() noexcept { return random_(); }
   LeaseClock::duration random_below(LeaseClock::duration max) noexcept;
   // Up to a quarter longer, so that clients which fail together do not retry together.
   LeaseClock::duration jittered(LeaseClock::duration delay) noexcept { return delay + random_below(delay / 4); }
   Task<void> sleep_until(Deadline);
-  Task<void> sleep_until(Deadline, const Limits&);
+  Task<void> sleep_until(Deadline, const Cancellation&);
   // Waits for one of the poll events, or an error. False: the limits were reached.
-  Task<bool> wait_ready(const Stream&, short events, const Limits&);
+  Task<bool> wait_ready(const Stream&, short events, const Cancellation&);
 
   // For tasks that must go on without a caller. Throws std::system_error.
   void ensure_thread();

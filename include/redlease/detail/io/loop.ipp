@@ -56,14 +56,14 @@ Task<void> Loop::sleep_until(Deadline deadline) {
   co_await never.wait(deadline);
 }
 
-Task<void> Loop::sleep_until(Deadline deadline, const Limits& limits) {
+Task<void> Loop::sleep_until(Deadline deadline, const Cancellation& cancellation) {
   Signal never(*this);
-  co_await never.wait(std::min(deadline, limits.deadline), limits.stop);
+  co_await never.wait(std::min(deadline, cancellation.deadline), cancellation.stop);
 }
 
-Task<bool> Loop::wait_ready(const Stream& stream, short events, const Limits& limits) {
+Task<bool> Loop::wait_ready(const Stream& stream, short events, const Cancellation& cancellation) {
   Readiness readiness(*this, stream.descriptor(), events);
-  co_return co_await readiness.signal.wait(limits);
+  co_return co_await readiness.signal.wait(cancellation);
 }
 
 void Loop::post(Signal& signal) noexcept {

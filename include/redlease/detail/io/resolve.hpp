@@ -20,7 +20,7 @@ Found system_lookup(const std::string& host);
 // limits; its reply then serves later calls. If the name server fails, or is silent for half of the limit, returns
 // the last addresses that it gave. Calls for the same name share a recent lookup. At most 16 lookups run in the
 // process. `lookup` is for tests. Errors: resolve_failed, timed_out, cancelled.
-Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Limits&,
+Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Cancellation&,
                                Lookup lookup = system_lookup);
 
 }  // namespace redlease::inline v0::detail

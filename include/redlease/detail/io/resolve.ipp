@@ -82,7 +82,7 @@ Result<Resolved> with_port(const Found& found, const std::string& host, std::uin
 
 class Resolver {
  public:
-  Task<Result<Resolved>> resolve(Loop&, const std::string& name, std::uint16_t port, const Limits&, Lookup);
+  Task<Result<Resolved>> resolve(Loop&, const std::string& name, std::uint16_t port, const Cancellation&, Lookup);
 
  private:
   // The mutex guards all that changes. Lookups of one host are numbered from 1, and may end in any order.
@@ -151,13 +151,13 @@ void Resolver::look_up(Host& host, std::uint64_t number) noexcept {
   finished_.notify_all();
 }
 
-Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, std::uint16_t port, const Limits& limits,
-                                         Lookup lookup) {
+Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, std::uint16_t port,
+                                         const Cancellation& cancellation, Lookup lookup) {
   Broadcast::Listener finished(loop, finished_);
   std::shared_ptr<Host> host;
   std::optional<std::string> refusal;
   std::uint64_t own = 0, answered = 0;
-  Deadline until = limits.deadline;
+  Deadline until = cancellation.deadline;
   {
     const MutexLock lock(mutex_);
     const Deadline now = loop.now();
@@ -174,8 +174,9 @@ Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, st
     return refusal || host->finished >= own || host->answered != answered;
   };
   while (!is_done() && loop.now() < until) {
-    if (limits.stop.stop_requested()) co_return failure(Errc::cancelled, name, "stopped while waiting for an answer");
-    co_await finished.wait(until, limits.stop);
+    if (cancellation.stop.stop_requested())
+      co_return failure(Errc::cancelled, name, "stopped while waiting for an answer");
+    co_await finished.wait(until, cancellation.stop);
   }
 
   const MutexLock lock(mutex_);
@@ -193,12 +194,12 @@ Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, st
 
 Found system_lookup(const std::string& host) { return addresses_of(host, 0); }
 
-Task<Result<Resolved>> resolve(Loop& loop, const std::string& host, std::uint16_t port, const Limits& limits,
-                               Lookup lookup) {
+Task<Result<Resolved>> resolve(Loop& loop, const std::string& host, std::uint16_t port,
+                               const Cancellation& cancellation, Lookup lookup) {
   if (const Found literal = addresses_of(host, AI_NUMERICHOST); literal.code == 0) {
     co_return with_port(literal, host, port);
   }
-  co_return co_await process_wide<Resolver>().resolve(loop, host, port, limits, lookup);
+  co_return co_await process_wide<Resolver>().resolve(loop, host, port, cancellation, lookup);
 }
 
 }  // namespace redlease::inline v0::detail

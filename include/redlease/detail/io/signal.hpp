@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "redlease/clock.hpp"
+#include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/base/intrusive_list.hpp"
-#include "redlease/detail/base/limits.hpp"
 #include "redlease/detail/base/mutex.hpp"
 
 namespace redlease::inline v0::detail {
@@ -49,7 +49,9 @@ class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
     if (stop.stop_possible()) on_stop_.emplace(stop, OnStop{*this});
     return wait(deadline);
   }
-  [[nodiscard]] Awaiter wait(const Limits& limits) noexcept { return wait(limits.deadline, limits.stop); }
+  [[nodiscard]] Awaiter wait(const Cancellation& cancellation) noexcept {
+    return wait(cancellation.deadline, cancellation.stop);
+  }
 
  private:
   friend class Loop;

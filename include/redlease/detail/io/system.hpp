@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "redlease/clock.hpp"
-#include "redlease/detail/base/limits.hpp"
+#include "redlease/detail/base/cancellation.hpp"
 #include "redlease/detail/io/task.hpp"
 #include "redlease/detail/os/poll.hpp"
 #include "redlease/detail/os/socket.hpp"
@@ -50,7 +50,7 @@ class System {
   virtual Deadline now() noexcept = 0;
   virtual std::uint32_t random_seed() noexcept = 0;
   // Errors: resolve_failed, timed_out, cancelled.
-  virtual Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Limits&) = 0;
+  virtual Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Cancellation&) = 0;
   // Starts to connect. Null: see `error`.
   virtual std::unique_ptr<Stream> connect(const SocketAddress&, std::error_code& error) = 0;
   // As poll(2). It may return early.

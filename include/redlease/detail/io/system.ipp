@@ -37,8 +37,8 @@ class RealSystem final : public System {
   }
 
   Task<Result<Resolved>> resolve(Loop& loop, const std::string& host, std::uint16_t port,
-                                 const Limits& limits) override {
-    return detail::resolve(loop, host, port, limits);
+                                 const Cancellation& cancellation) override {
+    return detail::resolve(loop, host, port, cancellation);
   }
 
   std::unique_ptr<Stream> connect(const SocketAddress& address, std::error_code& error) override {

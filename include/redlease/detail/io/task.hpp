@@ -45,9 +45,9 @@ class FramePool {
   std::size_t bytes_{0};
 };
 
-struct PromiseBase {
+struct LeaseFixtureBase {
   struct FinalAwaiter {
-    const PromiseBase& promise;
+    const LeaseFixtureBase& promise;
     bool await_ready() const noexcept { return promise.detached; }  // then the frame destroys itself
     std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept {
       return promise.continuation ? promise.continuation : std::noop_coroutine();
@@ -73,7 +73,7 @@ struct PromiseBase {
 };
 
 template <class T>
-struct Promise : PromiseBase {
+struct Promise : LeaseFixtureBase {
   Promise() noexcept = default;
   auto get_return_object() noexcept { return std::coroutine_handle<Promise>::from_promise(*this); }
   void return_value(T&& value) { result.emplace(std::move(value)); }
@@ -84,7 +84,7 @@ struct Promise : PromiseBase {
 };
 
 template <>
-struct Promise<void> : PromiseBase {
+struct Promise<void> : LeaseFixtureBase {
   Promise() noexcept = default;
   ~Promise() {
     if (link != nullptr) *link = next;

@@ -105,7 +105,7 @@ class AcquireOperation final : public Dispatcher::Operation {
       co_await loop.on_caller(advance);
     }
     // A loop that has stopped must not keep the lease for ever.
-    const Limits delivery{loop.cached_now() + request_.options.ttl, settled_.get_token()};
+    const Cancellation delivery{loop.cached_now() + request_.options.ttl, settled_.get_token()};
     if (!grant_.expired()) co_await loop.sleep_until(delivery.deadline, delivery);
   }
 

@@ -26,14 +26,14 @@ void refuse_guard_options(const LeaseOptions& options) {
 Result<bool> break_grant(const std::shared_ptr<Core> core, const LeaseKey& name, std::optional<FencingToken> only,
                          BreakMode mode) {
   const std::string key = core->full_name(name.str());
-  const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, limits); });
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.break_lease(key, only, mode, cancellation); });
 }
 
 }  // namespace
 
 Client::Client(std::string_view url, const ClientOptions& options)
-    : Client(Core::make_client(open_store(url, checked(options)), options)) {}
+    : Client(Core::make_client(make_backend_factory(url, checked(options)), options)) {}
 
 Client::Client(std::shared_ptr<Core> core) noexcept : core_(std::move(core)) {}
 
@@ -44,7 +44,7 @@ BasicAcquireResult<Lease> Client::acquire_lease(TargetView target, const LeaseOp
   Wait wait(core_, *target.keys, target.share, options, wait_limit(options), stop);
   const Sleepers::Call call(wait.context().core->sleepers(), true);
   wait.block();
-  if (!wait.is_granted()) return Access::refused<Lease>(wait.take_refusal());
+  if (!wait.is_granted()) return Access::refused<Lease>(wait.take_failure());
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
   std::unique_ptr<LeaseState> lease(new LeaseState(wait.take_lease()));
   wait.report_grant(*lease);
@@ -66,8 +66,8 @@ Lease Client::adopt(const LeaseKey& key, const OwnerToken& token, const LeaseOpt
 Result<LeaseInfo> Client::inspect(const LeaseKey& name) const {
   const std::shared_ptr<Core> core = core_;
   const std::string key = core->full_name(name.str());
-  const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.inspect(key, limits); });
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.inspect(key, cancellation); });
 }
 
 Result<bool> Client::break_lease(const LeaseKey& key, BreakMode mode) const {
@@ -80,8 +80,8 @@ Result<bool> Client::break_lease(const LeaseKey& key, FencingToken fence) const 
 
 Result<Unit> Client::ping() const {
   const std::shared_ptr<Core> core = core_;
-  const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.ping(limits); });
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.ping(cancellation); });
 }
 
 const std::string& Client::server() const noexcept { return core_->server; }

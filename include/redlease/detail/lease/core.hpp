@@ -23,10 +23,10 @@ namespace redlease::inline v0::detail {
 //   handle waits for the asynchronous operations, so that the process does not exit before their releases are sent.
 // - Those operations therefore own a plain pointer, from shared_from_this().
 struct Core final : std::enable_shared_from_this<Core>, ClockUser {
-  Core(Store, const ClientOptions&);
+  Core(BackendFactory, const ClientOptions&);
 
   // The options are valid.
-  static Client make_client(Store, const ClientOptions&);
+  static Client make_client(BackendFactory, const ClientOptions&);
   // A call copies this handle, since an Observer may destroy the Client during the call.
   static const std::shared_ptr<Core>& of(const Client& client) noexcept { return client.core_; }
 
@@ -37,7 +37,7 @@ struct Core final : std::enable_shared_from_this<Core>, ClockUser {
     Backend& calls = backend();
     return calls.loop().run([&] { return operation(calls); });
   }
-  Limits call_limits() const noexcept { return {deadline_in(call_timeout), {}}; }
+  Cancellation call_cancellation() const noexcept { return {deadline_in(call_timeout), {}}; }
 
   // For a test's clock. With the real one there are no Sleepers.
   void catch_up() override;

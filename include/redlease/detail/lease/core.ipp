@@ -50,7 +50,7 @@ struct HandleOwner {
 
 }  // namespace
 
-Core::Core(Store store, const ClientOptions& options)
+Core::Core(BackendFactory store, const ClientOptions& options)
     : server(std::move(store.server)),
       observer(as_one(options.observer)),
       clock(options.clock != nullptr ? *options.clock : Clock::real()),
@@ -70,7 +70,7 @@ Core::Core(Store store, const ClientOptions& options)
                             {clock, prefix, holder.get(), observer != nullptr});
       }) {}
 
-Client Core::make_client(Store store, const ClientOptions& options) {
+Client Core::make_client(BackendFactory store, const ClientOptions& options) {
   const auto core = std::make_shared<Core>(std::move(store), options);
   std::shared_ptr<Core> handle(std::make_shared<HandleOwner>(core), core.get());
   core->handle = handle;

@@ -13,15 +13,15 @@ Result<Fenced> fenced_set(const Client& client, std::string_view resource_key, s
     throw std::invalid_argument("redlease: a fencing token is at most 2^53 - 2, as the servers' scripts count");
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = core->full_name(LeaseKey(resource_key).str());
-  const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.fenced_set(key, value, fence, limits); });
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.fenced_set(key, value, fence, cancellation); });
 }
 
 Result<std::optional<std::string>> fenced_get(const Client& client, std::string_view resource_key) {
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = core->full_name(LeaseKey(resource_key).str());
-  const Limits limits = core->call_limits();
-  return core->run([&](Backend& backend) { return backend.fenced_get(key, limits); });
+  const Cancellation cancellation = core->call_cancellation();
+  return core->run([&](Backend& backend) { return backend.fenced_get(key, cancellation); });
 }
 
 }  // namespace redlease::inline v0

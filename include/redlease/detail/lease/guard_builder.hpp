@@ -57,11 +57,11 @@ class GuardBuilder {
 
   void wait_for_name(std::size_t index);
   bool start_again();
-  std::optional<BasicAcquireResult<Guard>> on_refusal(Refusal);
+  std::optional<BasicAcquireResult<Guard>> on_refusal(AcquireFailure);
   std::optional<BasicAcquireResult<Guard>> on_last_name();
   void keep_granted_name();
   void report_granted_name();
-  std::shared_ptr<Notice> make_notice() const;
+  std::shared_ptr<LossCallback> make_loss_callback() const;
   std::optional<Unavailable> earlier_loss() const;
 
   const std::shared_ptr<Core> core_;
@@ -75,7 +75,7 @@ class GuardBuilder {
   std::size_t index_{0};
   std::optional<Wait> wait_;
   // For the name of the wait. It is made beforehand, since copying on_lost runs the program's code.
-  std::shared_ptr<Notice> notice_;
+  std::shared_ptr<LossCallback> loss_callback_;
   std::exception_ptr renewals_not_started_;  // of the granted name; advance() throws it
 };
 

@@ -43,7 +43,7 @@ GuardBuilder::GuardBuilder(std::shared_ptr<Core> core, const TargetView& target,
   // The services must exist before keep_granted_name() needs them. If two threads make them at the same moment, one
   // destroys its copy, and that takes the call loop's lock.
   (void)core_->services.get();
-  notice_ = make_notice();
+  loss_callback_ = make_loss_callback();
   wait_.emplace(core_, key(), target_.share, options_, wait, several_ ? several_->end_waits.get_token() : stop);
 }
 
@@ -66,7 +66,7 @@ Task<Unit> GuardBuilder::acquire_name(const LeaseClock::duration& grace) {
 
 std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
   if (!wait_->is_granted()) {
-    Refusal refusal = wait_->take_refusal();
+    AcquireFailure refusal = wait_->take_failure();
     wait_.reset();
     return on_refusal(std::move(refusal));
   }
@@ -90,7 +90,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::advance() {
 
 void GuardBuilder::wait_for_name(std::size_t index) {
   index_ = index;
-  notice_ = make_notice();
+  loss_callback_ = make_loss_callback();
   const Millis left = std::chrono::ceil<Millis>(time_left(several_->give_up, core_->clock.now()));
   wait_.emplace(core_, key(), target_.share, options_, left, several_->end_waits.get_token());
 }
@@ -108,7 +108,7 @@ bool GuardBuilder::start_again() {
   return true;
 }
 
-std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_refusal(Refusal refusal) {
+std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_refusal(AcquireFailure refusal) {
   if (!several_ || several_->caller.stop_requested() || refusal.reason.error.is_final())
     return Access::refused<Guard>(std::move(refusal));
   std::optional<Unavailable> loss = earlier_loss();
@@ -139,7 +139,7 @@ std::optional<BasicAcquireResult<Guard>> GuardBuilder::on_last_name() {
 // renewal loop's lock too. That cannot deadlock, because the renewal loop never takes the call loop's.
 void GuardBuilder::keep_granted_name() {
   // `new` allocates before the lease is taken. So if memory is short, the Wait still withdraws the grant.
-  std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, notice_));
+  std::unique_ptr<GuardState> name(new GuardState(wait_->take_lease(), options_, loss_callback_));
   name->queues_release = front_ == Front::async || !options_.await_release;
   name->entry.is_announced = false;
   GuardState* const before = std::exchange(last_, name.get());
@@ -157,19 +157,19 @@ void GuardBuilder::keep_granted_name() {
 
 // The observers hear of the grant even if its renewals could not start, since they will hear of its release.
 void GuardBuilder::report_granted_name() {
-  notice_.reset();
+  loss_callback_.reset();
   wait_->report_grant(last_->lease);
   if (renewals_not_started_) std::rethrow_exception(renewals_not_started_);
   last_->renewer().announce(last_->entry);
 }
 
-std::shared_ptr<Notice> GuardBuilder::make_notice() const {
-  if (!several_) return options_.on_lost ? std::make_shared<Notice>(options_.on_lost) : nullptr;
-  if (!options_.on_lost) return std::make_shared<Notice>(nullptr, several_->lost);
+std::shared_ptr<LossCallback> GuardBuilder::make_loss_callback() const {
+  if (!several_) return options_.on_lost ? std::make_shared<LossCallback>(options_.on_lost) : nullptr;
+  if (!options_.on_lost) return std::make_shared<LossCallback>(nullptr, several_->lost);
   const auto once = [armed = several_->on_lost_armed, on_lost = options_.on_lost](LossCause cause) {
     if (armed->exchange(false)) on_lost(cause);
   };
-  return std::make_shared<Notice>(once, several_->lost);
+  return std::make_shared<LossCallback>(once, several_->lost);
 }
 
 std::optional<Unavailable> GuardBuilder::earlier_loss() const {

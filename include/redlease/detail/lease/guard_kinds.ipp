@@ -49,10 +49,10 @@ Guard take_over(const Client& client, Lease& lease, const LeaseOptions& options)
     // The observers have been told of that renewal, and a slow one may have used up the new ttl.
     if (!lease.held()) throw LeaseLost(state->not_held_error());
   }
-  auto notice = options.on_lost ? std::make_shared<Notice>(options.on_lost) : nullptr;
+  auto loss_callback = options.on_lost ? std::make_shared<LossCallback>(options.on_lost) : nullptr;
   // `new` allocates before the state leaves the Lease. So if memory is short, the Lease still releases it.
   std::unique_ptr<GuardState> name(
-      new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(notice)));
+      new GuardState(std::move(*std::exchange(LeaseState::of(lease), nullptr)), options, std::move(loss_callback)));
   name->queues_release = !options.await_release;
   name->start_renewals();
   return GuardState::make_guard(std::move(name));

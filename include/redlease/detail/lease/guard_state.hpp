@@ -11,7 +11,7 @@ namespace redlease::inline v0::detail {
 // One name of a Guard: a lease that the Renewer keeps. While it does, the deadline and the loss are those of `entry`.
 struct GuardState {
   // `notice` is null if there is nothing to notify yet. Call start_renewals() next.
-  GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<Notice> notice) noexcept;
+  GuardState(LeaseState&&, const LeaseOptions&, std::shared_ptr<LossCallback> loss_callback) noexcept;
   GuardState(const GuardState&) = delete;
   GuardState& operator=(const GuardState&) = delete;
   // Releases the lease, and waits for the server.

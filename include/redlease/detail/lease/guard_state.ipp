@@ -46,7 +46,8 @@ Task<Unit> send_concurrently(Loop& loop, std::span<PendingRelease> releases) {
 
 }  // namespace
 
-GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::shared_ptr<Notice> notice) noexcept
+GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options,
+                       std::shared_ptr<LossCallback> loss_callback) noexcept
     : lease(std::move(granted)),
       entry({.key = lease.context.full_key(),
              .token = lease.token.str(),
@@ -54,7 +55,7 @@ GuardState::GuardState(LeaseState&& granted, const LeaseOptions& options, std::s
              .fence = lease.public_fence().value_or(FencingToken{0}),
              .acquired = lease.acquired,
              .min_hold = lease.context.min_hold},
-            first_plan(lease, options), std::move(notice)) {}
+            first_plan(lease, options), std::move(loss_callback)) {}
 
 LossCause GuardState::cause_at_deadline() const noexcept {
   return entry.deadline.load() == entry.plan.cap() ? LossCause::max_hold : LossCause::deadline;
@@ -129,8 +130,8 @@ ReleaseOutcome release_all(GuardState& first, bool at_the_end) noexcept {
 bool stop_work(const Guard& guard) noexcept {
   const GuardState* const first = GuardState::of(guard);
   if (first == nullptr || first->in_forked_child() || !first->entry.has_stop_source) return true;
-  const std::shared_ptr<Notice> notice = first->entry.notice;  // this copy outlives the guard
-  return notice->stop_for_release();
+  const std::shared_ptr<LossCallback> loss_callback = first->entry.loss_callback;  // this copy outlives the guard
+  return loss_callback->stop_for_release();
 }
 
 void waive_min_hold(const Guard& guard) noexcept {

@@ -85,8 +85,8 @@ void watch_leader(const Client& client, const LeaseKey& key, const std::stop_tok
   Deadline known_until = Deadline::min();
   for (bool first = true;; first = false) {
     const Deadline sent = LeaseClock::now();
-    const Limits limits{sent + core->call_timeout, stop};
-    const Result<LeaseInfo> info = core->run([&](Backend& backend) { return backend.inspect(full_key, limits); });
+    const Cancellation cancellation{sent + core->call_timeout, stop};
+    const Result<LeaseInfo> info = core->run([&](Backend& backend) { return backend.inspect(full_key, cancellation); });
     if (stop.stop_requested()) return;
     std::optional<Leader> leader = LeaseClock::now() < known_until ? known : std::nullopt;
     if (info.has_value()) {

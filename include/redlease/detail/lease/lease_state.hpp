@@ -21,8 +21,9 @@ struct LeaseContext {
 
   const std::string& full_key() const noexcept { return prefixed ? *prefixed : key.str(); }
   bool in_forked_child() const noexcept { return generation != static_cast<std::uint32_t>(fork_generation()); }
-  // Withdraws in the background what may be left of this token on the server. `release_hold`: see Orphan::min_hold.
-  void withdraw_later(const OwnerToken&, const Doubt&, std::optional<Millis> release_hold = {}) const;
+  // Withdraws in the background what may be left of this token on the server. `release_hold`: see
+  // PendingWithdrawal::min_hold.
+  void withdraw_later(const OwnerToken&, const InDoubtRequests&, std::optional<Millis> release_hold = {}) const;
 
   std::shared_ptr<Core> core;
   LeaseKey key;
@@ -38,10 +39,10 @@ struct LeaseState {
 
   // What only few leases need. It is allocated separately, since there may be very many leases.
   struct Extras {
-    Error error{};               // of the latest renew() or release()
-    std::string last_failure{};  // of the latest renewal
-    std::string label{};         // only if there is an observer
-    Doubt doubt{};               // the acquire's requests that the server may still execute
+    Error error{};                        // of the latest renew() or release()
+    std::string last_failure{};           // of the latest renewal
+    std::string label{};                  // only if there is an observer
+    InDoubtRequests in_doubt_requests{};  // the acquire's requests that the server may still execute
   };
 
   // A release between begin_release() and end_release().
@@ -52,9 +53,9 @@ struct LeaseState {
     ReleaseRequest request;
     Deadline begun;
     bool was_held, too_late;
-    bool may_overtake;  // an unanswered acquire of this token
-    bool may_defer;     // see Backend::is_silent
-    Limits limits{};    // once it is sent
+    bool may_overtake;            // an unanswered acquire of this token
+    bool may_defer;               // see Backend::is_silent
+    Cancellation cancellation{};  // once it is sent
     Released result{};
   };
 

@@ -31,12 +31,14 @@ LeaseContext::LeaseContext(std::shared_ptr<Core> client, const LeaseKey& name, c
 }
 
 // The token lasts on the server for the ttl or min_hold, whichever is longer, from now or from its last request.
-void LeaseContext::withdraw_later(const OwnerToken& token, const Doubt& doubt,
+void LeaseContext::withdraw_later(const OwnerToken& token, const InDoubtRequests& in_doubt_requests,
                                   std::optional<Millis> release_hold) const {
   const Deadline now = LeaseClock::now();
-  const Deadline from = doubt.refused_after == Deadline::max() ? now : std::max(now, doubt.refused_after);
+  const Deadline from =
+      in_doubt_requests.refused_after == Deadline::max() ? now : std::max(now, in_doubt_requests.refused_after);
   const Deadline expires_by = deadline_after(from, std::max(ttl, min_hold));
-  core->services.get().withdrawals.add({full_key(), token.str(), op_timeout, doubt, expires_by, release_hold});
+  core->services.get().withdrawals.add(
+      {full_key(), token.str(), op_timeout, in_doubt_requests, expires_by, release_hold});
 }
 
 LeaseState::LeaseState(LeaseContext of, OwnerToken owner, const LeaseOptions& options)
@@ -106,8 +108,8 @@ RenewOutcome LeaseState::renew() noexcept {
   RenewRequest request{context.full_key(), token.str(), context.ttl,
                        fenced && (adopted || context.min_hold > Millis(0))};
   if (!adopted) request.set_age(fence, acquired, deadline, begun);
-  const Limits limits{deadline_in(plan.next().at - begun), {}};
-  Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, limits); });
+  const Cancellation cancellation{deadline_in(plan.next().at - begun), {}};
+  Renewal renewal = core().run([&](Backend& backend) { return backend.renew(request, cancellation); });
   const Deadline answered = now();
 
   if (renewal.outcome == RenewOutcome::lost) {
@@ -162,7 +164,7 @@ std::optional<LeaseState::Releasing> LeaseState::begin_release(bool at_the_end) 
   }
   // Compared with the time before the release is sent: the release may overtake an older request that is refused only
   // by the time of the release's reply.
-  const bool may_overtake = extras && LeaseClock::now() < extras->doubt.refused_after;
+  const bool may_overtake = extras && LeaseClock::now() < extras->in_doubt_requests.refused_after;
   // The previous owner of an adopted lease may have released it already, with a min_hold.
   std::optional<Millis> release_hold;
   if (context.min_hold > Millis(0) || !was_held) release_hold = context.min_hold;
@@ -180,15 +182,15 @@ Task<Released> LeaseState::send_release(Releasing& releasing) const {
   Backend& backend = core().backend();
   if (backend.is_silent(releasing.request.key) && releasing.may_defer)
     return defer_release(backend, releasing.request.key);
-  releasing.limits.deadline = backend.loop().cached_now() + context.op_timeout;
-  return backend.release(releasing.request, releasing.limits);
+  releasing.cancellation.deadline = backend.loop().cached_now() + context.op_timeout;
+  return backend.release(releasing.request, releasing.cancellation);
 }
 
 ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
-  auto& [request, begun, was_held, too_late, may_overtake, may_defer, limits, released] = releasing;
-  if (!nothing_left(released.outcome) && limits.deadline != Deadline::max()) {
+  auto& [request, begun, was_held, too_late, may_overtake, may_defer, cancellation, released] = releasing;
+  if (!nothing_left(released.outcome) && cancellation.deadline != Deadline::max()) {
     const std::scoped_lock lock(core().backend().loop());
-    core().backend().on_release_failed(request.key, limits.deadline - context.op_timeout, context.op_timeout);
+    core().backend().on_release_failed(request.key, cancellation.deadline - context.op_timeout, context.op_timeout);
   }
   std::optional<Millis> release_hold = request.min_hold;
   const Deadline answered = core().reported_at();
@@ -196,10 +198,10 @@ ReleaseOutcome LeaseState::end_release(Releasing& releasing) noexcept {
     // A grant that arrives after the release covers no work, so min_hold does not apply to it.
     if (release_hold && nothing_left(released.outcome)) release_hold = Millis(0);
     // The withdrawal follows the release, whose connection may not be that of an unanswered acquire.
-    Doubt doubt = may_overtake ? std::move(extras->doubt) : Doubt();
-    doubt.unordered_until = doubt.refused_after;
-    doubt.connection = released.connection;
-    context.withdraw_later(token, doubt, release_hold);
+    InDoubtRequests in_doubt_requests = may_overtake ? std::move(extras->in_doubt_requests) : InDoubtRequests();
+    in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
+    in_doubt_requests.connection = released.connection;
+    context.withdraw_later(token, in_doubt_requests, release_hold);
   }
   Event event{.kind = Event::Kind::released, .elapsed = answered - begun};
   if (was_held) event.held = std::min(begun, deadline) - acquired;

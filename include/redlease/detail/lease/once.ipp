@@ -64,7 +64,7 @@ OnceResult run_once(const Client& client, const LeaseKey& key, const OnceOptions
 Result<std::optional<RunRecord>> last_run(const Client& client, const LeaseKey& name) {
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = job_key(*core, name);
-  const Result<RecordReply> found = request_record(*core, {key}, core->call_limits());
+  const Result<RecordReply> found = request_record(*core, {key}, core->call_cancellation());
   if (!found.has_value()) return named("inspect", key, found.error());
   std::optional<JobRecord> record = decode_record(found.value());
   if (!record) return named("inspect", key, unreadable_record(*core, found.value()));
@@ -74,11 +74,11 @@ Result<std::optional<RunRecord>> last_run(const Client& client, const LeaseKey& 
 Result<bool> reset_last_run(const Client& client, const LeaseKey& name) {
   const std::shared_ptr<Core> core = Core::of(client);
   const std::string key = job_key(*core, name);
-  const Result<RecordReply> found = request_record(*core, {key}, core->call_limits());
+  const Result<RecordReply> found = request_record(*core, {key}, core->call_cancellation());
   if (!found.has_value()) return named("reset", key, found.error());
   if (const std::optional<JobRecord> record = decode_record(found.value()); record && !record->last_run) return false;
   if (!found.value().held) {
-    const Result<RecordReply> left = request_record(*core, {key, found.value().text}, core->call_limits());
+    const Result<RecordReply> left = request_record(*core, {key, found.value().text}, core->call_cancellation());
     if (!left.has_value()) return named("reset", key, left.error());
     if (left.value().text.empty()) return true;
   }

@@ -21,8 +21,8 @@ inline std::string job_key(Core& core, const LeaseKey& key) {
   return core.full_name(key.str());
 }
 
-inline Result<RecordReply> request_record(Core& core, const RecordRequest& request, const Limits& limits) {
-  return core.run([&](Backend& backend) { return backend.swap_record(request, limits); });
+inline Result<RecordReply> request_record(Core& core, const RecordRequest& request, const Cancellation& cancellation) {
+  return core.run([&](Backend& backend) { return backend.swap_record(request, cancellation); });
 }
 
 inline Error unreadable_record(const Core& core, const RecordReply& reply) {

@@ -22,14 +22,14 @@ constexpr Millis first_reread{1'000};
 constexpr Millis max_reread_interval{4'000};
 
 // Returns false after a stop request.
-Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Limits& limits) {
-  co_await loop.sleep_until(loop.now() + time, limits);
-  co_return !limits.stop.stop_requested();
+Task<bool> sleep_within(Loop& loop, LeaseClock::duration time, const Cancellation& cancellation) {
+  co_await loop.sleep_until(loop.now() + time, cancellation);
+  co_return !cancellation.stop.stop_requested();
 }
 
-bool sleep_caller(Core& core, LeaseClock::duration time, const Limits& limits) {
+bool sleep_caller(Core& core, LeaseClock::duration time, const Cancellation& cancellation) {
   Loop& loop = core.backend().loop();
-  return loop.run([&] { return sleep_within(loop, time, limits); });
+  return loop.run([&] { return sleep_within(loop, time, cancellation); });
 }
 
 Millis wait_left(Deadline deadline, Deadline now) {
@@ -57,7 +57,8 @@ OnceRun::State::State(const Client& client, const LeaseKey& key, const OnceOptio
 }
 
 // Repeats the request while that may help. The error is unknown_outcome if any try may have changed the record.
-Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Limits& retries, const OnWait& on_wait) {
+Result<RecordReply> OnceRun::State::swap(const RecordRequest& request, const Cancellation& retries,
+                                         const OnWait& on_wait) {
   // A stop ends a read at once. A write is completed, because the result of finished work must not be dropped.
   const bool only_reads = request.expected == request.desired;
   const std::stop_token stop_request = only_reads ? retries.stop : std::stop_token();
@@ -120,7 +121,7 @@ bool OnceRun::State::not_acquired(const Error& error) {
   return false;
 }
 
-bool OnceRun::State::read_record(const Limits& retries, const OnWait& on_wait) {
+bool OnceRun::State::read_record(const Cancellation& retries, const OnWait& on_wait) {
   Result<RecordReply> reply = swap({key_}, retries, on_wait);
   return reply.has_value() ? on_record(std::move(reply).value()) : not_started(reply.error());
 }
@@ -303,7 +304,7 @@ void OnceRun::State::finish(const Guard& guard, int exit_code, const std::stop_t
   const std::string finished = encode_record({run});
   // The last try and the release must fit into the lease, or finished work would look like a loss.
   const auto spare = time_left(guard.deadline(), core_->clock.now() + 2 * op_timeout_);
-  const Limits retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), stop};
+  const Cancellation retries{deadline_in(std::min<LeaseClock::duration>(spare, max_finish_retries)), stop};
   // It needs no lease: the result is true as long as no other run has started.
   const Result<RecordReply> reply = swap({key_, started, finished, retention_of(run, options_)}, retries, on_wait);
   Error error;

@@ -25,10 +25,10 @@ struct OnceRun::State {
   const OnceResult& result() const noexcept { return result_; }
 
  private:
-  Result<RecordReply> swap(const RecordRequest&, const Limits& retries, const OnWait& = {});
-  Limits few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
+  Result<RecordReply> swap(const RecordRequest&, const Cancellation& retries, const OnWait& = {});
+  Cancellation few_retries() const { return {deadline_in(2 * op_timeout_), {}}; }
   // These return whether the period's next run may still start. If not, they have set the result.
-  bool read_record(const Limits& retries, const OnWait& = {});
+  bool read_record(const Cancellation& retries, const OnWait& = {});
   bool reread_record(const std::stop_token&);
   bool watch_record(const std::stop_token& wait_has_ended);
   bool on_record(RecordReply);

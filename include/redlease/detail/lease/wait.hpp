@@ -10,7 +10,7 @@ namespace redlease::inline v0::detail {
 // The acquire of one name, for every front and topology. It carries out the steps of a WaitPlan, and reports their
 // results to the plan. A try is a wait of zero.
 //
-// The caller runs run() on the call loop. Then it calls either take_lease() and report_grant(), or take_refusal(). If
+// The caller runs run() on the call loop. Then it calls either take_lease() and report_grant(), or take_failure(). If
 // an exception comes between, the destructor withdraws whatever the requests may have got.
 class Wait {
  public:
@@ -33,7 +33,7 @@ class Wait {
   // Tells the observers about the lease from take_lease(). Call it without the loop's lock.
   void report_grant(const LeaseState&) const noexcept;
   // Call it without the loop's lock.
-  Refusal take_refusal();
+  AcquireFailure take_failure();
 
  private:
   enum class Leaving : std::uint8_t { at_the_end, stopped, late_grant };
@@ -49,7 +49,7 @@ class Wait {
   void report_attempt(Acquisition&) const noexcept;
   Task<void> subscribe(Waiter&, WaitPlan&, Deadline until);
   bool on_notification(const Notification&, WaitPlan&);
-  Limits leave_limits(const Waiter&, Leaving, LeaseClock::duration grace) const;
+  Cancellation leave_cancellation(const Waiter&, Leaving, LeaseClock::duration grace) const;
   Task<void> leave(Waiter&, Leaving, LeaseClock::duration grace);
   Task<void> release_late_grant(Waiter&, LeaseClock::duration grace);
 
@@ -62,7 +62,7 @@ class Wait {
   // The releases that the Client has queued before this call are among so many of the Dispatcher's operations.
   const std::uint64_t queued_before_;
   OwnerToken token_;
-  Doubt doubt_;
+  InDoubtRequests in_doubt_requests_;
   Acquisition latest_{Error{}};  // the result, if the wait ended now
   Deadline step_begun_{};
   LeaseClock::duration grant_took_{};  // the last step, for the observers

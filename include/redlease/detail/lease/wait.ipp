@@ -48,8 +48,8 @@ Wait::Wait(std::shared_ptr<Core> core, const LeaseKey& key, const Share& share, 
 Wait::~Wait() {
   try {
     // After an exception, any request may have been sent.
-    doubt_.refused_after = doubt_.unordered_until = Deadline::max();
-    if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, doubt_);
+    in_doubt_requests_.refused_after = in_doubt_requests_.unordered_until = Deadline::max();
+    if (!is_taken_ && attempts_ > 0) context_.withdraw_later(token_, in_doubt_requests_);
   } catch (const std::bad_alloc&) {
     // The caller is about to get an exception for the same reason. Nothing renews the lease, so it ends with its ttl.
   }
@@ -70,8 +70,8 @@ Deadline Wait::deadline_of(const Granted& granted) const noexcept {
 LeaseState Wait::take_lease() {
   const Granted& granted = std::get<Granted>(latest_);
   LeaseState lease(context_, no_token(), options_);
-  if (doubt_.refused_after != Deadline::min() && doubt_.refused_after > LeaseClock::now())
-    lease.need_extras().doubt = doubt_;
+  if (in_doubt_requests_.refused_after != Deadline::min() && in_doubt_requests_.refused_after > LeaseClock::now())
+    lease.need_extras().in_doubt_requests = in_doubt_requests_;
   lease.token = std::move(token_);  // only now, since the destructor needs it after an exception
   lease.phase = LeaseState::Phase::held;
   lease.acquired = granted.counted_from;
@@ -90,9 +90,10 @@ void Wait::report_grant(const LeaseState& lease) const noexcept {
   lease.report({.kind = Event::Kind::acquired, .elapsed = grant_took_});
 }
 
-Refusal Wait::take_refusal() {
+AcquireFailure Wait::take_failure() {
   auto* const in_doubt = std::get_if<InDoubt>(&latest_);
-  if (in_doubt != nullptr || doubt_.refused_after > left_at_) context_.withdraw_later(token_, doubt_);
+  if (in_doubt != nullptr || in_doubt_requests_.refused_after > left_at_)
+    context_.withdraw_later(token_, in_doubt_requests_);
   is_taken_ = true;
   if (in_doubt != nullptr)
     return {AcquireOutcome::unknown,
@@ -107,7 +108,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
   // program would find its own lease busy.
   Services* const services = context_.core->services.existing();
   if (services != nullptr && services->dispatcher.may_have_releases(queued_before_)) {
-    const Limits behind_release{backend_.loop().cached_now() + context_.op_timeout / 2, stop_};
+    const Cancellation behind_release{backend_.loop().cached_now() + context_.op_timeout / 2, stop_};
     co_await services->dispatcher.await_release(context_.full_key(), queued_before_, behind_release);
   }
 
@@ -119,7 +120,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
                               .label = options_.label,
                               .op_timeout = context_.op_timeout,
                               .fenced = options_.fenced};
-  Waiter waiter(backend_.loop(), wanted, token_, doubt_);
+  Waiter waiter(backend_.loop(), wanted, token_, in_doubt_requests_);
   const bool subscribed = may_wait() && backend_.attach(waiter);
   if (may_wait() && backend_.turn_of(waiter) != Deadline::min()) co_await await_turn(waiter);
   WaitPlan plan({.start = begun_,
@@ -141,14 +142,14 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
       done = true;
     } else if (next.step == WaitPlan::Step::ask) {
       const LeaseClock::duration timeout = next_timeout(grace);
-      const Limits limits{backend_.loop().now() + timeout, stop_};
-      const Task<WaitReply> request = backend_.acquire(waiter, next.how, plan.lifetime(), limits);
+      const Cancellation cancellation{backend_.loop().now() + timeout, stop_};
+      const Task<WaitReply> request = backend_.acquire(waiter, next.how, plan.lifetime(), cancellation);
       WaitReply&& reply = co_await request.in_place();
       if (const auto* const granted = std::get_if<Granted>(&reply.outcome)) {
         latest_.emplace<Granted>(*granted);
         done = true;
       } else {
-        done = co_await on_refusal(reply, plan, timeout, limits.deadline);
+        done = co_await on_refusal(reply, plan, timeout, cancellation.deadline);
       }
       if (listened && !notified && waiter.mailbox && is_granted()) waiter.mailbox->on_unannounced_grant();
       listened = notified = false;
@@ -174,7 +175,7 @@ Task<Unit> Wait::run(const LeaseClock::duration& grace) {
                                            in_quotes(context_.key.str()), backend_.server())};
   }
   // An unanswered request may have got a queue entry, or the lease, after the latest reply.
-  if (plan.in_queue() || doubt_.refused_after != Deadline::min())
+  if (plan.in_queue() || in_doubt_requests_.refused_after != Deadline::min())
     co_await leave(waiter, done ? Leaving::at_the_end : Leaving::stopped, grace);
   co_return Unit{};
 }
@@ -248,9 +249,9 @@ void Wait::report_attempt(Acquisition& outcome) const noexcept {
 }
 
 Task<void> Wait::subscribe(Waiter& waiter, WaitPlan& plan, Deadline until) {
-  const Limits limits{backend_.loop().now() + std::min<LeaseClock::duration>(context_.op_timeout, until - step_begun_),
-                      stop_};
-  const Subscribed subscribed = co_await backend_.subscribe(waiter, limits);
+  const Cancellation cancellation{
+      backend_.loop().now() + std::min<LeaseClock::duration>(context_.op_timeout, until - step_begun_), stop_};
+  const Subscribed subscribed = co_await backend_.subscribe(waiter, cancellation);
   switch (subscribed) {
     case Subscribed::yes: plan.on_subscribed(now()); break;
     case Subscribed::no: plan.on_unsubscribed(now()); break;
@@ -270,7 +271,7 @@ bool Wait::on_notification(const Notification& notification, WaitPlan& plan) {
   return counted_from.has_value();
 }
 
-Limits Wait::leave_limits(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
+Cancellation Wait::leave_cancellation(const Waiter& waiter, Leaving why, LeaseClock::duration grace) const {
   const bool stopped = stop_.stop_requested();
   const LeaseClock::duration whole = context_.op_timeout;
   const LeaseClock::duration brief = std::min(whole, leave_timeout(waiter.round_trip.known(), stopped) + grace);
@@ -285,8 +286,8 @@ Limits Wait::leave_limits(const Waiter& waiter, Leaving why, LeaseClock::duratio
 
 Task<void> Wait::leave(Waiter& waiter, Leaving why, LeaseClock::duration grace) {
   left_at_ = backend_.loop().now();
-  const Limits limits = leave_limits(waiter, why, grace);
-  Released left = co_await backend_.leave(waiter, limits);
+  const Cancellation cancellation = leave_cancellation(waiter, why, grace);
+  Released left = co_await backend_.leave(waiter, cancellation);
   if (nothing_left(left.outcome)) co_return;
   const Error* const reason = std::get_if<Error>(&latest_);
   left.error.detail = fmt::format(

@@ -88,7 +88,7 @@ class WaitPlan {
   QueueMode how() const noexcept;
   bool near_end(Deadline now) const noexcept;
   LeaseClock::duration jitter(LeaseClock::duration below) noexcept;
-  LeaseClock::duration grown() noexcept;
+  LeaseClock::duration next_backoff() noexcept;
   LeaseClock::duration after_timeout(Deadline now) noexcept;
   Deadline latest() const noexcept;
 

@@ -82,7 +82,7 @@ void WaitPlan::on_busy(Deadline now, std::optional<Millis> remaining) noexcept {
   over_ = near_end(now);
   const bool first = !contended_;
   contended_ = true;
-  LeaseClock::duration delay = grown();
+  LeaseClock::duration delay = next_backoff();
   if (remaining && *remaining < max_interval) {
     delay = std::min<LeaseClock::duration>(delay, std::max(*remaining, Millis{0}) + settle + jitter(spread));
   }
@@ -120,7 +120,7 @@ void WaitPlan::on_queued(Deadline now, const QueuePosition& position) noexcept {
   // Nobody wakes us: a foreign holder does not know the queue, and the server does not announce a turn it keeps for us.
   if (position.foreign) no_later((turns + 1) * (Millis(20) + jitter(Millis(80))));
   if (subscription_ == SubscriptionState::refused || position.must_poll) {
-    no_later(std::max<LeaseClock::duration>(grown(), turns * poll_per_position));
+    no_later(std::max<LeaseClock::duration>(next_backoff(), turns * poll_per_position));
   } else if (subscription_ != SubscriptionState::none) {
     interval_ = first_interval;  // otherwise it paces the attempts to get a subscription
     if (!position.foreign) holder_expires_ = deadline_after(now, position.remaining.value_or(forever));
@@ -134,7 +134,7 @@ void WaitPlan::on_failure(Deadline now, Failure failure) noexcept {
   if (failure.maybe_executed && (how() == QueueMode::queue || how() == QueueMode::reserve)) in_queue_ = true;
   over_ = near_end(now);
   reference_.reset();
-  ask_at_ = deadline_after(now, failure.timed_out ? after_timeout(now) : grown());
+  ask_at_ = deadline_after(now, failure.timed_out ? after_timeout(now) : next_backoff());
 }
 
 // Waiters that ask sooner because the server is slow would keep it slow.
@@ -167,7 +167,7 @@ void WaitPlan::on_unsubscribed(Deadline now) noexcept {
   if (!unsubscribed_since_) unsubscribed_since_ = now;
   const bool for_long = now >= deadline_after(*unsubscribed_since_, heartbeat_);
   if (for_long) subscription_ = SubscriptionState::refused;
-  subscribe_at_ = deadline_after(now, for_long ? heartbeat_ * once_more : grown());
+  subscribe_at_ = deadline_after(now, for_long ? heartbeat_ * once_more : next_backoff());
   if (!polling) ask_at_ = now;  // a grant published meanwhile was not received
 }
 
@@ -208,7 +208,7 @@ LeaseClock::duration WaitPlan::jitter(LeaseClock::duration below) noexcept {
   return LeaseClock::duration(static_cast<LeaseClock::rep>(z % static_cast<std::uint64_t>(below.count())));
 }
 
-LeaseClock::duration WaitPlan::grown() noexcept {
+LeaseClock::duration WaitPlan::next_backoff() noexcept {
   const LeaseClock::duration delay = interval_ * 3 / 4 + jitter(interval_ / 2);
   // The average stays below max_interval, so that the jitter still fits.
   interval_ = std::min<LeaseClock::duration>(interval_ * 8 / 5, LeaseClock::duration(max_interval) * 4 / 5);

@@ -11,7 +11,7 @@ namespace redlease::inline v0::detail {
 // are known to be replicas are tried last, and each address gets an equal share of the time that is left. Errors:
 // resolve_failed, connect_failed, timed_out, cancelled, and those of start_tls(). If `step` is given, it is kept up to
 // date as Dialer::step() is.
-Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const ServerConfig&, const Limits&,
+Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const ServerConfig&, const Cancellation&,
                                                   std::string_view* step = nullptr);
 
 }  // namespace redlease::inline v0::detail

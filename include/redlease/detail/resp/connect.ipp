@@ -27,19 +27,19 @@ std::string hint(const std::error_code& error) {
 }
 
 // Null without an error: the limits were reached.
-Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& address, const Limits& limits,
+Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& address, const Cancellation& cancellation,
                                          std::error_code& error) {
   error.clear();
-  while (!loop.expired(limits)) {
+  while (!loop.expired(cancellation)) {
     std::unique_ptr<Stream> stream = loop.system().connect(address, error);
     if (stream) {
-      const bool ready = co_await loop.wait_ready(*stream, POLLOUT, limits);
+      const bool ready = co_await loop.wait_ready(*stream, POLLOUT, cancellation);
       if (ready) error = stream->connect_error();
       if (ready && !error) co_return std::move(stream);
     }
     if (error != std::errc::resource_unavailable_try_again) break;
     error.clear();  // the backlog of a unix socket is full, and poll cannot wait for room
-    co_await loop.sleep_until(loop.now() + Millis(5), limits);
+    co_await loop.sleep_until(loop.now() + Millis(5), cancellation);
   }
   co_return nullptr;
 }
@@ -50,31 +50,33 @@ struct ConnectedStream {
 };
 
 Task<Result<ConnectedStream>> connect_to_any(Loop& loop, const ServerConfig& endpoint,
-                                             const std::vector<SocketAddress>& addresses, const Limits& limits) {
+                                             const std::vector<SocketAddress>& addresses,
+                                             const Cancellation& cancellation) {
   std::string failures;
   std::error_code error;
   for (std::size_t i = 0; i < addresses.size(); ++i) {
     const Deadline now = loop.now();
-    const Limits share{now + time_left(limits.deadline, now) / static_cast<LeaseClock::rep>(addresses.size() - i),
-                       limits.stop};
+    const Cancellation share{
+        now + time_left(cancellation.deadline, now) / static_cast<LeaseClock::rep>(addresses.size() - i),
+        cancellation.stop};
     std::unique_ptr<Stream> stream = co_await connect_to(loop, addresses[i], share, error);
     if (stream) {
       ConnectedStream connected{std::move(stream), {addresses[i], addresses.size()}};
       co_return std::move(connected);
     }
-    if (limits.stop.stop_requested()) co_return cancelled(endpoint);
+    if (cancellation.stop.stop_requested()) co_return cancelled(endpoint);
     if (addresses.size() > 1) failures += fmt::format("{}{}: ", i == 0 ? "" : "; ", numeric_host(addresses[i]));
     failures += error ? error.message() : "no answer to the connection attempt in time";
   }
   co_return Error{
-      loop.now() >= limits.deadline ? Errc::timed_out : Errc::connect_failed,
+      loop.now() >= cancellation.deadline ? Errc::timed_out : Errc::connect_failed,
       fmt::format("cannot connect to {}: {}; nothing was sent.{}", endpoint.display, failures, hint(error))};
 }
 
 }  // namespace
 
-Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig& endpoint, const Limits& limits,
-                                                  std::string_view* step) {
+Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig& endpoint,
+                                                  const Cancellation& cancellation, std::string_view* step) {
   const auto begin_step = [step](std::string_view text) {
     if (step != nullptr) *step = text;
   };
@@ -83,20 +85,20 @@ Task<Result<std::unique_ptr<Connection>>> connect(Loop& loop, const ServerConfig
     host.addresses.push_back(unix_address(endpoint.path));
   } else {
     begin_step("the name server has not answered");
-    auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, limits);
+    auto resolved = co_await loop.system().resolve(loop, endpoint.host, endpoint.port, cancellation);
     if (!resolved.has_value()) co_return resolved.error();
     host = std::move(resolved).value();
     put_replicas_last(host.addresses);
   }
   begin_step("no address of the host has accepted a connection");
-  auto connected = co_await connect_to_any(loop, endpoint, host.addresses, limits);
+  auto connected = co_await connect_to_any(loop, endpoint, host.addresses, cancellation);
   if (!connected.has_value()) co_return connected.error();
   std::unique_ptr<Stream>& stream = connected.value().stream;
   if (endpoint.kind == ServerConfig::Kind::tls) {
     begin_step(
         "the TLS handshake has not ended. Does the server hang, is the timeout too short, or is this not its TLS "
         "port?");
-    auto error = co_await start_tls(loop, stream, endpoint, limits);
+    auto error = co_await start_tls(loop, stream, endpoint, cancellation);
     if (error) co_return *std::move(error);
   }
   auto connection = std::make_unique<Connection>(loop, std::move(stream), endpoint.display);

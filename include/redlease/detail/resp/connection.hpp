@@ -39,7 +39,7 @@ class Request : public ListHook<Request> {
 
   // co_await returns true when the response is there. Otherwise wait again, or call give_up() of the Link or
   // Connection.
-  [[nodiscard]] Signal::Awaiter wait(const Limits& limits) noexcept { return done_.wait(limits); }
+  [[nodiscard]] Signal::Awaiter wait(const Cancellation& cancellation) noexcept { return done_.wait(cancellation); }
   [[nodiscard]] Signal::Awaiter wait(Deadline until) noexcept { return done_.wait(until); }
   bool in_flight() const noexcept { return connection_ != nullptr; }
   // Its deadline has passed in flight.
@@ -95,7 +95,7 @@ class Connection final : public Pollable {
   // Ends a request in flight whose limits were reached. Other requests are not affected.
   void give_up(Request&, bool stopped);
   // Sends commands and waits for all their replies.
-  Task<Result<std::vector<Reply>>> call(Request::Encode, const Limits&);
+  Task<Result<std::vector<Reply>>> call(Request::Encode, const Cancellation&);
 
   // Reads what has arrived while nobody polled. A request to a server that has closed the connection would be in doubt.
   // `is_idempotent`: the request would be sent again then, so only a longer pause is worth a system call.

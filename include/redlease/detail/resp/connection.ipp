@@ -153,15 +153,15 @@ void Connection::give_up(Request& request, bool stopped) {
   request.fail(Delivery::in_doubt, no_reply(server_, stopped));
 }
 
-Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const Limits& limits) {
+Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const Cancellation& cancellation) {
   std::vector<Reply> replies;
   const auto collect = [&](const Reply& reply) { replies.push_back(reply); };
   Response response;
-  Request request(loop(), encode, limits.deadline, response);
+  Request request(loop(), encode, cancellation.deadline, response);
   request.on_reply = collect;
   send(request);
-  const bool done = co_await request.wait(limits);
-  if (!done) give_up(request, limits.stop.stop_requested());
+  const bool done = co_await request.wait(cancellation);
+  if (!done) give_up(request, cancellation.stop.stop_requested());
   if (response.error.code) co_return std::move(response.error);
   co_return std::move(replies);
 }

@@ -27,7 +27,7 @@ class REDLEASE_EXPORT CredentialCache {
   /// The login to try. If the cached one has expired or was refused, waits for the provider. If that fails or is slow,
   /// returns the cached one anyway, unless this is a `retry` after its refusal. Errors: not_ready if the provider
   /// threw; timed_out; cancelled.
-  Task<Result<Login>> get(Loop&, const ServerConfig& server, const Limits&, bool retry);
+  Task<Result<Login>> get(Loop&, const ServerConfig& server, const Cancellation&, bool retry);
 
   void on_accepted(const ServerConfig& server, const LoginTicket&);
   /// Returns true if the refusal may be part of a rotation: the provider's logins have worked before, and this server

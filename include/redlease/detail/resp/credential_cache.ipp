@@ -167,8 +167,8 @@ CredentialCache::CredentialCache(Provider provider)
 
 CredentialCache::~CredentialCache() = default;
 
-Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const ServerConfig& at, const Limits& limits,
-                                                          bool retry) {
+Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const ServerConfig& at,
+                                                          const Cancellation& cancellation, bool retry) {
   State& state = *scheduler_.get().state;
   LoginTicket before;  // also keeps the server from being forgotten
   std::optional<Broadcast::Listener> returned;
@@ -190,16 +190,16 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
     // Half of the time is kept for trying the old login. Without one, a little is kept, so that this error reaches a
     // caller that began to wait a moment earlier with the same timeout.
     fall_back = server.known() && !retry;
-    const auto left = time_left(limits.deadline, now);
+    const auto left = time_left(cancellation.deadline, now);
     until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
                       : deadline_after(now, left - left / 8);
     before = server.login.ticket;
     const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(true) > until;
     if (!backing_off) returned.emplace(loop, before.status->changed);
   }
-  if (returned) co_await returned->wait(until, limits.stop);
+  if (returned) co_await returned->wait(until, cancellation.stop);
 
-  if (limits.stop.stop_requested()) {
+  if (cancellation.stop.stop_requested()) {
     co_return Error{Errc::cancelled,
                     fmt::format("a stop was requested while waiting for the credentials for {}", at.display)};
   }

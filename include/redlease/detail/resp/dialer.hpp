@@ -27,7 +27,7 @@ class Dialer {
   // What the latest attempt waits for, in words, for a request that times out before the attempt ends.
   std::string_view step() const noexcept { return step_; }
 
-  virtual Task<Opened> open(const Limits& limits) { return dial(endpoint_, limits); }
+  virtual Task<Opened> open(const Cancellation& cancellation) { return dial(endpoint_, cancellation); }
   // Whether a new connection may reach another server after this one has become a replica.
   virtual bool follows_failover() const noexcept { return false; }
   // How many addresses the server's host name had when the latest connection was made.
@@ -39,14 +39,14 @@ class Dialer {
  protected:
   // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
   // SETNAME, TIME or INFO is not. If a proxy closes the connection on one of those, connects again without them.
-  Task<Opened> dial(const ServerConfig&, const Limits&);
+  Task<Opened> dial(const ServerConfig&, const Cancellation&);
   // `text`: a literal.
   void begin_step(std::string_view text) noexcept { step_ = text; }
 
  private:
-  Task<Opened> dial_with_tls(const ServerConfig&, const Limits&);
-  Task<Opened> dial_with_credentials(const ServerConfig&, const Limits&);
-  Task<Opened> dial_with_login(const ServerConfig&, const Limits&);
+  Task<Opened> dial_with_tls(const ServerConfig&, const Cancellation&);
+  Task<Opened> dial_with_credentials(const ServerConfig&, const Cancellation&);
+  Task<Opened> dial_with_login(const ServerConfig&, const Cancellation&);
 
   Loop& loop_;
   const ServerConfig endpoint_;
@@ -56,18 +56,18 @@ class Dialer {
   Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
 };
 
-// Limits that also end when a server is replaced, so that no attempt goes on waiting for a hung one.
+// Cancellation that also end when a server is replaced, so that no attempt goes on waiting for a hung one.
 class UntilReplaced {
  public:
-  UntilReplaced(const Limits& limits, const std::stop_source& primary)
-      : limits_{limits.deadline, end_.get_token()},
-        by_caller_(limits.stop, [this] { end_.request_stop(); }),
+  UntilReplaced(const Cancellation& cancellation, const std::stop_source& primary)
+      : cancellation_{cancellation.deadline, end_.get_token()},
+        by_caller_(cancellation.stop, [this] { end_.request_stop(); }),
         by_failover_(primary.get_token(), [this] { end_.request_stop(); }) {}
-  const Limits& limits() const noexcept { return limits_; }
+  const Cancellation& cancellation() const noexcept { return cancellation_; }
 
  private:
   std::stop_source end_;
-  const Limits limits_;
+  const Cancellation cancellation_;
   const std::stop_callback<std::function<void()>> by_caller_, by_failover_;
 };
 

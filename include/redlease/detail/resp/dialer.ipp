@@ -21,7 +21,7 @@ namespace {
 // this time is short. A proxy then closes at most one connection every ten seconds.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
-Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Limits& limits) {
+Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
   Loop& loop = connection.loop();
   for (;;) {
     std::string commands;
@@ -35,11 +35,11 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
     const auto on_reply = [&](const Reply& reply) {
       if (handshake.on_reply(reply)) connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
     };
-    Request request(loop, encode, limits.deadline, response);
+    Request request(loop, encode, cancellation.deadline, response);
     request.on_reply = on_reply;
     connection.send(request);
-    const bool done = co_await request.wait(limits);
-    if (!done) connection.give_up(request, limits.stop.stop_requested());
+    const bool done = co_await request.wait(cancellation);
+    if (!done) connection.give_up(request, cancellation.stop.stop_requested());
     if (!response.has_reply()) co_return handshake.on_closed(std::move(response.error));
   }
 }
@@ -54,21 +54,21 @@ void Dialer::report_tls_warning() {
   if (warning) loop_.report({.kind = Event::Kind::tls_reload_failed, .server = server(), .error = &*warning});
 }
 
-Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Limits& limits) {
-  if (endpoint.kind == ServerConfig::Kind::tls) return dial_with_tls(endpoint, limits);
-  return dial_with_credentials(endpoint, limits);
+Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Cancellation& cancellation) {
+  if (endpoint.kind == ServerConfig::Kind::tls) return dial_with_tls(endpoint, cancellation);
+  return dial_with_credentials(endpoint, cancellation);
 }
 
 // With TLS 1.3 the server refuses a certificate only after the handshake, so the outcome is judged after the login.
-Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Limits& limits) {
+Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Cancellation& cancellation) {
   ServerConfig target = endpoint;
   if (!target.tls_loader) target.tls_loader = std::make_shared<TlsLoader>(target.tls);
   begin_step("this process is still loading its TLS files");
-  const Result<TlsChoice> choice = co_await target.tls_loader->choose(loop_, target, limits);
+  const Result<TlsChoice> choice = co_await target.tls_loader->choose(loop_, target, cancellation);
   if (!choice.has_value()) co_return choice.error();
   target.tls_context = choice.value().context;
 
-  Opened opened = co_await dial_with_credentials(target, limits);
+  Opened opened = co_await dial_with_credentials(target, cancellation);
   if (opened.has_value()) {
     target.tls_loader->on_connected(choice.value());
     co_return std::move(opened);
@@ -79,12 +79,12 @@ Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Limits& l
   co_return Error{Errc::not_ready, fmt::format("{}. {}", opened.error().detail, rotation)};
 }
 
-Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const Limits& limits) {
-  if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, limits);
+Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const Cancellation& cancellation) {
+  if (!endpoint.credential_cache) co_return co_await dial_with_login(endpoint, cancellation);
   CredentialCache& cache = *endpoint.credential_cache;
   for (bool retry = false;; retry = true) {
     begin_step("ClientOptions::credentials has given no login");
-    const auto login = co_await cache.get(loop_, endpoint, limits, retry);
+    const auto login = co_await cache.get(loop_, endpoint, cancellation, retry);
     if (!login.has_value()) co_return login.error();
     const Credentials& credentials = login.value().credentials;
     const LoginTicket& ticket = login.value().ticket;
@@ -92,7 +92,7 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const L
     if (!credentials.user.empty()) target.user = credentials.user;
     target.password = credentials.password.empty() ? std::nullopt : std::optional(credentials.password);
 
-    Opened opened = co_await dial_with_login(target, limits);
+    Opened opened = co_await dial_with_login(target, cancellation);
     if (opened.has_value()) {
       cache.on_accepted(endpoint, ticket);
       opened.value()->set_login(ticket);
@@ -104,10 +104,10 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const L
   }
 }
 
-Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Limits& limits) {
+Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Cancellation& cancellation) {
   bool minimal = loop_.now() < minimal_until_;
   for (int attempt = 1;; ++attempt) {
-    Opened opened = co_await connect(loop_, endpoint, limits, &step_);
+    Opened opened = co_await connect(loop_, endpoint, cancellation, &step_);
     if (!opened.has_value()) co_return std::move(opened);
     Connection& connection = *opened.value();
     address_count_ = connection.address().choices;
@@ -118,7 +118,7 @@ Task<Opened> Dialer::dial_with_login(const ServerConfig& endpoint, const Limits&
     const bool checks_eviction = !minimal && endpoint.checks_eviction && endpoint.display != checked_server_ &&
                                  loop_.wants_report(Event::Kind::eviction_risk);
     if (checks_eviction) handshake.ask_for_eviction_policy();
-    std::optional<Error> error = co_await shake_hands(connection, handshake, limits);
+    std::optional<Error> error = co_await shake_hands(connection, handshake, cancellation);
     if (checks_eviction && (!error || handshake.closed_on_optional())) checked_server_ = endpoint.display;
     if (const std::optional<Error>& risk = handshake.eviction_risk())
       loop_.report_once({.kind = Event::Kind::eviction_risk, .server = endpoint.display, .error = &*risk});

@@ -48,7 +48,7 @@ struct REDLEASE_EXPORT Encoder {
   bool ends_shard_channel{false};           // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
   std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
   std::string_view script_source{};         // of the last script
-  Deadline refused_after{Deadline::min()};  // see Doubt
+  Deadline refused_after{Deadline::min()};  // see InDoubtRequests
   std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection
 };
 

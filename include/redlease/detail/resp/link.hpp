@@ -28,7 +28,7 @@ class Link final : private Connection::Handler {
 
   struct Options {
     std::size_t max_draining{8};   // replaced connections that stay open for their replies
-    bool large_replies{false};     // see ReplyReader::raise_limits
+    bool large_replies{false};     // see ReplyReader::raise_cancellation
     bool repeats_requests{false};  // its users send a request again whose connection was closed
     // For a subscriber: a message, and the end of the connection that had the subscriptions.
     std::function<void(std::string_view channel, std::string_view message)> on_message{};
@@ -48,7 +48,7 @@ class Link final : private Connection::Handler {
   // Ends a request whose limits were reached.
   void give_up(Request&, bool stopped);
   // Submits a request and waits for it.
-  Task<Response> call(Request::Encode, Priority, const Limits&, FunctionRef<void(const Reply&)> on_reply = {});
+  Task<Response> call(Request::Encode, Priority, const Cancellation&, FunctionRef<void(const Reply&)> on_reply = {});
 
   // Whether it has a connection for new requests.
   bool is_usable() const noexcept { return current_ && !current_->is_retired() && !current_->is_stalled(); }

@@ -66,14 +66,14 @@ Error Link::why_not_sent(bool stopped) const {
   return {Errc::timed_out, fmt::format("no connection to {} in time; nothing was sent: {}", server(), step)};
 }
 
-Task<Response> Link::call(Request::Encode encode, Priority priority, const Limits& limits,
+Task<Response> Link::call(Request::Encode encode, Priority priority, const Cancellation& cancellation,
                           FunctionRef<void(const Reply&)> on_reply) {
   Response response{.server = server()};
-  Request request(loop(), encode, limits.deadline, response);
+  Request request(loop(), encode, cancellation.deadline, response);
   request.on_reply = on_reply;
   submit(request, priority);
-  const bool done = co_await request.wait(limits);
-  if (!done) give_up(request, limits.stop.stop_requested());
+  const bool done = co_await request.wait(cancellation);
+  if (!done) give_up(request, cancellation.stop.stop_requested());
   co_return std::move(response);
 }
 

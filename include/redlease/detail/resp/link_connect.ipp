@@ -67,8 +67,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   // first one that hangs.
   if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * connect_time_});
   // The attempt ends just before its request does, which then gets the precise error.
-  const Limits limits{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
-  Opened opened = co_await dialer_.open(limits);
+  const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
+  Opened opened = co_await dialer_.open(cancellation);
   dialer_.report_tls_warning();
 
   const LeaseClock::duration elapsed = loop().now() - begun;
@@ -99,7 +99,7 @@ void Link::install(std::unique_ptr<Connection> connection) {
   }
   current_ = std::move(connection);
   current_->state().opened_at = loop().cached_now();
-  if (options_.large_replies) current_->reader().raise_limits();
+  if (options_.large_replies) current_->reader().raise_cancellation();
   current_->set_handler(*this, options_.on_message != nullptr);
   on_progress();
   if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));

@@ -86,9 +86,9 @@ class ReplyReader {
   void recycle(Reply&) noexcept;
 
   // Raises the size limits to fit the slot map of any cluster, or a fenced value.
-  void raise_limits() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
+  void raise_cancellation() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
   // Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
-  void restore_limits() noexcept;
+  void restore_cancellation() noexcept;
 
   // All bytes fed have been parsed.
   bool empty() const noexcept { return bytes_ == 0; }

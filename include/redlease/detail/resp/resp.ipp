@@ -183,7 +183,7 @@ void ReplyReader::recycle(Reply& reply) noexcept {
   spare_items_.emplace_back().swap(reply.items);
 }
 
-void ReplyReader::restore_limits() noexcept {
+void ReplyReader::restore_cancellation() noexcept {
   element_limit_ = max_elements, byte_limit_ = max_bytes;
   root_.elements = 0;
   if (root_.items.size() > 16) root_.items = std::vector<Reply>();

@@ -31,7 +31,7 @@ struct Response {
   std::uint64_t connection{0};       // its id; 0: the request never reached one
   Deadline sent_at{}, received_at{Deadline::max()};
   Deadline counted_from{};                  // before it was sent, by the clock of leases
-  Deadline refused_after{Deadline::min()};  // see Doubt
+  Deadline refused_after{Deadline::min()};  // see InDoubtRequests
 };
 
 }  // namespace redlease::inline v0::detail

@@ -17,6 +17,6 @@ Error tls_error(Errc, const ServerConfig&, std::string_view why);
 
 // Does the TLS handshake with ServerConfig::tls_context, and replaces the connected stream with an encrypted one.
 // Errors: tls_failed, connection_closed, not_ready, timed_out, cancelled.
-Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig&, const Limits&);
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig&, const Cancellation&);
 
 }  // namespace redlease::inline v0::detail

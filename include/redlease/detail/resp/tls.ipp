@@ -172,7 +172,7 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
 bool is_tls_error(const std::error_code& error) noexcept { return error.category() == tls_category(); }
 
 Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream, const ServerConfig& endpoint,
-                                     const Limits& limits) {
+                                     const Cancellation& cancellation) {
   Result<TlsSession> session = make_session(endpoint);
   if (!session.has_value()) co_return session.error();
 
@@ -180,9 +180,9 @@ Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream
   for (short events = 0;;) {
     const Transfer step = encrypted->handshake(events);
     if (step.status == Transfer::Status::ok) break;
-    if (step.status != Transfer::Status::would_block || loop.expired(limits))
-      co_return explained(step, *encrypted, endpoint, limits.stop.stop_requested());
-    co_await loop.wait_ready(*encrypted, events, limits);
+    if (step.status != Transfer::Status::would_block || loop.expired(cancellation))
+      co_return explained(step, *encrypted, endpoint, cancellation.stop.stop_requested());
+    co_await loop.wait_ready(*encrypted, events, cancellation);
   }
   stream = std::move(encrypted);
   co_return std::nullopt;
@@ -196,7 +196,8 @@ namespace redlease::inline v0::detail {
 bool is_tls_error(const std::error_code&) noexcept { return false; }
 
 // parse_server refuses a URL with TLS in such a build, so no call comes here.
-Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint, const Limits&) {
+Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint,
+                                     const Cancellation&) {
   co_return tls_error(Errc::tls_failed, endpoint, tls_missing);
 }
 

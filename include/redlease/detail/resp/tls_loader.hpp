@@ -38,7 +38,7 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
 
   // Has a helper thread call load(), and returns the context for a connection to this server. If there is an earlier
   // context, the wait takes at most a quarter of the time that is left. Errors: tls_failed, timed_out, cancelled.
-  Task<Result<TlsChoice>> choose(Loop&, const ServerConfig&, const Limits&);
+  Task<Result<TlsChoice>> choose(Loop&, const ServerConfig&, const Cancellation&);
   // A server has accepted a connection with this choice.
   void on_connected(const TlsChoice&);
 
@@ -49,7 +49,7 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   struct Reload;
   std::shared_ptr<Reload> join_or_start_reload(Deadline now);
   std::shared_ptr<const TlsContext> context();
-  Result<TlsChoice> current_choice(const ServerConfig&, const Limits&, bool is_reloaded);
+  Result<TlsChoice> current_choice(const ServerConfig&, const Cancellation&, bool is_reloaded);
 
   const TlsOptions options_;
   // It is locked only by a thread that holds an OpensslUse. A fork waits for those, so the child finds it unlocked.

@@ -93,22 +93,23 @@ std::shared_ptr<TlsLoader::Reload> TlsLoader::join_or_start_reload(Deadline now)
   return reload;
 }
 
-Task<Result<TlsChoice>> TlsLoader::choose(Loop& loop, const ServerConfig& server, const Limits& limits) {
+Task<Result<TlsChoice>> TlsLoader::choose(Loop& loop, const ServerConfig& server, const Cancellation& cancellation) {
   const Deadline now = loop.now();
   const std::shared_ptr<Reload> reload = join_or_start_reload(now);
   std::optional<Unit> end;
   if (reload) {
-    Limits for_reload = limits;
+    Cancellation for_reload = cancellation;
     // A slow reload must not cost a renewal its connection. It goes on, and serves the next one.
-    if (context()) for_reload.deadline = deadline_after(reload->begun, time_left(limits.deadline, now) / 4);
+    if (context()) for_reload.deadline = deadline_after(reload->begun, time_left(cancellation.deadline, now) / 4);
     end = co_await reload->end.get(loop, for_reload);
   }
   const bool is_reloaded = end.has_value();
-  co_return current_choice(server, limits, is_reloaded);
+  co_return current_choice(server, cancellation, is_reloaded);
 }
 
-Result<TlsChoice> TlsLoader::current_choice(const ServerConfig& server, const Limits& limits, bool is_reloaded) {
-  if (limits.stop.stop_requested()) {
+Result<TlsChoice> TlsLoader::current_choice(const ServerConfig& server, const Cancellation& cancellation,
+                                            bool is_reloaded) {
+  if (cancellation.stop.stop_requested()) {
     return tls_error(Errc::cancelled, server, "stopped while the TLS files were being loaded; nothing was sent");
   }
   const OpensslUse use;
@@ -152,7 +153,7 @@ std::optional<Error> TlsLoader::take_warning() {
 // parse_server refuses a URL with TLS in such a build, so there is never anything to load.
 void TlsLoader::load() {}
 
-Task<Result<TlsChoice>> TlsLoader::choose(Loop&, const ServerConfig& server, const Limits&) {
+Task<Result<TlsChoice>> TlsLoader::choose(Loop&, const ServerConfig& server, const Cancellation&) {
   co_return tls_error(Errc::tls_failed, server, tls_missing);
 }
 

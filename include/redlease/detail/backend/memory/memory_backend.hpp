@@ -19,16 +19,17 @@ class MemoryBackend final : public Backend {
       : Backend(loop, server), shared_table_(std::move(table)), table_(*shared_table_), retention_(retention) {}
 
   bool attach(Waiter&) override;
-  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
-  Task<Renewal> renew(const RenewRequest&, const Limits&) override;
-  Task<Released> release(const ReleaseRequest&, const Limits&) override;
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
+  Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
+  Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
-                                 const Limits&) override;
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
-  Task<Result<Unit>> ping(const Limits&) override { co_return Unit{}; }
-  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+                                 const Cancellation&) override;
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                  const Cancellation&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
+  Task<Result<Unit>> ping(const Cancellation&) override { co_return Unit{}; }
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 
  private:
   WaitReply enqueue(MemoryWaiter&, QueueMode);

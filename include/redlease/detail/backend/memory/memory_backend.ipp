@@ -72,8 +72,8 @@ bool MemoryBackend::attach(Waiter& waiter) {
   return true;
 }
 
-Task<WaitReply> MemoryBackend::acquire(Waiter& waiter, QueueMode how, Millis, const Limits& limits) {
-  if (loop().expired(limits)) co_return WaitReply{not_sent(server(), limits.stop.stop_requested())};
+Task<WaitReply> MemoryBackend::acquire(Waiter& waiter, QueueMode how, Millis, const Cancellation& cancellation) {
+  if (loop().expired(cancellation)) co_return WaitReply{not_sent(server(), cancellation.stop.stop_requested())};
   if (!waiter.mailbox) attach(waiter);
   co_return enqueue(static_cast<MemoryMailbox&>(*waiter.mailbox).self, how);
 }
@@ -114,7 +114,7 @@ WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
   return {std::move(busy)};
 }
 
-Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Limits&) {
+Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Cancellation&) {
   const Deadline sent = table_.clock.now();
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
@@ -127,12 +127,12 @@ Task<Renewal> MemoryBackend::renew(const RenewRequest& request, const Limits&) {
                     .counted_from = sent};
 }
 
-Task<Released> MemoryBackend::release(const ReleaseRequest& request, const Limits&) {
+Task<Released> MemoryBackend::release(const ReleaseRequest& request, const Cancellation&) {
   const MutexLock lock(table_.mutex);
   co_return table_.release(request.key, request.token, table_.clock.now(), request.min_hold.value_or(Millis(0)));
 }
 
-Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Limits&) {
+Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   const Entry* const entry = table_.find(key);
@@ -162,7 +162,7 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Limit
 
 // Only this library writes to the table, so there is no foreign lock for which the mode would matter.
 Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
-                                              const Limits&) {
+                                              const Cancellation&) {
   const MutexLock lock(table_.mutex);
   Entry* const entry = table_.find(key);
   if (entry != nullptr && entry->resource) co_return wrong_type(key, true);
@@ -170,7 +170,7 @@ Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optiona
 }
 
 Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                               const Limits&) {
+                                               const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   Entry& entry = table_.at(key, now);
@@ -182,7 +182,7 @@ Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string
   co_return Fenced{true, fence};
 }
 
-Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key, const Limits&) {
+Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key, const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Entry* const entry = table_.find(key);
   if (entry != nullptr && entry->held(table_.clock.now())) co_return wrong_type(key, false);
@@ -191,8 +191,8 @@ Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_v
   co_return std::move(value);
 }
 
-Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& request, const Limits& limits) {
-  if (limits.stop.stop_requested()) co_return not_sent(server(), true);
+Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& request, const Cancellation& cancellation) {
+  if (cancellation.stop.stop_requested()) co_return not_sent(server(), true);
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   Entry& entry = table_.at(request.key, now);

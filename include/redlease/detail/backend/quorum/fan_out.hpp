@@ -27,10 +27,10 @@ class QuorumServers {
 
   // Begins a call. Waits a moment for servers that are being connected to: if a lease reached only a bare majority, the
   // failure of one server would end it, and a release would leave it at the server that reconnects last.
-  Task<void> connect(const Limits&);
+  Task<void> connect(const Cancellation&);
   // Begins an acquire. Waits until a majority of the servers would admit its requests: if each server
   // chose among the waiting calls by itself, few would get a majority. In quorum_admission.ipp.
-  Task<std::optional<Error>> admit(const Limits&);
+  Task<std::optional<Error>> admit(const Cancellation&);
   // Whether the server has failed lately, while a majority is connected. Then no call waits for it.
   bool is_skipped(std::size_t server) noexcept;
   // The median of upper bounds of the servers' clocks, in microseconds; 0: none is known.
@@ -63,7 +63,7 @@ class FanOut {
   };
 
   // `command`: all but its `encode`.
-  FanOut(QuorumServers&, const Command& command, Limits);
+  FanOut(QuorumServers&, const Command& command, Cancellation);
 
   // `encode` must outlive the request. Its former result is no longer valid.
   void send(std::size_t server, Encode encode) { send(server, encode, command_.priority); }
@@ -77,7 +77,7 @@ class FanOut {
   // Whether next() would return a result at once.
   bool has_result() const noexcept { return finished_ != 0; }
   bool is_pending(std::size_t server) const noexcept { return ((running_ | finished_) & only(server)) != 0; }
-  Deadline deadline() const noexcept { return limits_.deadline; }
+  Deadline deadline() const noexcept { return cancellation_.deadline; }
   ServerSet running() const noexcept { return running_; }
   // That of the latest request to the server; 0: none was sent.
   std::uint64_t connection(std::size_t server) const noexcept { return connections_[server]; }
@@ -90,7 +90,7 @@ class FanOut {
 
   QuorumServers& servers_;
   const Command command_;
-  const Limits limits_;
+  const Cancellation cancellation_;
   std::vector<Result> results_;
   std::array<std::uint64_t, max_nodes> connections_{};
   ServerSet running_{0}, finished_{0}, unanswered_{0};

@@ -20,27 +20,28 @@ QuorumServers::QuorumServers(Loop& on, QuorumNodes& of, NodeConfig config) : loo
     routers_.push_back(std::make_unique<SingleRouter>(std::make_unique<QuorumDialer>(loop, nodes, i), config));
 }
 
-Task<void> QuorumServers::connect(const Limits& limits) {
+Task<void> QuorumServers::connect(const Cancellation& cancellation) {
   const Deadline now = loop.cached_now();
-  if (now >= limits.deadline || limits.stop.stop_requested()) co_return;
+  if (now >= cancellation.deadline || cancellation.stop.stop_requested()) co_return;
   nodes.recheck_twins(now);
   ServerSet connecting = 0;
   for (std::size_t i = 0; i < size(); ++i) {
     Link& link = routers_[i]->node.commands;
     if (link.connection() != nullptr) continue;
-    link.reconnect(limits.deadline);
+    link.reconnect(cancellation.deadline);
     connecting |= only(i);
   }
   const auto nothing = [](Encoder&) {};  // ends as soon as a connection takes it
   for (std::size_t i = 0; i < size(); ++i) {
     Link& link = routers_[i]->node.commands;
     if ((connecting & only(i)) == 0 || link.last_error().code) continue;
-    const Limits brief{std::min(link.attempt_starts_at() + max_connect_wait, now + (limits.deadline - now) / 4),
-                       limits.stop};
+    const Cancellation brief{
+        std::min(link.attempt_starts_at() + max_connect_wait, now + (cancellation.deadline - now) / 4),
+        cancellation.stop};
     if (loop.expired(brief)) continue;
     // With the brief deadline, the link would take its attempt for hung and start another.
     Response ignored;
-    Request probe(loop, nothing, limits.deadline, ignored);
+    Request probe(loop, nothing, cancellation.deadline, ignored);
     link.submit(probe, Link::Priority::release);
     co_await probe.wait(brief);
   }
@@ -66,10 +67,10 @@ std::int64_t QuorumServers::server_time() noexcept {
   return times[known / 2];
 }
 
-FanOut::FanOut(QuorumServers& servers, const Command& command, Limits limits)
+FanOut::FanOut(QuorumServers& servers, const Command& command, Cancellation cancellation)
     : servers_(servers),
       command_(command),
-      limits_(std::move(limits)),
+      cancellation_(std::move(cancellation)),
       results_(servers.size()),
       changed_(servers.loop) {}
 
@@ -104,7 +105,7 @@ Task<void> FanOut::run(std::size_t server, Encode encode, Link::Priority priorit
     result.error = servers_[server].node.commands.last_error();
   } else {
     Execution execution;
-    co_await execute(servers_[server], command, limits_, execution);
+    co_await execute(servers_[server], command, cancellation_, execution);
     result = std::move(execution);
   }
   running_ &= ~only(server);

@@ -9,10 +9,10 @@ namespace redlease::inline v0::detail {
 // A request that ends with one fence at a majority. AcquireRound decides, and servers with lower fences are raised by
 // src/lua/quorum/raise.lua.
 struct FencedRound {
-  FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Limits& limits)
+  FencedRound(QuorumServers& servers, const Command& command, std::string_view token, const Cancellation& cancellation)
       : votes(servers.size(), servers.loop.cached_now()),
         errors(servers.nodes),
-        requests(servers, command, limits),
+        requests(servers, command, cancellation),
         servers_(servers),
         key_(command.key),
         token_(token) {}

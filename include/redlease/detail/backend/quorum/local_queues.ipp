@@ -131,8 +131,8 @@ Task<void> LocalQueues::listen(Queue& queue, std::size_t server) {
   Subscription subscription(Channel{fmt::format("free:{}", queue.key)}, changed);
   queue.channels[server] = &subscription;
   for (Backoff backoff(Millis(50), Millis(1'000));;) {
-    const Limits limits{loop.now() + queue.subscribe_timeout, {}};
-    const Subscribed subscribed = co_await subscription.open(servers_[server].node.subscriber, limits);
+    const Cancellation cancellation{loop.now() + queue.subscribe_timeout, {}};
+    const Subscribed subscribed = co_await subscription.open(servers_[server].node.subscriber, cancellation);
     if (subscribed == Subscribed::refused) co_await loop.sleep_until(loop.now() + refusal_backoff);
     if (subscribed == Subscribed::yes) {
       backoff.reset();

@@ -28,11 +28,11 @@ constexpr std::int64_t max_ahead_micros = 10'000;
 // while a distant server's time is being read, so that server would never get a lease.
 class AcquireAttempt {
  public:
-  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Limits& limits)
-      : round(servers, {.key = request.key, .priority = Link::Priority::acquire}, request.token, limits),
+  AcquireAttempt(QuorumServers& servers, const AcquireRequest& request, const Cancellation& cancellation)
+      : round(servers, {.key = request.key, .priority = Link::Priority::acquire}, request.token, cancellation),
         servers_(servers),
         request_(request),
-        deadline_(limits.deadline),
+        deadline_(cancellation.deadline),
         proposed_time_(servers.server_time()) {}
 
   Task<void> run() {
@@ -145,22 +145,22 @@ class AcquireAttempt {
 
 }  // namespace
 
-Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Limits& limits) {
+Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const Cancellation& cancellation) {
   if (waiter.in_doubt) {
     const ReleaseRequest withdrawal{.key = waiter.request.key,
                                     .token = waiter.request.token,
                                     .kind = ReleaseKind::withdraw,
-                                    .doubt = &waiter.doubt};
-    Released withdrawn = co_await release(withdrawal, limits);
+                                    .in_doubt_requests = &waiter.in_doubt_requests};
+    Released withdrawn = co_await release(withdrawal, cancellation);
     if (!nothing_left(withdrawn.outcome)) co_return WaitReply{InDoubt{std::move(withdrawn.error)}};
-    waiter.doubt = {};
+    waiter.in_doubt_requests = {};
   }
   // A release of the former token may still be on its way, and would end the next grant.
   if (std::exchange(waiter.has_requested, true)) waiter.token = OwnerToken::generate();
   waiter.request.token = waiter.token.str();
 
   const Deadline begun = loop().now();
-  Acquisition outcome = co_await win_majority(waiter.request, waiter.doubt, limits);
+  Acquisition outcome = co_await win_majority(waiter.request, waiter.in_doubt_requests, cancellation);
   if (std::holds_alternative<Busy>(outcome)) waiter.round_trip.record(loop().now() - begun);
   waiter.in_doubt = std::holds_alternative<InDoubt>(outcome);
   co_return WaitReply{std::move(outcome)};
@@ -168,10 +168,11 @@ Task<WaitReply> QuorumBackend::acquire(Waiter& waiter, QueueMode, Millis, const 
 
 // While several clients contend for a free lease and nobody gets a majority, each releases what it has got, and tries
 // again after a random backoff.
-Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Doubt& doubt, const Limits& limits) {
+Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, InDoubtRequests& in_doubt_requests,
+                                              const Cancellation& cancellation) {
   using Outcome = AcquireRound::Outcome;
-  if (auto error = refusal(limits, request.ttl)) co_return named("acquire", request.key, *std::move(error));
-  std::optional<Error> overload = co_await servers_.admit(limits);
+  if (auto error = refusal(cancellation, request.ttl)) co_return named("acquire", request.key, *std::move(error));
+  std::optional<Error> overload = co_await servers_.admit(cancellation);
   if (overload) co_return named("acquire", request.key, *std::move(overload));
 
   const Deadline connected = loop().now();
@@ -179,7 +180,7 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Dou
   std::uint64_t holder = 0;
   for (int times_found = 0;;) {
     const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
-    AcquireAttempt attempt(servers_, request, limits);
+    AcquireAttempt attempt(servers_, request, cancellation);
     co_await attempt.run();
     const AcquireRound& votes = attempt.round.votes;
     const Outcome outcome = votes.outcome();
@@ -196,15 +197,15 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Dou
                    .granted_at = now,
                    .unanswered = unanswered},
                   now);
-      if (now < attempt.fence_reached_at()) co_await loop().sleep_until(attempt.fence_reached_at(), limits);
+      if (now < attempt.fence_reached_at()) co_await loop().sleep_until(attempt.fence_reached_at(), cancellation);
       co_return Granted{votes.fence(), counted_from, votes.ballot().count(Ballot::Vote::yes) < servers_.size()};
     }
 
     const bool contended = votes.ballot().count(Ballot::Vote::no) > 0;
     times_found = std::exchange(holder, votes.main_holder()) == votes.main_holder() && contended ? times_found + 1 : 1;
-    const bool over = loop().expired(limits) || times_found == holds_after;
+    const bool over = loop().expired(cancellation) || times_found == holds_after;
     if (outcome == Outcome::unknown && (over || !contended)) {
-      doubt.refused_after = attempt.round.requests.refused_after();
+      in_doubt_requests.refused_after = attempt.round.requests.refused_after();
       grants_.put(request.token,
                   {.until = now + request.ttl + Millis(60'000),
                    .ordered_since = connected,
@@ -216,12 +217,13 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Dou
 
     if (!over && (outcome == Outcome::contested || outcome == Outcome::unknown)) {
       // A server that is much slower than the others is not waited for: the caller tries again with another token.
-      const Limits soon{std::min(limits.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
-                        limits.stop};
+      const Cancellation soon{
+          std::min(cancellation.deadline, now + std::max<LeaseClock::duration>(now - begun, Millis(10))),
+          cancellation.stop};
       const bool reusable = co_await take_back(request, attempt.round, soon);
       if (reusable) {
-        co_await loop().sleep_until(now + loop().random_below(backoff.next()), limits);
-        if (!loop().expired(limits)) continue;
+        co_await loop().sleep_until(now + loop().random_below(backoff.next()), cancellation);
+        if (!loop().expired(cancellation)) continue;
       }
     }
 
@@ -235,11 +237,12 @@ Task<Acquisition> QuorumBackend::win_majority(const AcquireRequest& request, Dou
 
 // Releases what the round may have got. True: every release has followed its acquire and has a reply, so nothing of the
 // token is on its way. Only then may it be used again: a late release would free the lease under its next holder.
-Task<bool> QuorumBackend::take_back(const AcquireRequest& request, const FencedRound& round, const Limits& limits) {
+Task<bool> QuorumBackend::take_back(const AcquireRequest& request, const FencedRound& round,
+                                    const Cancellation& cancellation) {
   const QuorumRelease release{std::string(request.key), std::string(request.token), Deadline::max(), false};
   const auto encode = [&](Encoder& out, std::size_t) { encode_quorum_release(out, retention_, release); };
   ServerSet open = round.maybe_granted();
-  FanOut requests(servers_, {}, limits);
+  FanOut requests(servers_, {}, cancellation);
   requests.send_all(encode, open);
   while (open != 0) {
     FanOut::Result* const result = co_await requests.next();

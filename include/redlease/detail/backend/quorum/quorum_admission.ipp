@@ -34,28 +34,29 @@ void QuorumServers::wake_next() const noexcept {
   if (Waiting* const next = next_waiting()) next->turn.set();
 }
 
-Task<std::optional<Error>> QuorumServers::admit(const Limits& limits) {
+Task<std::optional<Error>> QuorumServers::admit(const Cancellation& cancellation) {
   // Slow servers choose different fences, so half of the time is kept for the round that raises them.
-  const RequestTime time{loop.cached_now(), loop.cached_now() + time_left(limits.deadline, loop.cached_now()) / 2};
-  co_await connect(limits);
+  const RequestTime time{loop.cached_now(),
+                         loop.cached_now() + time_left(cancellation.deadline, loop.cached_now()) / 2};
+  co_await connect(cancellation);
   if (waiting_.empty() && overloaded_link(time, true) == nullptr) co_return std::nullopt;
 
   Waiting self(loop, time);
   waiting_.push_back(self);
   // The call that is woken next runs when this one has sent its requests, so it checks again.
-  while (next_waiting() != &self && !loop.expired(limits)) {
+  while (next_waiting() != &self && !loop.expired(cancellation)) {
     wake_next();
-    co_await self.turn.wait(limits);
+    co_await self.turn.wait(cancellation);
   }
   self.unlink();
   wake_next();
-  if (!loop.expired(limits)) co_return std::nullopt;
+  if (!loop.expired(cancellation)) co_return std::nullopt;
 
   const Link* const overloaded = overloaded_link(time, false);
-  if (overloaded == nullptr || limits.stop.stop_requested())
-    co_return not_sent("the quorum", limits.stop.stop_requested());
+  if (overloaded == nullptr || cancellation.stop.stop_requested())
+    co_return not_sent("the quorum", cancellation.stop.stop_requested());
   Error error = overloaded->overload();
-  for (const auto& router : routers_) router->node.commands.on_not_admitted(limits.deadline);
+  for (const auto& router : routers_) router->node.commands.on_not_admitted(cancellation.deadline);
   co_return std::move(error);
 }
 

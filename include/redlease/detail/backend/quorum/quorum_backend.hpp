@@ -27,21 +27,22 @@ class QuorumBackend final : public Backend {
  public:
   QuorumBackend(Loop&, std::shared_ptr<Quorum>, const NodeConfig&, std::string_view name);
 
-  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
-  Task<Renewal> renew(const RenewRequest&, const Limits&) override;
-  Task<Released> release(const ReleaseRequest&, const Limits&) override;
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
+  Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
+  Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
   struct Inspection {
     std::vector<Result<LeaseInfo>> each;  // by node
     std::optional<Error> error;           // unless a majority has answered
   };
-  Task<Inspection> inspect_each(std::string_view key, const Limits&, VoteCount::Until);
+  Task<Inspection> inspect_each(std::string_view key, const Cancellation&, VoteCount::Until);
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
-                                 const Limits&) override;
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
-  Task<Result<Unit>> ping(const Limits&) override;
-  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+                                 const Cancellation&) override;
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                  const Cancellation&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
+  Task<Result<Unit>> ping(const Cancellation&) override;
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
   std::string_view refusal_of_records() const noexcept override {
     return "if one server of a quorum restarts empty, a majority may not know of a run and repeat it. Use one server, "
            "Sentinel or Cluster";
@@ -67,18 +68,18 @@ class QuorumBackend final : public Backend {
     WithdrawalQueue queue;
 
    private:
-    Task<Released> withdraw(Orphan&, const Limits&) override;
+    Task<Released> withdraw(PendingWithdrawal&, const Cancellation&) override;
     Router& router_;
   };
 
   // Why a call sends nothing. `ttl`: of the lease that it would create or renew.
-  std::optional<Error> refusal(const Limits&, Millis ttl = {}) const;
+  std::optional<Error> refusal(const Cancellation&, Millis ttl = {}) const;
   // Sends one request to all servers, and counts the votes.
-  Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Limits&);
+  Task<void> vote(VoteCount&, Link::Priority, FanOut::Encode, VoteCount::Judge, VoteCount::Until, const Cancellation&);
 
-  Task<Acquisition> win_majority(const AcquireRequest&, Doubt&, const Limits&);
-  Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Limits&);
-  Task<Renewal> adopt(const RenewRequest&, const Limits&);
+  Task<Acquisition> win_majority(const AcquireRequest&, InDoubtRequests&, const Cancellation&);
+  Task<bool> take_back(const AcquireRequest&, const FencedRound&, const Cancellation&);
+  Task<Renewal> adopt(const RenewRequest&, const Cancellation&);
   // `expires_by`: when the lease ends at the latest.
   void post_release(QuorumRelease, ServerSet, Deadline expires_by);
   Task<void> finish_release(std::unique_ptr<Release>, Deadline expires_by);

@@ -78,9 +78,9 @@ QuorumBackend::QuorumBackend(Loop& loop, std::shared_ptr<Quorum> quorum, const N
   for (std::size_t i = 0; i < nodes_.size(); ++i) deferred_.emplace_back(*this, i);
 }
 
-std::optional<Error> QuorumBackend::refusal(const Limits& limits, Millis ttl) const {
-  const bool stopped = limits.stop.stop_requested();
-  if (stopped || loop().cached_now() >= limits.deadline) return not_sent(server(), stopped);
+std::optional<Error> QuorumBackend::refusal(const Cancellation& cancellation, Millis ttl) const {
+  const bool stopped = cancellation.stop.stop_requested();
+  if (stopped || loop().cached_now() >= cancellation.deadline) return not_sent(server(), stopped);
   const Millis quarantine = nodes_.quarantine();
   if (quarantine == Millis(0) || ttl <= quarantine) return std::nullopt;
   return Error{
@@ -104,14 +104,14 @@ std::string_view QuorumBackend::refusal_of(Share::Kind kind) const noexcept {
 }
 
 Task<void> QuorumBackend::vote(VoteCount& votes, Link::Priority priority, FanOut::Encode encode, VoteCount::Judge judge,
-                               VoteCount::Until until, const Limits& limits) {
-  co_await servers_.connect(limits);
-  FanOut requests(servers_, {.priority = priority}, limits);
+                               VoteCount::Until until, const Cancellation& cancellation) {
+  co_await servers_.connect(cancellation);
+  FanOut requests(servers_, {.priority = priority}, cancellation);
   requests.send_all(encode);
   co_await votes.count(requests, judge, until);
 }
 
-Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key, const Limits& limits,
+Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key, const Cancellation& cancellation,
                                                             VoteCount::Until until) {
   std::vector<Result<LeaseInfo>> each;
   for (std::size_t i = 0; i < nodes_.size(); ++i)
@@ -121,22 +121,22 @@ Task<QuorumBackend::Inspection> QuorumBackend::inspect_each(std::string_view key
     return vote_of_result(each[result.index] = decode_inspect(result), why);
   };
   VoteCount votes(servers_);
-  co_await vote(votes, Link::Priority::acquire, encode, judge, until, limits);
+  co_await vote(votes, Link::Priority::acquire, encode, judge, until, cancellation);
   Inspection inspection{std::move(each), std::nullopt};
   if (votes.ballot().count(Ballot::Vote::yes) < votes.ballot().majority()) inspection.error = votes.error("answered");
   co_return std::move(inspection);
 }
 
-Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Limits& limits) {
-  if (auto error = refusal(limits)) co_return named("inspect", key, *std::move(error));
-  const Inspection inspection = co_await inspect_each(key, limits, VoteCount::Until::all_but_stragglers);
+Task<Result<LeaseInfo>> QuorumBackend::inspect(std::string_view key, const Cancellation& cancellation) {
+  if (auto error = refusal(cancellation)) co_return named("inspect", key, *std::move(error));
+  const Inspection inspection = co_await inspect_each(key, cancellation, VoteCount::Until::all_but_stragglers);
   if (inspection.error) co_return named("inspect", key, *inspection.error);
   co_return merged(inspection.each);
 }
 
 Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
-                                              const Limits& limits) {
-  if (auto error = refusal(limits)) co_return named("break", key, *std::move(error));
+                                              const Cancellation& cancellation) {
+  if (auto error = refusal(cancellation)) co_return named("break", key, *std::move(error));
   if (only) {
     const Error error{
         Errc::unsupported,
@@ -151,14 +151,14 @@ Task<Result<bool>> QuorumBackend::break_lease(std::string_view key, std::optiona
     return vote_of_result(broken, why);
   };
   VoteCount votes(servers_);
-  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::all_but_stragglers, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::all_but_stragglers, cancellation);
   if (votes.ballot().has_majority()) co_return Result<bool>(removed);
   co_return named("break", key, undecided(votes.ballot(), votes.error("did it")));
 }
 
 Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                               const Limits& limits) {
-  if (auto error = refusal(limits)) co_return named("write", key, *std::move(error));
+                                               const Cancellation& cancellation) {
+  if (auto error = refusal(cancellation)) co_return named("write", key, *std::move(error));
   FencingToken highest = fence;
   const auto encode = [&](Encoder& out, std::size_t) { encode_fenced_set(out, key, value, fence); };
   const auto judge = [&](FanOut::Result& result, Error& why) {
@@ -168,24 +168,24 @@ Task<Result<Fenced>> QuorumBackend::fenced_set(std::string_view key, std::string
     return written.value().accepted ? Ballot::Vote::yes : Ballot::Vote::no;
   };
   VoteCount votes(servers_);
-  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, cancellation);
   if (votes.ballot().has_majority()) co_return Fenced{true, fence};
   if (votes.ballot().refused()) co_return Fenced{false, highest};
   co_return named("write", key, undecided(votes.ballot(), votes.error("wrote it")));
 }
 
-Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, const Limits&) {
+Task<Result<std::optional<std::string>>> QuorumBackend::fenced_get(std::string_view key, const Cancellation&) {
   const Error error{Errc::unsupported,
                     "a quorum's servers may have different values that were written with one fence; nothing was sent"};
   co_return named("fenced_get", key, error);
 }
 
-Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const Limits&) {
+Task<Result<RecordReply>> QuorumBackend::swap_record(const RecordRequest&, const Cancellation&) {
   co_return Error{Errc::unsupported, std::string(refusal_of_records())};
 }
 
-Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
-  if (auto error = refusal(limits)) co_return *std::move(error);
+Task<Result<Unit>> QuorumBackend::ping(const Cancellation& cancellation) {
+  if (auto error = refusal(cancellation)) co_return *std::move(error);
   // Without a key, which a user may be refused.
   const auto encode = [](Encoder& out, std::size_t) { out.script(Scripts::time, 0, {}); };
   const auto judge = [](FanOut::Result& result, Error& why) {
@@ -193,7 +193,7 @@ Task<Result<Unit>> QuorumBackend::ping(const Limits& limits) {
     return result.has_reply() ? Ballot::Vote::yes : Ballot::Vote::unavailable;
   };
   VoteCount votes(servers_);
-  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, limits);
+  co_await vote(votes, Link::Priority::release, encode, judge, VoteCount::Until::majority, cancellation);
   if (votes.ballot().has_majority()) co_return Unit{};
   co_return votes.error("answered");
 }

@@ -11,10 +11,10 @@ class QuorumDialer final : public Dialer {
  public:
   QuorumDialer(Loop& loop, QuorumNodes& nodes, std::size_t node)
       : Dialer(loop, nodes.endpoint(node)), nodes_(nodes), node_(node) {}
-  Task<Opened> open(const Limits&) override;
+  Task<Opened> open(const Cancellation&) override;
 
  private:
-  Task<Result<NodeIdentity>> identify(Connection&, const Limits&);
+  Task<Result<NodeIdentity>> identify(Connection&, const Cancellation&);
 
   QuorumNodes& nodes_;
   const std::size_t node_;

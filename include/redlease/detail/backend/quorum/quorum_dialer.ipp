@@ -19,11 +19,11 @@ bool always_syncs(const Reply& reply) noexcept {
 
 }  // namespace
 
-Task<Opened> QuorumDialer::open(const Limits& limits) {
-  Opened opened = co_await dial(endpoint(), limits);
+Task<Opened> QuorumDialer::open(const Cancellation& cancellation) {
+  Opened opened = co_await dial(endpoint(), cancellation);
   if (opened.has_value()) {
     Connection& connection = *opened.value();
-    const Result<NodeIdentity> identity = co_await identify(connection, limits);
+    const Result<NodeIdentity> identity = co_await identify(connection, cancellation);
     if (identity.has_value()) {
       const Result<std::stop_token> admitted = nodes_.admit(node_, identity.value(), loop().now());
       if (!admitted.has_value()) co_return admitted.error();
@@ -39,9 +39,9 @@ Task<Opened> QuorumDialer::open(const Limits& limits) {
 }
 
 // The run_id is empty if the server does not report it and the quarantine is 0.
-Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const Limits& limits) {
+Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const Cancellation& cancellation) {
   const auto encode_info = [](Encoder& out) { out.command({"INFO"}); };
-  const auto info = co_await connection.call(encode_info, limits);
+  const auto info = co_await connection.call(encode_info, cancellation);
   if (!info.has_value()) co_return info.error();
   const Reply& reply = info.value().front();
   NodeIdentity who;
@@ -65,7 +65,7 @@ Task<Result<NodeIdentity>> QuorumDialer::identify(Connection& connection, const 
       out.must_run = true;
       out.script(Scripts::time, 0, {});
     };
-    const auto config = co_await connection.call(encode_config, limits);
+    const auto config = co_await connection.call(encode_config, cancellation);
     if (!config.has_value()) co_return config.error();
     const Reply& settings = config.value().front();
     if (settings.kind != Reply::Kind::array && !settings.is_error())

@@ -32,11 +32,12 @@ Released released_by(const Ballot& ballot, bool taken, std::size_t forgotten) no
 
 // A release at several servers. It goes on in the background when a majority has replied.
 struct QuorumBackend::Release {
-  Release(QuorumServers& servers, QuorumRelease what, ServerSet holders, const Limits& limits, Deadline late_until)
+  Release(QuorumServers& servers, QuorumRelease what, ServerSet holders, const Cancellation& cancellation,
+          Deadline late_until)
       : release(std::move(what)),
         retention(servers[0].config().retention),
         unconfirmed(holders),
-        requests(servers, {.late_until = late_until}, limits) {}
+        requests(servers, {.late_until = late_until}, cancellation) {}
 
   void operator()(Encoder& out, std::size_t) const { encode_quorum_release(out, retention, release); }
 
@@ -61,11 +62,11 @@ struct QuorumBackend::Release {
   FanOut requests;
 };
 
-Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limits& limits) {
+Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Cancellation& cancellation) {
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
   const std::string_view verb = withdrawal ? "withdraw" : "release";
-  if (auto error = refusal(limits)) co_return Released{.error = named(verb, request.key, *std::move(error))};
-  co_await servers_.connect(limits);
+  if (auto error = refusal(cancellation)) co_return Released{.error = named(verb, request.key, *std::move(error))};
+  co_await servers_.connect(cancellation);
 
   QuorumGrants::Grant grant = grants_.take(request.token);
   const bool known = grant.until != Deadline();
@@ -75,7 +76,7 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
   auto release = std::make_unique<Release>(servers_,
                                            QuorumRelease{std::string(request.key), std::string(request.token),
                                                          ordered_since, true, request.min_hold, grant.unanswered},
-                                           grant.servers, limits, request.late_until);
+                                           grant.servers, cancellation, request.late_until);
   if (!withdrawal) queues_.on_releasing(request.key);
   release->requests.send_all(*release);
 
@@ -104,7 +105,8 @@ Task<Released> QuorumBackend::release(const ReleaseRequest& request, const Limit
 
   if (nothing_left(released.outcome)) {
     if (has_waiters) queues_.on_released_to_waiters(request.key);
-    if (request.doubt != nullptr) request.doubt->refused_after = Deadline::min();  // the servers refuse the token now
+    if (request.in_doubt_requests != nullptr)
+      request.in_doubt_requests->refused_after = Deadline::min();  // the servers refuse the token now
     co_return std::move(released);
   }
   if (known) grants_.put(request.token, std::move(grant), loop().now());  // it will be released again
@@ -121,8 +123,8 @@ bool QuorumBackend::has_replied_since(std::string_view, Deadline time) {
 
 void QuorumBackend::post_release(QuorumRelease what, ServerSet holders, Deadline expires_by) {
   if (holders == 0) return;
-  const Limits limits{loop().now() + background_timeout, {}};
-  auto release = std::make_unique<Release>(servers_, std::move(what), holders, limits, expires_by);
+  const Cancellation cancellation{loop().now() + background_timeout, {}};
+  auto release = std::make_unique<Release>(servers_, std::move(what), holders, cancellation, expires_by);
   release->requests.send_all(*release, holders);
   releases_.spawn(finish_release(std::move(release), expires_by));
 }
@@ -139,21 +141,22 @@ Task<void> QuorumBackend::finish_release(std::unique_ptr<Release> release, Deadl
   for (std::size_t i = 0; i < servers_.size(); ++i) {
     if ((release->unconfirmed & only(i)) == 0) continue;
     const bool may_overtake = (what.unanswered.servers & only(i)) != 0;
-    Orphan orphan{.key = what.key,
-                  .token = what.token,
-                  .op_timeout = background_timeout,
-                  .expires_by = deadline_after(expires_by, assumed_max_delay),
-                  .min_hold = what.min_hold};
-    deferred_[i].queue.add(std::move(orphan), may_overtake ? refused_after : Deadline::min());
+    PendingWithdrawal withdrawal{.key = what.key,
+                                 .token = what.token,
+                                 .op_timeout = background_timeout,
+                                 .expires_by = deadline_after(expires_by, assumed_max_delay),
+                                 .min_hold = what.min_hold};
+    deferred_[i].queue.add(std::move(withdrawal), may_overtake ? refused_after : Deadline::min());
   }
 }
 
-Task<Released> QuorumBackend::DeferredReleases::withdraw(Orphan& orphan, const Limits& limits) {
-  const QuorumRelease release{.key = orphan.key, .token = orphan.token, .min_hold = orphan.min_hold};
+Task<Released> QuorumBackend::DeferredReleases::withdraw(PendingWithdrawal& withdrawal,
+                                                         const Cancellation& cancellation) {
+  const QuorumRelease release{.key = withdrawal.key, .token = withdrawal.token, .min_hold = withdrawal.min_hold};
   const auto encode = [&](Encoder& out) { encode_quorum_release(out, router_.config().retention, release); };
-  const Command command{.encode = encode, .late_until = orphan.expires_by};
+  const Command command{.encode = encode, .late_until = withdrawal.expires_by};
   Execution execution;
-  co_await execute(router_, command, limits, execution);
+  co_await execute(router_, command, cancellation, execution);
   co_return decode_release(execution, ReleaseKind::withdraw);
 }
 

@@ -76,19 +76,19 @@ class QuorumBackend::RenewalInFlight {
   const FanOut& requests_;
 };
 
-Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& limits) {
-  if (auto error = refusal(limits, request.ttl))
+Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
+  if (auto error = refusal(cancellation, request.ttl))
     co_return Renewal{.error = named("renew", request.key, *std::move(error))};
-  co_await servers_.connect(limits);
+  co_await servers_.connect(cancellation);
   // To repair a lease that another Client has acquired, its fence is needed.
   const QuorumGrants::Grant grant = grants_.renewing(request.token, request.ttl, loop().cached_now());
-  if (grant.fence == FencingToken{0}) co_return co_await adopt(request, limits);
+  if (grant.fence == FencingToken{0}) co_return co_await adopt(request, cancellation);
 
   const Deadline begun = loop().cached_now(), counted_from = servers_[0].lease_time();
   const auto encode = [&](Encoder& out, std::size_t) {
-    encode_quorum_renew(out, retention_, request, grant, {grant.fence, limits.deadline}, loop().cached_now());
+    encode_quorum_renew(out, retention_, request, grant, {grant.fence, cancellation.deadline}, loop().cached_now());
   };
-  FanOut requests(servers_, {.priority = Link::Priority::renewal, .late_until = request.late_until}, limits);
+  FanOut requests(servers_, {.priority = Link::Priority::renewal, .late_until = request.late_until}, cancellation);
   const RenewalInFlight in_flight(*this, request.token, requests);
   requests.send_all(encode);
   grants_.on_sent(request.token, requests.running());
@@ -101,7 +101,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
     // What a minority still has is of no use to anybody. But after late replies, a later renewal may have kept the
     // lease.
     const bool superseded =
-        loop().now() >= limits.deadline && grants_.may_be_renewed_after(request.token, counted_from);
+        loop().now() >= cancellation.deadline && grants_.may_be_renewed_after(request.token, counted_from);
     if (votes.ballot().refused() && !superseded) {
       requests.cancel();
       in_flight.record();
@@ -119,9 +119,9 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
                   .partial = votes.ballot().count(Ballot::Vote::no) > 0};
   if (request.adopt) renewal.fence = grant.fence;
   // A majority has the lease until then, so whoever was granted it elsewhere since got no majority.
-  const Deadline repair_until = std::min(limits.deadline, begun + request.ttl / 2);
+  const Deadline repair_until = std::min(cancellation.deadline, begun + request.ttl / 2);
   const auto repair = [&] {
-    if (limits.stop.stop_requested()) return;  // the lease may have been released
+    if (cancellation.stop.stop_requested()) return;  // the lease may have been released
     for (std::size_t i = 0; i < servers_.size() && loop().cached_now() < repair_until; ++i) {
       const Repair with{std::exchange(replies.granted_since[i], FencingToken{0}), repair_until};
       Connection* const connection = with.fence != FencingToken{0} ? servers_[i].node.commands.connection() : nullptr;
@@ -129,7 +129,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
         encode_quorum_renew(out, retention_, request, grant, with, loop().cached_now());
         in_flight.on_unanswered(only(i), out.refused_after);  // nobody reads the reply
       };
-      if (connection != nullptr) (void)connection->post(encode_repair, limits.deadline);
+      if (connection != nullptr) (void)connection->post(encode_repair, cancellation.deadline);
     }
   };
   repair();
@@ -137,7 +137,7 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
 
   request.on_majority(renewal);
   for (;;) {
-    FanOut::Result* const result = co_await requests.next(limits.deadline);
+    FanOut::Result* const result = co_await requests.next(cancellation.deadline);
     if (result == nullptr) break;
     Error ignored;
     if (replies.vote(*result, ignored) == Ballot::Vote::no && !std::exchange(renewal.partial, true))
@@ -149,9 +149,9 @@ Task<Renewal> QuorumBackend::renew(const RenewRequest& request, const Limits& li
 }
 
 // Renews a lease of another Client and learns its fence: src/lua/exclusive/adopt.lua at each server.
-Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Limits& limits) {
+Task<Renewal> QuorumBackend::adopt(const RenewRequest& request, const Cancellation& cancellation) {
   const Deadline counted_from = servers_[0].lease_time();
-  FencedRound round(servers_, {.key = request.key, .priority = Link::Priority::renewal}, request.token, limits);
+  FencedRound round(servers_, {.key = request.key, .priority = Link::Priority::renewal}, request.token, cancellation);
   bool taken = false;
   const auto encode = [&](Encoder& out, std::size_t) { encode_adopt(out, retention_, request); };
   const auto count = [&](FanOut::Result& result) {

@@ -17,7 +17,7 @@ class AckGroup {
 
   // Empty: they have the lease, with the ttl that it was given. Leaves some of the time for giving it back.
   // Corrects AckedLease::counted_from to what the acknowledged expiry proves.
-  Task<std::optional<Error>> wait(AckedLease&, const Limits&);
+  Task<std::optional<Error>> wait(AckedLease&, const Cancellation&);
 
  private:
   struct Member;

@@ -45,22 +45,22 @@ struct AckGroup::Member : ListHook<> {
   std::optional<Error> error;
 };
 
-Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Limits& limits) {
+Task<std::optional<Error>> AckGroup::wait(AckedLease& lease, const Cancellation& cancellation) {
   Loop& loop = dialer_.loop();
   const Deadline begun = loop.now();
-  const auto time = std::min<LeaseClock::duration>(time_left(limits.deadline, begun), max_ack_wait);
+  const auto time = std::min<LeaseClock::duration>(time_left(cancellation.deadline, begun), max_ack_wait);
   Member self(loop, lease, begun + time);
   self.wait_until = begun + time_for_replicas(time);
   pending_.push_back(self);
   if (std::ranges::all_of(channels_, [](const Channel& each) { return each.task.empty(); })) start_channel();
 
   // A lease that has just missed a slow WAIT would wait twice as long, so it gets another connection.
-  bool done = co_await self.done.wait(begun + time / 16, limits.stop);
-  if (!done && self.reply == 0 && !limits.stop.stop_requested()) start_channel();
-  if (!done) done = co_await self.done.wait(begun + time / 4 * 3, limits.stop);
-  if (!done && self.outlasts_wait) done = co_await self.done.wait(self.deadline, limits.stop);
+  bool done = co_await self.done.wait(begun + time / 16, cancellation.stop);
+  if (!done && self.reply == 0 && !cancellation.stop.stop_requested()) start_channel();
+  if (!done) done = co_await self.done.wait(begun + time / 4 * 3, cancellation.stop);
+  if (!done && self.outlasts_wait) done = co_await self.done.wait(self.deadline, cancellation.stop);
   if (done) co_return std::move(self.error);
-  const bool stopped = limits.stop.stop_requested();
+  const bool stopped = cancellation.stop.stop_requested();
   co_return stopped || self.outlasts_wait ? no_reply(dialer_.server(), stopped) : unconfirmed(acks_, dialer_.server());
 }
 
@@ -125,8 +125,8 @@ Task<void> AckGroup::commit(Link& link) {
     on_touched(*member, reply);
     any_missing = any_missing || (member->error && member->error->code == Errc::too_few_acks);
   };
-  const Limits limits{deadline, {}};
-  const Response response = co_await link.call(encode, Link::Priority::release, limits, on_reply);
+  const Cancellation cancellation{deadline, {}};
+  const Response response = co_await link.call(encode, Link::Priority::release, cancellation, on_reply);
 
   Connection* const connection = link.find(response.connection);
   if (demoted && connection != nullptr) connection->on_demoted();

@@ -19,7 +19,7 @@ class ClusterRouter final : public Router {
   bool has_slots() const noexcept override { return true; }
   Node* node_for(std::string_view key) override;
   std::vector<Node*> nodes() override;
-  Task<std::optional<Error>> discover(const Limits&) override;
+  Task<std::optional<Error>> discover(const Cancellation&) override;
   std::optional<Error> validate(std::string_view key) const override;
   Node* on_redirection(Node& from, const Redirection&) override;
   bool on_failure(Node&) override;

@@ -20,17 +20,17 @@ class MemberDialer final : public Dialer {
   bool follows_failover() const noexcept override { return true; }
 
   // With connect_failed, execute() has the map refreshed and tries again.
-  Task<Opened> open(const Limits& limits) override {
+  Task<Opened> open(const Cancellation& cancellation) override {
     if (endpoint().port == 0) co_return no_address(endpoint().host);
-    refresher_.allow(limits);
+    refresher_.allow(cancellation);
     const std::stop_source primary = topology_.primary_of(member);
-    const UntilReplaced attempt(limits, primary);
-    Opened opened = co_await dial(endpoint(), attempt.limits());
+    const UntilReplaced attempt(cancellation, primary);
+    Opened opened = co_await dial(endpoint(), attempt.cancellation());
     std::optional<Error> error;
     if (opened.has_value()) {
-      error = co_await verify(*opened.value(), attempt.limits());
+      error = co_await verify(*opened.value(), attempt.cancellation());
     } else {
-      error = co_await explain(opened.error(), limits);
+      error = co_await explain(opened.error(), cancellation);
     }
     if (primary.stop_requested())
       co_return Error{Errc::connect_failed, fmt::format("{} is no longer a primary; nothing was sent", server())};
@@ -43,8 +43,8 @@ class MemberDialer final : public Dialer {
   ClusterTopology::Member& member;
 
  private:
-  Task<std::optional<Error>> verify(Connection& connection, const Limits& limits) {
-    const Result<SlotMap> map = co_await read_slot_map(connection, limits);
+  Task<std::optional<Error>> verify(Connection& connection, const Cancellation& cancellation) {
+    const Result<SlotMap> map = co_await read_slot_map(connection, cancellation);
     if (map.has_value()) co_return topology_.check_member(endpoint(), map.value());
     if (!connection.is_open() || !connection.is_idle()) co_return map.error();
     co_return Error{
@@ -54,10 +54,10 @@ class MemberDialer final : public Dialer {
 
   // Another server at this address may have another password, certificate or protocol. Such an error is final only if
   // the rest of the cluster fails too, or if the node has slots and has never worked.
-  Task<Error> explain(const Error& error, const Limits& limits) {
+  Task<Error> explain(const Error& error, const Cancellation& cancellation) {
     if (is_unreachable(error.code) || error.code == Errc::cancelled) co_return error;
     topology_.on_failure(member);
-    const std::optional<Error> no_map = co_await refresher_.refresh(limits);
+    const std::optional<Error> no_map = co_await refresher_.refresh(cancellation);
     const bool not_ready = error.code == Errc::not_ready;  // also a login that is refused while credentials rotate
     if (no_map || (topology_.has_slots(member) && (!member.verified || not_ready))) co_return error;
     co_return Error{Errc::connect_failed, error.detail};
@@ -88,9 +88,9 @@ std::vector<Node*> ClusterRouter::nodes() {
   return all;
 }
 
-Task<std::optional<Error>> ClusterRouter::discover(const Limits& limits) {
+Task<std::optional<Error>> ClusterRouter::discover(const Cancellation& cancellation) {
   if (topology_->is_known()) co_return std::nullopt;
-  co_return co_await refresher_.refresh(limits);
+  co_return co_await refresher_.refresh(cancellation);
 }
 
 std::optional<Error> ClusterRouter::validate(std::string_view key) const {

@@ -34,7 +34,7 @@ struct Execution : Response {
 // The one way to a server for every command of every topology. It follows MOVED and ASK, sends a script's text after
 // NOSCRIPT, replaces a broken connection, and backs off, all within the limits. Error replies are interpreted.
 // It fills in the caller's Execution, which is too large to be passed up from frame to frame.
-Task<void> execute(Router&, const Command&, const Limits&, Execution&);
+Task<void> execute(Router&, const Command&, const Cancellation&, Execution&);
 
 // Records that an earlier attempt got no reply. Whatever became of this one, the request may then have been executed.
 void mark_as_resent(Execution&);

@@ -165,16 +165,16 @@ class Attempts {
 // Waits for the reply to a withdrawal for as long as sending it again could not help, which is until the link has
 // another connection that works. False: there is no reply.
 Task<bool> await_until_replaced(Request& request, const Execution& execution, Link& link, Router& router,
-                                const Limits& limits, Deadline until) {
+                                const Cancellation& cancellation, Deadline until) {
   Loop& loop = router.loop();
-  const auto timeout = time_left(limits.deadline, loop.cached_now());
+  const auto timeout = time_left(cancellation.deadline, loop.cached_now());
   for (;;) {
-    const Deadline end = request.in_flight() ? until : limits.deadline;
+    const Deadline end = request.in_flight() ? until : cancellation.deadline;
     if (loop.now() >= end) co_return false;
     const bool done = co_await request.wait(std::min<Deadline>(end, loop.cached_now() + replacement_check_interval));
     if (done) co_return true;
     if (!request.in_flight()) continue;
-    if (loop.cached_now() >= limits.deadline) request.on_overdue();
+    if (loop.cached_now() >= cancellation.deadline) request.on_overdue();
     if (link.is_replaced(execution.connection)) co_return false;
     if (link.is_usable()) continue;
     link.reconnect(loop.cached_now() + timeout);
@@ -184,22 +184,22 @@ Task<bool> await_until_replaced(Request& request, const Execution& execution, Li
 
 }  // namespace
 
-Task<void> execute(Router& router, const Command& command, const Limits& limits, Execution& execution) {
+Task<void> execute(Router& router, const Command& command, const Cancellation& cancellation, Execution& execution) {
   Loop& loop = router.loop();
   std::optional<Error> refusal = command.is_lease ? router.validate(command.key) : std::nullopt;
   Attempts attempts(router, command);
-  const RequestTime time{loop.cached_now(), limits.deadline};
+  const RequestTime time{loop.cached_now(), cancellation.deadline};
   const auto encode = [&](Encoder& out) { attempts.encode(out, execution); };
 
   for (Backoff backoff(Millis(5), Millis(100)); !refusal;) {
     Node* const node = attempts.node();
     if (node == nullptr) {
-      refusal = co_await router.discover(limits);
+      refusal = co_await router.discover(cancellation);
       continue;
     }
     Link& link = attempts.link_to(*node);
-    if (loop.cached_now() >= limits.deadline || limits.stop.stop_requested()) {
-      if (!execution.error.code) execution.error = not_sent(link.server(), limits.stop.stop_requested());
+    if (loop.cached_now() >= cancellation.deadline || cancellation.stop.stop_requested()) {
+      if (!execution.error.code) execution.error = not_sent(link.server(), cancellation.stop.stop_requested());
       break;
     }
 
@@ -210,26 +210,26 @@ Task<void> execute(Router& router, const Command& command, const Limits& limits,
     request.is_idempotent = command.idempotent;
     request.on_reply = command.on_reply;
     link.submit(request, command.priority, command.behind);
-    const bool may_be_late = command.late_until > limits.deadline;
+    const bool may_be_late = command.late_until > cancellation.deadline;
     bool done = false;
     if (may_be_late && command.priority != Link::Priority::renewal) {
-      done = co_await await_until_replaced(request, execution, link, router, limits, command.late_until);
+      done = co_await await_until_replaced(request, execution, link, router, cancellation, command.late_until);
     } else {
-      done = co_await request.wait(limits);
+      done = co_await request.wait(cancellation);
       if (!done && may_be_late && request.in_flight()) {
         request.on_overdue();
         router.on_failure(*node);
         done = co_await request.wait(command.late_until);
       }
     }
-    if (!done) link.give_up(request, limits.stop.stop_requested());
+    if (!done) link.give_up(request, cancellation.stop.stop_requested());
 
     const Attempts::Next next = attempts.on_response(execution);
     if (next == Attempts::Next::done) break;
     if (next == Attempts::Next::back_off) {
       const Deadline retry_at = loop.now() + loop.jittered(backoff.next());
-      if (retry_at >= limits.deadline) break;
-      co_await loop.sleep_until(retry_at, limits);
+      if (retry_at >= cancellation.deadline) break;
+      co_await loop.sleep_until(retry_at, cancellation);
     }
   }
   if (refusal) execution.error = *std::move(refusal);

@@ -14,7 +14,7 @@ namespace redlease::inline v0::detail {
 
 // What all servers of a Client have in common. See ClientOptions.
 struct NodeConfig {
-  const Clock* clock{&Clock::real()};  // of leases. Limits always use the loop's
+  const Clock* clock{&Clock::real()};  // of leases. Cancellation always use the loop's
   Millis retention{};
   Acks acks{};
   Link::Options link{};
@@ -65,7 +65,7 @@ class Router {
   virtual Node* node_for(std::string_view key) = 0;
   // All that have keys, once they are known.
   virtual std::vector<Node*> nodes() { return {node_for({})}; }
-  virtual Task<std::optional<Error>> discover(const Limits&) { co_return std::nullopt; }
+  virtual Task<std::optional<Error>> discover(const Cancellation&) { co_return std::nullopt; }
   // Why no lease can have this key.
   virtual std::optional<Error> validate(std::string_view /*key*/) const { return std::nullopt; }
   // Returns the node that it names, or `from` if it names none. Null: this topology has no redirections.

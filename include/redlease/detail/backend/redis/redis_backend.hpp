@@ -17,23 +17,24 @@ class RedisBackend final : public Backend {
   RedisBackend(std::unique_ptr<Router> router, std::string_view server)
       : Backend(router->loop(), server), router_(std::move(router)), config_(router_->config()) {}
 
-  Task<Renewal> renew(const RenewRequest&, const Limits&) override;
-  Task<Released> release(const ReleaseRequest&, const Limits&) override;
+  Task<Renewal> renew(const RenewRequest&, const Cancellation&) override;
+  Task<Released> release(const ReleaseRequest&, const Cancellation&) override;
   ServerId server_of(std::string_view key) override { return router_->node_for(key); }
-  Task<Result<LeaseInfo>> inspect(std::string_view key, const Limits&) override;
+  Task<Result<LeaseInfo>> inspect(std::string_view key, const Cancellation&) override;
   Task<Result<bool>> break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
-                                 const Limits&) override;
-  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken, const Limits&) override;
-  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Limits&) override;
-  Task<Result<Unit>> ping(const Limits&) override;
+                                 const Cancellation&) override;
+  Task<Result<Fenced>> fenced_set(std::string_view key, std::string_view value, FencingToken,
+                                  const Cancellation&) override;
+  Task<Result<std::optional<std::string>>> fenced_get(std::string_view key, const Cancellation&) override;
+  Task<Result<Unit>> ping(const Cancellation&) override;
 
   // In redis_record.ipp.
-  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Limits&) override;
+  Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 
   // In redis_queue.ipp. A waiter keeps its token, its arrival and its channel's name, also when its slot moves.
   bool attach(Waiter&) override;
-  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Limits&) override;
-  Task<Subscribed> subscribe(Waiter&, const Limits&) override;
+  Task<WaitReply> acquire(Waiter&, QueueMode, Millis lifetime, const Cancellation&) override;
+  Task<Subscribed> subscribe(Waiter&, const Cancellation&) override;
 
  private:
   // One request for the lease, which may take several scripts.
@@ -51,7 +52,7 @@ class RedisBackend final : public Backend {
   };
 
   Attempt prepare_attempt(Waiter&, QueueMode, Millis lifetime);
-  Task<void> send_acquire(Attempt&, const AcquireRequest&, Doubt&, const Limits&);
+  Task<void> send_acquire(Attempt&, const AcquireRequest&, InDoubtRequests&, const Cancellation&);
   bool has_replied_since(std::string_view key, Deadline) override;
   void on_queued(Waiter&, const Attempt&);
   // Notifies the observer, once, that waiters cannot be notified, and why.

@@ -18,25 +18,26 @@ constexpr int max_late_acquires = 3;
 constexpr Millis max_hand_over_delay{500};
 
 // A reply on their connection proves that the requests before it are over.
-void settle_doubt(Doubt& doubt, const Response& response) noexcept {
-  if (!response.was_received() || response.delivery == Delivery::in_doubt || response.connection != doubt.connection)
+void settle_doubt(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
+  if (!response.was_received() || response.delivery == Delivery::in_doubt ||
+      response.connection != in_doubt_requests.connection)
     return;
-  doubt.connection = 0;
-  doubt.refused_after = doubt.unordered_until;
+  in_doubt_requests.connection = 0;
+  in_doubt_requests.refused_after = in_doubt_requests.unordered_until;
 }
 
-void add_doubt(Doubt& doubt, const Response& response) noexcept {
-  if (std::exchange(doubt.connection, response.connection) != response.connection)
-    doubt.unordered_until = doubt.refused_after;
-  doubt.refused_after = std::max(doubt.refused_after, response.refused_after);
+void add_doubt(InDoubtRequests& in_doubt_requests, const Response& response) noexcept {
+  if (std::exchange(in_doubt_requests.connection, response.connection) != response.connection)
+    in_doubt_requests.unordered_until = in_doubt_requests.refused_after;
+  in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, response.refused_after);
 }
 
 // The lease is on the server although its request has failed. It stays there for a waiter's next request: if it were
 // released at once and that reply were lost, the release could arrive after the next grant and end it. Leaving releases
 // it.
-void require_withdrawal(Doubt& doubt, Deadline now) noexcept {
-  doubt.unordered_until = std::max(doubt.unordered_until, now);
-  doubt.refused_after = std::max(doubt.refused_after, doubt.unordered_until);
+void require_withdrawal(InDoubtRequests& in_doubt_requests, Deadline now) noexcept {
+  in_doubt_requests.unordered_until = std::max(in_doubt_requests.unordered_until, now);
+  in_doubt_requests.refused_after = std::max(in_doubt_requests.refused_after, in_doubt_requests.unordered_until);
 }
 
 // Whether SET may have stored its value, if this is its reply. A proxy may send an error for a command that has run.
@@ -61,15 +62,16 @@ Result<T> named_result(std::string_view verb, std::string_view key, Result<T> re
 }  // namespace
 
 // A grant counts only once enough replicas have it.
-Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request, Doubt& doubt,
-                                      const Limits& limits) {
+Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& request,
+                                      InDoubtRequests& in_doubt_requests, const Cancellation& cancellation) {
   bool plain = attempt.is_plain;
   // After a redirection, execute() sends the plain request again. The token that it then finds may have been stored by
   // an earlier SET, so such a lease counts from the first one.
   Deadline first_set = Deadline::max();
   const auto encode = [&](Encoder& out) {
     attempt.was_sent = true;
-    if (!plain) return encode_acquire(out, attempt.script, config_.retention, request, limits.deadline, attempt.queue);
+    if (!plain)
+      return encode_acquire(out, attempt.script, config_.retention, request, cancellation.deadline, attempt.queue);
     first_set = std::min(first_set, router_->lease_time());
     encode_plain_acquire(out, request);
   };
@@ -83,7 +85,7 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
   for (int late_replies = 0;;) {
     command.expires = !plain;
     Execution execution;
-    co_await execute(*router_, command, limits, execution);
+    co_await execute(*router_, command, cancellation, execution);
     if (std::exchange(plain, false)) {
       execution.counted_from = first_set;
       std::optional<Acquisition> outcome = decode_plain_acquire(execution, request.token);
@@ -98,27 +100,28 @@ Task<void> RedisBackend::send_acquire(Attempt& attempt, const AcquireRequest& re
     attempt.node = execution.node;
     recycle_reply(execution);
     AcquireReply& reply = attempt.reply;
-    execution.delivery == Delivery::in_doubt ? add_doubt(doubt, execution) : settle_doubt(doubt, execution);
+    execution.delivery == Delivery::in_doubt ? add_doubt(in_doubt_requests, execution)
+                                             : settle_doubt(in_doubt_requests, execution);
     if (reply.server_time != 0) attempt.node->on_server_time(execution, reply.server_time);
     // If the request was late only by the server's clock, that clock was set forward, and the next one will be in time.
-    if (reply.too_late && ++late_replies < max_late_acquires && !loop().expired(limits)) continue;
+    if (reply.too_late && ++late_replies < max_late_acquires && !loop().expired(cancellation)) continue;
 
     if (Granted* const granted = std::get_if<Granted>(&reply.outcome); granted != nullptr && config_.acks) {
       AckedLease lease{request.key, request.token, request.ttl, granted->counted_from};
-      std::optional<Error> error = co_await attempt.node->acks.wait(lease, limits);
+      std::optional<Error> error = co_await attempt.node->acks.wait(lease, cancellation);
       granted->counted_from = lease.counted_from;
       attempt.unacknowledged = error.has_value();
       if (error) reply.outcome = *std::move(error);
     }
     if (Error* const error = error_in(reply.outcome)) {
       *error = named("acquire", request.key, std::move(*error));
-      if (may_be_set || attempt.unacknowledged) require_withdrawal(doubt, loop().now());
+      if (may_be_set || attempt.unacknowledged) require_withdrawal(in_doubt_requests, loop().now());
     }
     co_return;
   }
 }
 
-Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& limits) {
+Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) {
     if (request.adopt) return encode_adopt(out, config_.retention, request);
     encode_renew(out, config_.retention, request);
@@ -130,14 +133,14 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
                         .late_until = request.late_until,
                         .single_key_from = Deadline::min()};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   Renewal renewal = request.adopt ? decode_adopt(execution) : decode_renew(execution);
   recycle_reply(execution);
 
   // If too few replicas confirm the renewal, its outcome is unknown, and the old deadline still holds.
   if (config_.acks && renewal.outcome == RenewOutcome::renewed) {
     AckedLease lease{request.key, request.token, request.ttl, renewal.counted_from, execution.asking};
-    std::optional<Error> error = co_await execution.node->acks.wait(lease, limits);
+    std::optional<Error> error = co_await execution.node->acks.wait(lease, cancellation);
     renewal.counted_from = lease.counted_from;
     if (error) {
       renewal = {.outcome = RenewOutcome::unknown, .error = *std::move(error)};
@@ -149,38 +152,39 @@ Task<Renewal> RedisBackend::renew(const RenewRequest& request, const Limits& lim
   co_return std::move(renewal);
 }
 
-Task<Released> RedisBackend::release(const ReleaseRequest& request, const Limits& limits) {
+Task<Released> RedisBackend::release(const ReleaseRequest& request, const Cancellation& cancellation) {
   const bool withdrawal = request.kind == ReleaseKind::withdraw;
   ScriptKind script = first_release_script(request);
   const auto encode = [&](Encoder& out) { encode_release(out, script, config_.retention, request); };
   Command command{.key = request.key, .encode = encode, .idempotent = true, .late_until = request.late_until};
   // One withdrawal behind the requests is enough, and their connection may be dead.
-  if (request.doubt != nullptr && !request.doubt->withdrawn) command.behind = request.doubt->connection;
+  if (request.in_doubt_requests != nullptr && !request.in_doubt_requests->withdrawn)
+    command.behind = request.in_doubt_requests->connection;
   if (!request.min_hold && request.queue_entry.empty()) {
     const Deadline now = loop().cached_now();
     command.single_key_from =
-        now + std::min<LeaseClock::duration>(time_left(limits.deadline, now) / 2, max_hand_over_delay);
+        now + std::min<LeaseClock::duration>(time_left(cancellation.deadline, now) / 2, max_hand_over_delay);
   }
-  const LeaseClock::duration timeout = time_left(limits.deadline, loop().cached_now());
+  const LeaseClock::duration timeout = time_left(cancellation.deadline, loop().cached_now());
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   while (const std::optional<ScriptKind> next = next_release_script(script, execution)) {
     script = *next;
     const bool was_resent = execution.resent;
-    if (request.doubt != nullptr) settle_doubt(*request.doubt, execution);
+    if (request.in_doubt_requests != nullptr) settle_doubt(*request.in_doubt_requests, execution);
     // If the caller accepts late replies, the first one may have come after the deadline.
     const Deadline late_deadline = std::min(request.late_until, deadline_after(loop().now(), timeout));
-    const Limits next_limits{std::max(limits.deadline, late_deadline), limits.stop};
+    const Cancellation next_cancellation{std::max(cancellation.deadline, late_deadline), cancellation.stop};
     execution = {};
-    co_await execute(*router_, command, next_limits, execution);
+    co_await execute(*router_, command, next_cancellation, execution);
     if (was_resent) mark_as_resent(execution);
   }
   Released released = decode_release(execution, request.kind);
   recycle_reply(execution);
 
-  if (request.doubt != nullptr) {
-    settle_doubt(*request.doubt, execution);
-    request.doubt->withdrawn = true;
+  if (request.in_doubt_requests != nullptr) {
+    settle_doubt(*request.in_doubt_requests, execution);
+    request.in_doubt_requests->withdrawn = true;
   }
   if (execution.delivery == Delivery::in_doubt) released.connection = execution.connection;
   if (released.error.code)
@@ -201,31 +205,31 @@ bool RedisBackend::has_replied_since(std::string_view key, Deadline time) {
   return node != nullptr && node->commands.has_replied_since(time);
 }
 
-Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Limits& limits) {
+Task<Result<LeaseInfo>> RedisBackend::inspect(std::string_view key, const Cancellation& cancellation) {
   bool is_large = false;
   const auto encode = [&](Encoder& out) { encode_inspect(out, key, is_large); };
   Command command{.key = key, .encode = encode, .priority = Link::Priority::acquire, .idempotent = true};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   if (has_too_many_shares(execution.reply)) {
     command.is_bulk = is_large = true;
     execution = {};
-    co_await execute(*router_, command, limits, execution);
+    co_await execute(*router_, command, cancellation, execution);
   }
   co_return named_result("inspect", key, decode_inspect(execution));
 }
 
 Task<Result<bool>> RedisBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode mode,
-                                             const Limits& limits) {
+                                             const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) { encode_break(out, config_.retention, key, mode, only); };
   const Command command{.key = key, .encode = encode};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   co_return named_result("break", key, decode_break(execution));
 }
 
 Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_view value, FencingToken fence,
-                                              const Limits& limits) {
+                                              const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) { encode_fenced_set(out, key, value, fence); };
   const Command command{.key = key,
                         .encode = encode,
@@ -234,11 +238,12 @@ Task<Result<Fenced>> RedisBackend::fenced_set(std::string_view key, std::string_
                         .single_key_from = Deadline::min(),
                         .is_bulk = value.size() >= min_bulk_size};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   co_return named_result("fenced_set", key, decode_fenced_set(execution));
 }
 
-Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_view key, const Limits& limits) {
+Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_view key,
+                                                                  const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) { encode_fenced_get(out, key); };
   const Command command{.key = key,
                         .encode = encode,
@@ -248,19 +253,19 @@ Task<Result<std::optional<std::string>>> RedisBackend::fenced_get(std::string_vi
                         .single_key_from = Deadline::min(),
                         .is_bulk = true};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   co_return named_result("fenced_get", key, decode_fenced_get(execution));
 }
 
-Task<Result<Unit>> RedisBackend::ping(const Limits& limits) {
-  std::optional<Error> unknown = co_await router_->discover(limits);
+Task<Result<Unit>> RedisBackend::ping(const Cancellation& cancellation) {
+  std::optional<Error> unknown = co_await router_->discover(cancellation);
   if (unknown) co_return *std::move(unknown);
   const auto encode = [](Encoder& out) { out.command({"PING"}); };
   const std::vector<Node*> nodes = router_->nodes();
   for (Node* const node : nodes) {
     const Command command{.encode = encode, .is_lease = false, .node = node};
     Execution execution;
-    co_await execute(*router_, command, limits, execution);
+    co_await execute(*router_, command, cancellation, execution);
     const std::string& text = execution.reply.text;
     if (execution.reply.is_error())
       co_return advised({classify(text).code, fmt::format("{} answered PING with {}", execution.server, text)}, text);

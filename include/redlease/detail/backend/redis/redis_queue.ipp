@@ -42,7 +42,7 @@ class ChannelMailbox final : public Mailbox {
   // no subscriber and passes the waiter over.
   ~ChannelMailbox() override {
     subscription.close(subscribed && !waiter_.in_queue &&
-                       waiter_.wakeup.loop().cached_now() >= waiter_.doubt.refused_after);
+                       waiter_.wakeup.loop().cached_now() >= waiter_.in_doubt_requests.refused_after);
   }
 
   std::optional<Notification> take() override {
@@ -97,17 +97,17 @@ bool RedisBackend::attach(Waiter& waiter) {
 }
 
 // At the node that has the lease, since a node counts only its own subscribers.
-Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
+Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Cancellation& cancellation) {
   Node* const node = router_->node_for(waiter.request.key);
   if (node == nullptr) co_return Subscribed::no;
   if (!waiter.mailbox || channel_of(waiter)->subscription.channel().is_sharded != shard_channels_)
     waiter.mailbox = std::make_unique<ChannelMailbox>(waiter, new_channel(waiter.request, shard_channels_),
                                                       static_cast<bool>(config_.acks));
   ChannelMailbox& mailbox = *channel_of(waiter);
-  const Subscribed result = co_await mailbox.subscription.open(node->subscriber, limits);
+  const Subscribed result = co_await mailbox.subscription.open(node->subscriber, cancellation);
   if (result == Subscribed::refused && mailbox.subscription.channel().is_sharded) {
     shard_channels_ = false;  // the server is older than Redis 7.0, or the user lacks the permission
-    co_return co_await subscribe(waiter, limits);
+    co_return co_await subscribe(waiter, cancellation);
   }
   mailbox.subscribed = result == Subscribed::yes;
   if (result == Subscribed::refused) report_polling(*node, mailbox.subscription.error());
@@ -118,19 +118,19 @@ Task<Subscribed> RedisBackend::subscribe(Waiter& waiter, const Limits& limits) {
 RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode how, Millis lifetime) {
   using Action = QueueRequest::Action;
   Attempt attempt;
-  Doubt& doubt = waiter.doubt;
+  InDoubtRequests& in_doubt_requests = waiter.in_doubt_requests;
   const std::string_view channel_id = waiter.mailbox ? channel_of(waiter)->channel_id() : "-";
   if (how == QueueMode::queue || how == QueueMode::reserve) {
     waiter.in_queue = true;
-    QueueEntry::write(doubt.queue_entry, waiter.request.token, waiter.request, lifetime, channel_id);
+    QueueEntry::write(in_doubt_requests.queue_entry, waiter.request.token, waiter.request, lifetime, channel_id);
     const bool needs_probe = how == QueueMode::queue && waiter.mailbox && loop().cached_now() >= next_probe_;
     attempt.queue = {.action = needs_probe ? Action::join_and_probe : Action::join,
-                     .entry = doubt.queue_entry,
+                     .entry = in_doubt_requests.queue_entry,
                      .arrival = waiter.arrival,
                      .lifetime = lifetime,
                      .channel_id = how == QueueMode::queue ? channel_id : "-"};
   } else if (how == QueueMode::last) {
-    attempt.queue = {.action = Action::leave, .entry = doubt.queue_entry, .arrival = waiter.arrival};
+    attempt.queue = {.action = Action::leave, .entry = in_doubt_requests.queue_entry, .arrival = waiter.arrival};
   }
 
   // After an unanswered request the token may hold the lease already, and the uncontended scripts repeat no grant.
@@ -149,17 +149,18 @@ RedisBackend::Attempt RedisBackend::prepare_attempt(Waiter& waiter, QueueMode ho
   attempt.is_plain = !waiter.request.fenced && !waiter.has_requested;
 
   // A reply behind the unanswered request settles it. But a connection that was silent twice may be dead.
-  attempt.behind = doubt.connection != waiter.followed ? doubt.connection : 0;
-  waiter.followed = doubt.connection;
+  attempt.behind = in_doubt_requests.connection != waiter.followed ? in_doubt_requests.connection : 0;
+  waiter.followed = in_doubt_requests.connection;
   // A lease that was handed over is idle until this request has fetched it.
   attempt.priority = std::exchange(waiter.has_turn, false) ? Link::Priority::release : Link::Priority::acquire;
   return attempt;
 }
 
-Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime, const Limits& limits) {
+Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis lifetime,
+                                      const Cancellation& cancellation) {
   if (waiter.queue_refused) how = QueueMode::once;
   Attempt attempt = prepare_attempt(waiter, how, lifetime);
-  co_await send_acquire(attempt, waiter.request, waiter.doubt, limits);
+  co_await send_acquire(attempt, waiter.request, waiter.in_doubt_requests, cancellation);
   waiter.among_shares = attempt.script == ScriptKind::shares;
   Acquisition& outcome = attempt.reply.outcome;
   if (attempt.was_sent) waiter.has_requested = true;
@@ -169,13 +170,13 @@ Task<WaitReply> RedisBackend::acquire(Waiter& waiter, QueueMode how, Millis life
   if (attempt.reply.queue_refused && !std::exchange(waiter.queue_refused, true)) {
     report_polling(*attempt.node, *error);
     waiter.in_queue = false;
-    waiter.doubt.queue_entry.clear();
-    co_return co_await acquire(waiter, how, lifetime, limits);
+    waiter.in_doubt_requests.queue_entry.clear();
+    co_return co_await acquire(waiter, how, lifetime, cancellation);
   }
   if (attempt.unacknowledged) {
     // The next request waits for the replicas again.
     // A code such as connection_closed would tell the caller that the server has executed nothing.
-    if (!error->is_final() && !limits.stop.stop_requested()) error->code = Errc::too_few_acks;
+    if (!error->is_final() && !cancellation.stop.stop_requested()) error->code = Errc::too_few_acks;
   } else if (error != nullptr) {
     // Whatever happened to this request, an earlier one may have been executed.
     waiter.in_doubt = waiter.in_doubt || std::holds_alternative<InDoubt>(outcome);

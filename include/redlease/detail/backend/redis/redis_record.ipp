@@ -12,7 +12,7 @@
 
 namespace redlease::inline v0::detail {
 
-Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request, const Limits& limits) {
+Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request, const Cancellation& cancellation) {
   const std::string record_key = helper_name(request.key, once_suffix);
   const bool writes = request.expected != request.desired;
   const auto encode = [&](Encoder& out) {
@@ -24,7 +24,7 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
                         .priority = writes ? Link::Priority::release : Link::Priority::acquire,
                         .idempotent = true};
   Execution execution;
-  co_await execute(*router_, command, limits, execution);
+  co_await execute(*router_, command, cancellation, execution);
   std::string_view text;
   std::string_view run;
   std::int64_t now_ms = 0;
@@ -36,7 +36,7 @@ Task<Result<RecordReply>> RedisBackend::swap_record(const RecordRequest& request
   if (config_.acks && !request.desired.empty() && reply.text == request.desired) {
     // The record itself is checked: after a failover, a server may have the lease without it.
     AckedLease record{record_key, request.desired, Millis(0), execution.counted_from};
-    std::optional<Error> error = co_await execution.node->acks.wait(record, limits);
+    std::optional<Error> error = co_await execution.node->acks.wait(record, cancellation);
     if (error) co_return Error{Errc::unknown_outcome, std::move(error->detail)};
   }
   co_return std::move(reply);

@@ -41,7 +41,7 @@ class Subscription {
   const Error& error() const noexcept { return error_; }
 
   // Subscribes, also again or at another server.
-  Task<Subscribed> open(Subscriber&, const Limits&);
+  Task<Subscribed> open(Subscriber&, const Cancellation&);
   // Takes over a channel from Subscriber::take_idle_channel().
   void resume(Subscriber&);
   // `reusable`: no queue can have the name any more, so the next waiter may take the channel.

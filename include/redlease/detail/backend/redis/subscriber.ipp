@@ -38,7 +38,7 @@ void Subscription::resume(Subscriber& subscriber) {
   active_ = true;
 }
 
-Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits) {
+Task<Subscribed> Subscription::open(Subscriber& subscriber, const Cancellation& cancellation) {
   attach(subscriber);
   message_.reset();
   const std::string channel = fmt::format("{}{}", channel_prefix, channel_.name);
@@ -47,7 +47,7 @@ Task<Subscribed> Subscription::open(Subscriber& subscriber, const Limits& limits
     subscriber.connection_ = out.connection.id;
     active_ = true;  // it must be undone from now on, even if no reply comes
   };
-  const Response response = co_await subscriber.link_.call(encode, Link::Priority::acquire, limits);
+  const Response response = co_await subscriber.link_.call(encode, Link::Priority::acquire, cancellation);
 
   error_ = response.error;
   const bool closed = response.delivery == Delivery::in_doubt && error_.code == Errc::connection_closed;
@@ -141,7 +141,7 @@ Task<void> Subscriber::unsubscribe(Channel channel, bool reusable) {
         {channel.is_sharded ? "SUNSUBSCRIBE" : "UNSUBSCRIBE", fmt::format("{}{}", channel_prefix, channel.name)});
     out.ends_shard_channel = channel.is_sharded;
   };
-  const Limits unlimited{};
+  const Cancellation unlimited{};
   const Result<std::vector<Reply>> replies = co_await connection->call(encode, unlimited);
   if (id != connection_) co_return;
   // A server that no longer has the slot has ended the subscription itself.
@@ -163,8 +163,8 @@ Task<void> Subscriber::check_health(Millis timeout) {
   if (connection == nullptr) co_return;
   next_check_ = link_.loop().now() + min_check_interval;
   const auto encode = [](Encoder& out) { out.command({"UNSUBSCRIBE", fmt::format("{}probe", channel_prefix)}); };
-  const Limits limits{link_.loop().cached_now() + timeout, {}};
-  (void)co_await connection->call(encode, limits);
+  const Cancellation cancellation{link_.loop().cached_now() + timeout, {}};
+  (void)co_await connection->call(encode, cancellation);
   if (id == connection_ && !link_.is_usable()) disconnect();
 }
 

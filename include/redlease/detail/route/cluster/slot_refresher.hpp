@@ -10,7 +10,7 @@ namespace redlease::inline v0::detail {
 
 // Asks a server for CLUSTER SLOTS. The map is empty if the user lacks that permission. An error if the server is in no
 // cluster.
-Task<Result<SlotMap>> read_slot_map(Connection&, const Limits&);
+Task<Result<SlotMap>> read_slot_map(Connection&, const Cancellation&);
 
 // Fetches the slot map in the background, while callers use the one that is known. Each loop has its own, so that
 // neither waits for the other.
@@ -21,9 +21,11 @@ class SlotRefresher {
   // Does nothing if a refresh is running.
   void start();
   // The same, and waits for its end. Errors: timed_out, cancelled, or why no node sent a map.
-  Task<std::optional<Error>> refresh(const Limits&);
+  Task<std::optional<Error>> refresh(const Cancellation&);
   // A caller allows a node this much time.
-  void allow(const Limits& limits) noexcept { max_timeout_.extend_to(time_left(limits.deadline, loop_.now())); }
+  void allow(const Cancellation& cancellation) noexcept {
+    max_timeout_.extend_to(time_left(cancellation.deadline, loop_.now()));
+  }
 
  private:
   Task<void> run();

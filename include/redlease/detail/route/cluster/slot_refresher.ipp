@@ -25,9 +25,9 @@ Error not_in_a_cluster(const Connection& connection, std::string_view command, s
 }
 
 // HELLO needs no permission. It tells whether the server is in a cluster, but not in which.
-Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Limits& limits) {
+Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Cancellation& cancellation) {
   const auto encode = [](Encoder& out) { out.command({"HELLO", "2"}); };
-  const auto replies = co_await connection.call(encode, limits);
+  const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
   const std::string_view mode = replies.value().front().field("mode");
   if (mode == "cluster") co_return SlotMap{};
@@ -38,13 +38,13 @@ Task<Result<SlotMap>> check_cluster_mode(Connection& connection, const Limits& l
 }
 
 Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline deadline) {
-  const Limits limits{deadline, {}};
+  const Cancellation cancellation{deadline, {}};
   ServerConfig only_for_slots = node;
   only_for_slots.checks_eviction = false;  // otherwise each refresh would ask for the eviction policy
   Dialer dialer(loop, std::move(only_for_slots));
-  const Opened opened = co_await dialer.open(limits);
+  const Opened opened = co_await dialer.open(cancellation);
   if (!opened.has_value()) co_return opened.error();
-  Result<SlotMap> map = co_await read_slot_map(*opened.value(), limits);
+  Result<SlotMap> map = co_await read_slot_map(*opened.value(), cancellation);
   if (!map.has_value()) co_return std::move(map);
   for (auto& listed : map.value().nodes) {
     if (listed.second.host.empty()) listed.second.host = node.host;
@@ -54,12 +54,12 @@ Task<Result<SlotMap>> fetch_map(Loop& loop, const ServerConfig& node, Deadline d
 
 }  // namespace
 
-Task<Result<SlotMap>> read_slot_map(Connection& connection, const Limits& limits) {
+Task<Result<SlotMap>> read_slot_map(Connection& connection, const Cancellation& cancellation) {
   const auto encode = [](Encoder& out) { out.command({"CLUSTER", "SLOTS"}); };
-  connection.reader().raise_limits();
-  const auto replies = co_await connection.call(encode, limits);
+  connection.reader().raise_cancellation();
+  const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
-  connection.reader().restore_limits();
+  connection.reader().restore_cancellation();
 
   const Reply& reply = replies.value().front();
   const std::string& server = connection.server();
@@ -76,7 +76,7 @@ Task<Result<SlotMap>> read_slot_map(Connection& connection, const Limits& limits
   if (code == Errc::not_ready)
     co_return Error{code, fmt::format("{} answered {}; nothing was executed", server, refusal)};
   if (code != Errc::denied) co_return not_in_a_cluster(connection, "CLUSTER SLOTS", refusal);
-  co_return co_await check_cluster_mode(connection, limits);
+  co_return co_await check_cluster_mode(connection, cancellation);
 }
 
 SlotRefresher::SlotRefresher(Loop& loop, ClusterTopology& topology) noexcept
@@ -86,13 +86,13 @@ void SlotRefresher::start() {
   if (task_.empty()) task_.spawn(run());
 }
 
-Task<std::optional<Error>> SlotRefresher::refresh(const Limits& limits) {
-  allow(limits);
+Task<std::optional<Error>> SlotRefresher::refresh(const Cancellation& cancellation) {
+  allow(cancellation);
   Broadcast::Listener finished(loop_, finished_);
   start();
-  const bool done = co_await finished.wait(limits);
+  const bool done = co_await finished.wait(cancellation);
   const std::string& cluster = topology_.seeds().display;
-  if (limits.stop.stop_requested()) {
+  if (cancellation.stop.stop_requested()) {
     co_return Error{
         Errc::cancelled,
         fmt::format("a stop was requested while {} was asked which node has the key; nothing was executed", cluster)};

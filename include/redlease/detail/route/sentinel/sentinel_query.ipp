@@ -25,9 +25,10 @@ void read_primary_state(const Reply& reply, SentinelReport& report) {
 
 }  // namespace
 
-Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const ServerConfig& name, const Limits& limits) {
+Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const ServerConfig& name,
+                                                          const Cancellation& cancellation) {
   if (name.kind == ServerConfig::Kind::unix_socket) co_return std::vector(1, name);
-  const auto resolved = co_await loop.system().resolve(loop, name.host, name.port, limits);
+  const auto resolved = co_await loop.system().resolve(loop, name.host, name.port, cancellation);
   if (!resolved.has_value()) co_return resolved.error();
   std::vector<ServerConfig> sentinels;
   for (const SocketAddress& address : resolved.value().addresses) {
@@ -41,7 +42,8 @@ Task<Result<std::vector<ServerConfig>>> resolve_sentinels(Loop& loop, const Serv
 }
 
 // Sends everything at once: a failover between the reply and the subscription would be missed.
-Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary, const Limits& limits) {
+Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_view primary,
+                                            const Cancellation& cancellation) {
   const auto encode = [&](Encoder& out) {
     out.command({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", primary});
     out.command({"SENTINEL", "MASTER", primary});
@@ -49,7 +51,7 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
     out.command({"SUBSCRIBE", "+switch-master"});
   };
   const Deadline requested_at = connection.loop().now();
-  const auto replies = co_await connection.call(encode, limits);
+  const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
   const Reply &address = replies.value()[0], &state = replies.value()[1], &id = replies.value()[2];
@@ -79,12 +81,12 @@ Task<Result<SentinelReport>> query_sentinel(Connection& connection, std::string_
   co_return report;
 }
 
-Task<Result<std::string>> query_primary(Connection& connection, const Limits& limits) {
+Task<Result<std::string>> query_primary(Connection& connection, const Cancellation& cancellation) {
   const auto encode = [](Encoder& out) {
     out.command({"ROLE"});
     out.command({"INFO", "server"});
   };
-  const auto replies = co_await connection.call(encode, limits);
+  const auto replies = co_await connection.call(encode, cancellation);
   if (!replies.has_value()) co_return replies.error();
 
   const Reply &role = replies.value()[0], &info = replies.value()[1];

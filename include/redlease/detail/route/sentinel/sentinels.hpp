@@ -34,9 +34,9 @@ class Sentinels {
   // The primary, as far as it is known. The first call waits until a sentinel has named it, and then until most have
   // replied, for a quarter of its time. Errors: resolve_failed if no sentinel knows the name; timed_out; cancelled; or
   // why no sentinel replied.
-  Task<Result<Primary>> primary(Loop&, const Limits&);
+  Task<Result<Primary>> primary(Loop&, const Cancellation&);
   // Checks that a new connection has reached that primary, and not a replica or another server at its address.
-  Task<std::optional<Error>> verify(const Primary&, Connection&, const Limits&);
+  Task<std::optional<Error>> verify(const Primary&, Connection&, const Cancellation&);
   // The primary could not be used. The sentinels are asked again, in the background.
   void on_failure(const Primary&, const Error&, Deadline now) noexcept;
 
@@ -51,7 +51,7 @@ class Sentinels {
     bool tried{false}, started{false};
   };
 
-  std::optional<Result<Primary>> settled_primary(Deadline now, const Limits&, Deadline& wait_until);
+  std::optional<Result<Primary>> settled_primary(Deadline now, const Cancellation&, Deadline& wait_until);
   void start_watchers();
   Task<void> watch(Watcher&, std::unique_ptr<Broadcast::Listener> requery);
   bool assign(Watcher&, std::vector<ServerConfig> addresses);
@@ -81,7 +81,7 @@ class PrimaryDialer final : public Dialer {
  public:
   PrimaryDialer(Loop& loop, std::shared_ptr<Sentinels> sentinels)
       : Dialer(loop, sentinels->group()), sentinels_(std::move(sentinels)) {}
-  Task<Opened> open(const Limits&) override;
+  Task<Opened> open(const Cancellation&) override;
   bool follows_failover() const noexcept override { return true; }
 
  private:

@@ -69,8 +69,8 @@ void Sentinels::start_watchers() {
   }
 }
 
-Task<Result<Primary>> Sentinels::primary(Loop& loop, const Limits& limits) {
-  timeout_.extend_to(time_left(limits.deadline, loop.now()));
+Task<Result<Primary>> Sentinels::primary(Loop& loop, const Cancellation& cancellation) {
+  timeout_.extend_to(time_left(cancellation.deadline, loop.now()));
   Broadcast::Listener changed(loop, changed_);
   try {
     std::unique_lock lock(home_, std::defer_lock);
@@ -84,44 +84,47 @@ Task<Result<Primary>> Sentinels::primary(Loop& loop, const Limits& limits) {
   }
   for (;;) {
     Deadline until{};
-    if (auto result = settled_primary(loop.now(), limits, until)) co_return *std::move(result);
-    co_await changed.wait(until, limits.stop);
+    if (auto result = settled_primary(loop.now(), cancellation, until)) co_return *std::move(result);
+    co_await changed.wait(until, cancellation.stop);
   }
 }
 
 // Empty: wait for more reports. A sentinel that is cut off from the others may be near, and be the first to reply. It
 // names the former primary.
-std::optional<Result<Primary>> Sentinels::settled_primary(Deadline now, const Limits& limits, Deadline& wait_until) {
+std::optional<Result<Primary>> Sentinels::settled_primary(Deadline now, const Cancellation& cancellation,
+                                                          Deadline& wait_until) {
   const MutexLock lock(mutex_);
   const bool all_tried = std::ranges::all_of(watchers_, &Watcher::tried);
   if (primary_) {
     settled_ = settled_ || all_tried || now >= settle_at_ || tracker_.has_majority(reports());
-    if (settled_ || now >= limits.deadline) {
+    if (settled_ || now >= cancellation.deadline) {
       // It was given up because it has become a replica, but no sentinel has named another server yet.
       if (primary_->given_up.stop_requested()) primary_->given_up = std::stop_source();
       return *primary_;
     }
     if (settle_at_ == Deadline::max()) {
-      settle_at_ = deadline_after(now, std::max<LeaseClock::duration>((limits.deadline - now) / 4, min_settle_time));
+      settle_at_ =
+          deadline_after(now, std::max<LeaseClock::duration>((cancellation.deadline - now) / 4, min_settle_time));
     }
   } else if (all_tried) {
     // A query that has timed out may have had less time than this caller allows.
     const auto timed_out = [](const Watcher& each) { return each.error.code == Errc::timed_out; };
-    if (now >= limits.deadline || std::ranges::none_of(watchers_, timed_out)) return why_unknown();
+    if (now >= cancellation.deadline || std::ranges::none_of(watchers_, timed_out)) return why_unknown();
   }
-  if (limits.stop.stop_requested()) {
+  if (cancellation.stop.stop_requested()) {
     return Error{Errc::cancelled,
                  fmt::format("a stop was requested while {} was asked for the primary", group_.display)};
   }
-  if (now >= limits.deadline) {
+  if (now >= cancellation.deadline) {
     return Error{Errc::timed_out, fmt::format("no sentinel of {} named the primary in time", group_.display)};
   }
-  wait_until = std::min(limits.deadline, settle_at_);
+  wait_until = std::min(cancellation.deadline, settle_at_);
   return std::nullopt;
 }
 
-Task<std::optional<Error>> Sentinels::verify(const Primary& primary, Connection& connection, const Limits& limits) {
-  const Result<std::string> run_id = co_await query_primary(connection, limits);
+Task<std::optional<Error>> Sentinels::verify(const Primary& primary, Connection& connection,
+                                             const Cancellation& cancellation) {
+  const Result<std::string> run_id = co_await query_primary(connection, cancellation);
   const Deadline now = connection.loop().now();
   const MutexLock lock(mutex_);
   if (!run_id.has_value()) {
@@ -171,7 +174,7 @@ Task<void> Sentinels::watch(Watcher& watcher, std::unique_ptr<Broadcast::Listene
   for (Backoff backoff(min_query_backoff, max_query_backoff);;) {
     const Deadline begun = home_.now();
     // Resolved before each query: an address that has left the name may be another group's now.
-    const Limits lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
+    const Cancellation lookup{begun + (watcher.address ? dns_refresh_timeout : timeout_.get()), {}};
     Result<std::vector<ServerConfig>> addresses = std::vector(1, watcher.address.value_or(ServerConfig()));
     if (!watcher.address || watcher.tried) addresses = co_await resolve_sentinels(home_, *watcher.name, lookup);
     if (addresses.has_value()) {
@@ -206,15 +209,15 @@ bool Sentinels::assign(Watcher& watcher, std::vector<ServerConfig> addresses) {
 
 // Asks for the primary, and returns when it is time to ask again. False: there was no report.
 Task<bool> Sentinels::query(Watcher& watcher, Signal& requery) {
-  const Limits limits{home_.now() + timeout_.get(), {}};
+  const Cancellation cancellation{home_.now() + timeout_.get(), {}};
   Dialer dialer(home_, *watcher.address);
-  const Opened opened = co_await dialer.open(limits);
+  const Opened opened = co_await dialer.open(cancellation);
   if (!opened.has_value()) {
     on_error(watcher, opened.error());
     co_return false;
   }
   FailoverListener listener(*opened.value(), group_.primary, requery);
-  Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, limits);
+  Result<SentinelReport> report = co_await query_sentinel(*opened.value(), group_.primary, cancellation);
   if (!report.has_value()) {
     on_error(watcher, report.error());
     co_return false;

@@ -1,8 +1,8 @@
-// Promise 9: destructors never throw and never take longer than one operation timeout; no signals, no output.
+// Destructors never throw and never take longer than one operation timeout; no signals, no output.
 #include <csignal>
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -10,7 +10,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise9Destructors : public OverBothWays {
+class Destructors : public OverBothWays {
  protected:
   static constexpr Millis op_timeout = 600ms;
   template <class Destroy>
@@ -20,12 +20,12 @@ class Promise9Destructors : public OverBothWays {
     EXPECT_LE(watch.elapsed_ms(), op_timeout + 50ms) << what;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise9Destructors, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, Destructors, both_ways, name_of);
 
 static_assert(std::is_nothrow_destructible_v<Lease> && std::is_nothrow_destructible_v<LeaseGuard> &&
               std::is_nothrow_destructible_v<Client>);
 
-TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
+TEST_P(Destructors, DestructorsAreBoundedWhenServerHangs) {
   auto other = std::make_unique<Client>(url);
   const LeaseOptions options = limited(op_timeout);
   std::optional<Lease> lease = taken(client, key + "1", options);
@@ -41,7 +41,7 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerHangs) {
   expect_within_one_op_timeout("Lease without its Client", [&] { of_other.reset(); });
 }
 
-TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerIsDown) {
+TEST_P(Destructors, DestructorsAreBoundedWhenServerIsDown) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   const LeaseOptions options = limited(op_timeout);
@@ -56,7 +56,7 @@ TEST_P(Promise9Destructors, DestructorsAreBoundedWhenServerIsDown) {
   expect_within_one_op_timeout("LeaseGuard", [&] { guard.reset(); });
 }
 
-TEST_P(Promise9Destructors, LeaseOutlivesClientAndStillReleases) {
+TEST_P(Destructors, LeaseOutlivesClientAndStillReleases) {
   auto mortal = std::make_unique<Client>(url);
   Lease released = taken(*mortal, key + "1");
   std::optional<Lease> dropped = taken(*mortal, key + "2");
@@ -71,7 +71,7 @@ TEST_P(Promise9Destructors, LeaseOutlivesClientAndStillReleases) {
   for (const char* suffix : {"1", "2", "3"}) EXPECT_FALSE(truth.exists(key + suffix));
 }
 
-TEST_P(Promise9Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
+TEST_P(Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   FaultProxy proxy(url);
   auto mortal = std::make_unique<Client>(proxy.url());
   ASSERT_TRUE(reachable(*mortal));
@@ -82,7 +82,7 @@ TEST_P(Promise9Destructors, EndOfClientWithdrawsAnUnansweredRequest) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise9Destructors, DestroyingLostLeaseCostsNothing) {
+TEST_P(Destructors, DestroyingLostLeaseCostsNothing) {
   for (const std::string fate : {"gone", "taken", "released", "abandoned"}) {
     std::optional<Lease> lease = taken(client, key + fate);
     if (fate == "gone") truth.del(key + fate);
@@ -98,7 +98,7 @@ TEST_P(Promise9Destructors, DestroyingLostLeaseCostsNothing) {
   }
 }
 
-TEST_P(Promise9Destructors, NothingIsPrintedAndNoSignalIsRaised) {
+TEST_P(Destructors, NothingIsPrintedAndNoSignalIsRaised) {
   // SIGPIPE's default would end this program.
   struct sigaction before {};
   ASSERT_EQ(::sigaction(SIGPIPE, nullptr, &before), 0);

@@ -57,13 +57,13 @@ struct QueryResult {
 };
 
 /// The replies of one server, asked for once. What could not be learnt is nothing, and last_error() says why.
-class Exam {
+class Probe {
  public:
   /// Throws Failure with the library's error if there is no server.
-  Exam(const Context&, DoctorOptions, std::stop_token);
-  ~Exam();
-  Exam(const Exam&) = delete;
-  Exam& operator=(const Exam&) = delete;
+  Probe(const Context&, DoctorOptions, std::stop_token);
+  ~Probe();
+  Probe(const Probe&) = delete;
+  Probe& operator=(const Probe&) = delete;
 
   const Context& context() const { return context_; }
   const DoctorOptions& options() const { return options_; }
@@ -171,7 +171,7 @@ class Exam {
   Words scratch_names() const;
   std::optional<Reply> on_scratch(const std::string& script);
   bool connect();
-  Limits limits() const;
+  Cancellation cancellation() const;
   void learn_info();
   void count(const Reply&);
 

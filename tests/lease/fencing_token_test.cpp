@@ -1,14 +1,14 @@
-// Promise 5: a fence with every acquire, which grows with every grant of a name.
+// A fence with every acquire, which grows with every grant of a name.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace testing_support;
 
-class Promise5Fencing : public OverBothWays {
+class FencingTokens : public OverBothWays {
  protected:
   std::uint64_t grant(Client& by) {
     Lease lease = lease_of(by.try_acquire<Lease>(key, {.ttl = 30s, .wait = 10s, .op_timeout = 10s}));
@@ -16,11 +16,11 @@ class Promise5Fencing : public OverBothWays {
     return fence_of(lease);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise5Fencing, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, FencingTokens, both_ways, name_of);
 
 constexpr std::uint64_t highest = (std::uint64_t{1} << 53) - 2;
 
-TEST_P(Promise5Fencing, FenceGrowsAcrossReleaseExpiryBreakFlushAndHelperLoss) {
+TEST_P(FencingTokens, FenceGrowsAcrossReleaseExpiryBreakFlushAndHelperLoss) {
   std::uint64_t last = 0;
   const auto expect_grown = [&](const char* through) {
     const std::uint64_t next = grant(client);
@@ -49,7 +49,7 @@ TEST_P(Promise5Fencing, FenceGrowsAcrossReleaseExpiryBreakFlushAndHelperLoss) {
   }
 }
 
-TEST_P(Promise5Fencing, FenceGrowsAcrossRestartWithoutPersistence) {
+TEST_P(FencingTokens, FenceGrowsAcrossRestartWithoutPersistence) {
   RedisServer mortal;
   Client of_mortal(url_of(mortal));
   std::uint64_t last = grant(of_mortal);
@@ -61,7 +61,7 @@ TEST_P(Promise5Fencing, FenceGrowsAcrossRestartWithoutPersistence) {
   }
 }
 
-TEST_P(Promise5Fencing, FenceIsCapturedAtGrantAndNeverReread) {
+TEST_P(FencingTokens, FenceIsCapturedAtGrantAndNeverReread) {
   Lease lease = taken(client, key);
   const std::uint64_t fence = fence_of(lease);
   truth.set(meta_of(key), "v1 1 nonsense 1 x");
@@ -71,7 +71,7 @@ TEST_P(Promise5Fencing, FenceIsCapturedAtGrantAndNeverReread) {
   EXPECT_EQ(fence_of(lease), fence) << "a late writer must still show the old one";
 }
 
-TEST_P(Promise5Fencing, FenceSurvivesCorruptHelperKey) {
+TEST_P(FencingTokens, FenceSurvivesCorruptHelperKey) {
   const std::uint64_t before = grant(client);
   for (const std::string nonsense : {"", "x", "v1 -5 a b", "v1 12", "v1 99999999999999999999 a 1 b", "\xff\xff"}) {
     truth.command({"SET", meta_of(key), nonsense, "PX", "100000"});
@@ -88,7 +88,7 @@ TEST_P(Promise5Fencing, FenceSurvivesCorruptHelperKey) {
   EXPECT_GT(grant(client), before);
 }
 
-TEST_P(Promise5Fencing, FloorRaisesFenceAboveWhatResourceHasSeen) {
+TEST_P(FencingTokens, FloorRaisesFenceAboveWhatResourceHasSeen) {
   const std::uint64_t floor = (std::uint64_t{1} << 52) - 1;
   LeaseOptions raised;
   raised.fence_floor = FencingToken{23};
@@ -105,7 +105,7 @@ TEST_P(Promise5Fencing, FloorRaisesFenceAboveWhatResourceHasSeen) {
   EXPECT_GT(grant(client), high) << "without the floor of its own";
 }
 
-TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
+TEST_P(FencingTokens, FenceStopsAtLargestExactNumber) {
   truth.command({"SET", meta_of(key), "v1 " + std::to_string(highest - 1) + " t 1 h", "PX", "100000"});
   EXPECT_EQ(grant(client), highest);
   const Error error = error_of(client.try_acquire<Lease>(key, limited(10s)));
@@ -116,7 +116,7 @@ TEST_P(Promise5Fencing, FenceStopsAtLargestExactNumber) {
   EXPECT_TRUE(truth.get(meta_of(key))->starts_with("v1 " + std::to_string(highest))) << "regressed or rounded";
 }
 
-TEST_P(Promise5Fencing, FenceRejectsStaleWriter) {
+TEST_P(FencingTokens, FenceRejectsStaleWriter) {
   Lease stale = taken(client, key, limited(100ms, 300ms));
   std::this_thread::sleep_for(310ms);
   const Lease current = lease_of(client.try_acquire<Lease>(key, {.ttl = 30s, .wait = 5s}));

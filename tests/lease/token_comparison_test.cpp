@@ -1,17 +1,17 @@
-// Promise 4: release and renew compare the token in the server; nothing is resurrected, nothing shortened.
+// Release and renew compare the token in the server; nothing is resurrected, nothing shortened.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace testing_support;
 
-class Promise4TokenComparison : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, Promise4TokenComparison, both_ways, name_of);
+class TokenComparison : public OverBothWays {};
+INSTANTIATE_TEST_SUITE_P(Over, TokenComparison, both_ways, name_of);
 
-TEST_P(Promise4TokenComparison, DestructorLeavesNextHolderAlone) {
+TEST_P(TokenComparison, DestructorLeavesNextHolderAlone) {
   {
     const Lease replaced = taken(client, key);
     truth.command({"SET", key, "another", "PX", "60000"});
@@ -19,7 +19,7 @@ TEST_P(Promise4TokenComparison, DestructorLeavesNextHolderAlone) {
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_P(Promise4TokenComparison, RenewalDistinguishesGoneFromTaken) {
+TEST_P(TokenComparison, RenewalDistinguishesGoneFromTaken) {
   Lease gone = taken(client, key);
   truth.del(key);
   EXPECT_EQ(gone.renew(), RenewOutcome::lost);
@@ -40,7 +40,7 @@ TEST_P(Promise4TokenComparison, RenewalDistinguishesGoneFromTaken) {
   EXPECT_EQ(replaced.loss(), LossCause::taken);
 }
 
-TEST_P(Promise4TokenComparison, ReleaseDistinguishesGoneFromTaken) {
+TEST_P(TokenComparison, ReleaseDistinguishesGoneFromTaken) {
   Lease gone = taken(client, key);
   truth.del(key);
   EXPECT_EQ(gone.release(), ReleaseOutcome::not_held);
@@ -56,7 +56,7 @@ TEST_P(Promise4TokenComparison, ReleaseDistinguishesGoneFromTaken) {
   EXPECT_EQ(truth.get(key), "another");
 }
 
-TEST_P(Promise4TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
+TEST_P(TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   for (const bool by_renewal : {true, false}) {
     Lease lease = taken(client, key);
     truth.del(key);
@@ -73,7 +73,7 @@ TEST_P(Promise4TokenComparison, AnotherTypeOfKeyCountsAsTaken) {
   }
 }
 
-TEST_P(Promise4TokenComparison, PersistedKeyRegainsExpiry) {
+TEST_P(TokenComparison, PersistedKeyRegainsExpiry) {
   Lease lease = taken(client, key, limited(500ms, 10s));
   truth.command({"PERSIST", key});
   ASSERT_EQ(truth.pttl(key), -1);
@@ -82,14 +82,14 @@ TEST_P(Promise4TokenComparison, PersistedKeyRegainsExpiry) {
   EXPECT_LE(truth.pttl(key), 10'000);
 }
 
-TEST_P(Promise4TokenComparison, EarlyExpiryByServerClockIsALoss) {
+TEST_P(TokenComparison, EarlyExpiryByServerClockIsALoss) {
   Lease lease = taken(client, key, limited(10s));
   truth.command({"PEXPIREAT", key, "1"});
   EXPECT_EQ(lease.renew(), RenewOutcome::lost);
   EXPECT_EQ(lease.loss(), LossCause::gone);
 }
 
-TEST_P(Promise4TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
+TEST_P(TokenComparison, ScriptsMayBeFlushedBetweenAnyTwoCalls) {
   const auto flush = [&] { truth.command({"SCRIPT", "FLUSH"}); };
   for (int i = 0; i < 5; ++i) {
     flush();

@@ -1,7 +1,7 @@
-// Promise 6: every doubt ends at a known time, and an orphan is our duty.
+// Every doubt ends at a known time, and an orphan is our duty.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -9,15 +9,15 @@ namespace {
 
 using namespace testing_support;
 
-class Promise6UnknownOutcomes : public OverBothWays {
+class UnknownOutcomes : public OverBothWays {
  protected:
   void expect_gone_within_a_second(const std::string& name) {
     EXPECT_TRUE(eventually([&] { return !truth.exists(name); }, 1s)) << truth.get(name).value_or("");
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise6UnknownOutcomes, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, UnknownOutcomes, both_ways, name_of);
 
-TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan) {
+TEST_P(UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan) {
   EXPECT_TRUE(reachable(client));
   Stopped stopped(server);
   const Stopwatch watch;
@@ -32,7 +32,7 @@ TEST_P(Promise6UnknownOutcomes, HungServerYieldsUnknownWithinTimeoutAndNoOrphan)
   EXPECT_EQ(truth.get(key), next.token().str());
 }
 
-TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
+TEST_P(UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -54,7 +54,7 @@ TEST_P(Promise6UnknownOutcomes, WithdrawalFollowsPendingRequestOnSameConnection)
   EXPECT_EQ(ours[1].client, ours[0].client) << "on another connection it might have overtaken the acquire";
 }
 
-TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
+TEST_P(UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -76,7 +76,7 @@ TEST_P(Promise6UnknownOutcomes, ARequestThatArrivesAfterItsNotAfterIsRefused) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise6UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
+TEST_P(UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
   ASSERT_TRUE(reachable(client));
   Monitor monitor(server.url());
   Stopped stopped(server);
@@ -94,7 +94,7 @@ TEST_P(Promise6UnknownOutcomes, WaitAcrossServerPauseGetsOneFence) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
+TEST_P(UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServerWouldRefuse) {
   FaultProxy proxy(url);
   const auto metrics = std::make_shared<Metrics>();
   Client doubtful(proxy.url(), {.observer = metrics});
@@ -108,7 +108,7 @@ TEST_P(Promise6UnknownOutcomes, AWithdrawalOnAnotherConnectionWaitsUntilTheServe
   EXPECT_GE(LeaseClock::now() - begun, 350ms) << "told before the doubt was over";
 }
 
-TEST_P(Promise6UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
+TEST_P(UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Lease lease = taken(doubtful, key, limited(1s));
@@ -125,7 +125,7 @@ TEST_P(Promise6UnknownOutcomes, UnknownRenewalKeepsDeadlineAndCanBeRetried) {
   EXPECT_FALSE(lease.last_error().code);
 }
 
-TEST_P(Promise6UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
+TEST_P(UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
   Lease lease = taken(client, key, limited(200ms));
   Stopped stopped(server);
   const Stopwatch watch;
@@ -137,7 +137,7 @@ TEST_P(Promise6UnknownOutcomes, UnknownReleaseIsExecutedWhenServerResumes) {
   expect_gone_within_a_second(key);
 }
 
-TEST_P(Promise6UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
+TEST_P(UnknownOutcomes, FirstConnectToHungServerIsUnavailable) {
   const Stopped stopped(server);
   Client fresh(url);
   const Stopwatch watch;

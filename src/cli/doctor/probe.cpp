@@ -1,4 +1,4 @@
-#include "cli/doctor/exam.hpp"
+#include "cli/doctor/probe.hpp"
 
 #include <fmt/format.h>
 
@@ -33,7 +33,7 @@ std::string rule_for(const std::string& command) {
 
 }  // namespace
 
-Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
+Probe::Probe(const Context& context, DoctorOptions options, std::stop_token stop)
     : context_(context),
       options_(std::move(options)),
       endpoint_(server_config(context)),
@@ -52,7 +52,7 @@ Exam::Exam(const Context& context, DoctorOptions options, std::stop_token stop)
   first_time_ = best_time(9);
 }
 
-Exam::~Exam() {
+Probe::~Probe() {
   try {
     if (wrote_scratch_) remove_scratch();
   } catch (...) {
@@ -60,7 +60,7 @@ Exam::~Exam() {
   }
 }
 
-Verdict Exam::unknown(const std::string& before) const {
+Verdict Probe::unknown(const std::string& before) const {
   Verdict verdict = doctor::unknown(before + last_error_.why);
   verdict.rule = last_error_.rule;
   if (!last_error_.rule.empty()) {
@@ -71,38 +71,38 @@ Verdict Exam::unknown(const std::string& before) const {
   return verdict;
 }
 
-Millis Exam::op_timeout() const {
+Millis Probe::op_timeout() const {
   return options_.op_timeout > Millis(0) ? options_.op_timeout
                                          : LeaseOptions{.ttl = options_.ttl}.op_timeout_or_default(context_.on_disk());
 }
 
-Millis Exam::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }
+Millis Probe::left() const { return std::max(Millis(0), std::chrono::duration_cast<Millis>(end_ - LeaseClock::now())); }
 
-Millis Exam::call_timeout() const {
+Millis Probe::call_timeout() const {
   if (!first_time_) return context_.timeout(Millis(2'000));
   return context_.timeout(
       std::clamp(std::chrono::ceil<Millis>(first_time_->round_trip() * 8), Millis(2'000), Millis(10'000)));
 }
 
-Limits Exam::limits() const { return {std::min(deadline_in(call_timeout()), end_), stop_}; }
+Cancellation Probe::cancellation() const { return {std::min(deadline_in(call_timeout()), end_), stop_}; }
 
 // A server that is silent again and again is not waited for at every request.
-bool Exam::connect() {
+bool Probe::connect() {
   if (connection_.is_open()) return true;
   if (left() == Millis(0)) {
     return set_last_error(fmt::format("the --limit of {} was reached", show(options_.limit))), false;
   }
   if (silences_ >= enough_silences) return set_last_error("the server has stopped replying"), false;
-  const auto opened = connection_.open(limits());
+  const auto opened = connection_.open(cancellation());
   if (!opened.has_value()) return ++silences_, set_last_error(user_message(opened.error())), false;
   return true;
 }
 
-void Exam::count(const Reply& reply) {
+void Probe::count(const Reply& reply) {
   if (reply.is_error() && reply.first_word() == "NOPERM") ++refusals_;
 }
 
-std::vector<QueryResult> Exam::ask_all(const std::vector<Words>& commands) {
+std::vector<QueryResult> Probe::ask_all(const std::vector<Words>& commands) {
   std::vector<QueryResult> results(commands.size());
   bool one_by_one = commands.size() == 1;
   for (std::size_t next = 0; next < commands.size();) {
@@ -114,7 +114,7 @@ std::vector<QueryResult> Exam::ask_all(const std::vector<Words>& commands) {
         ++out.replies;
       }
     };
-    const auto replies = connection_.call(encode, limits());
+    const auto replies = connection_.call(encode, cancellation());
     if (replies.has_value()) {
       silences_ = 0;
       for (const Reply& reply : replies.value()) {
@@ -136,15 +136,15 @@ std::vector<QueryResult> Exam::ask_all(const std::vector<Words>& commands) {
   return results;
 }
 
-std::optional<Reply> Exam::ask(Words words) { return ask_all({std::move(words)}).front().reply; }
+std::optional<Reply> Probe::ask(Words words) { return ask_all({std::move(words)}).front().reply; }
 
-QueryResult Exam::ask_and_close(Words words) {
+QueryResult Probe::ask_and_close(Words words) {
   QueryResult result = ask_all({std::move(words)}).front();
   connection_.close();
   return result;
 }
 
-std::optional<Reply> Exam::ask_for(Reply::Kind kind, Words words) {
+std::optional<Reply> Probe::ask_for(Reply::Kind kind, Words words) {
   const std::string command = words.front();
   auto reply = ask(std::move(words));
   if (!reply || reply->kind == kind) return reply;

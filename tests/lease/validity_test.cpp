@@ -1,7 +1,7 @@
-// Promise 1: nobody is told "yours" in error.
+// Nobody is told "yours" in error.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/testing/manual_clock.hpp"
 #include "support/spy.hpp"
 
@@ -10,15 +10,15 @@ namespace {
 
 using namespace testing_support;
 
-class Promise1Validity : public OverBothWays {
+class LeaseValidity : public OverBothWays {
  protected:
   ManualClock clock;
   Spy spy;
   Client spied{spy.client(url, {.clock = &clock})};
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise1Validity, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, LeaseValidity, both_ways, name_of);
 
-TEST_P(Promise1Validity, ValidityCountsFromRequestNotReply) {
+TEST_P(LeaseValidity, ValidityCountsFromRequestNotReply) {
   FaultProxy proxy(url);
   Client slow(proxy.url());
   ASSERT_TRUE(reachable(slow));
@@ -33,7 +33,7 @@ TEST_P(Promise1Validity, ValidityCountsFromRequestNotReply) {
   EXPECT_LE(counted_from, after - 150ms) << "counted from the reply";
 }
 
-TEST_P(Promise1Validity, RenewedValidityCountsFromRequest) {
+TEST_P(LeaseValidity, RenewedValidityCountsFromRequest) {
   FaultProxy proxy(url);
   Client slow(proxy.url());
   Lease lease = taken(slow, key, limited(3s));
@@ -47,7 +47,7 @@ TEST_P(Promise1Validity, RenewedValidityCountsFromRequest) {
   EXPECT_LE(counted_from, LeaseClock::now() - 150ms);
 }
 
-TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
+TEST_P(LeaseValidity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   for (const double drift : {0.0, 0.01, 0.4}) {
     Client drifting(url, {.drift = drift});
     const Deadline before = LeaseClock::now();
@@ -63,7 +63,7 @@ TEST_P(Promise1Validity, TheHolderCountsLessThanTheServerByTheDriftMargin) {
   }
 }
 
-TEST_P(Promise1Validity, LeaseWithNoTimeRemainingIsNotHeld) {
+TEST_P(LeaseValidity, LeaseWithNoTimeRemainingIsNotHeld) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   clock.advance(lease.deadline() - clock.now() - 1ns);
   EXPECT_TRUE(lease.held());
@@ -75,7 +75,7 @@ TEST_P(Promise1Validity, LeaseWithNoTimeRemainingIsNotHeld) {
   EXPECT_EQ(lease.loss(), LossCause::deadline);
 }
 
-TEST_P(Promise1Validity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
+TEST_P(LeaseValidity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
   Lease lease = taken(spied, key, limited(1s, 10s));
   Millis last = lease.remaining();
   EXPECT_EQ(last, 10s - 100ms - 2ms);
@@ -87,7 +87,7 @@ TEST_P(Promise1Validity, RemainingOnlyFallsAndIsZeroAfterTheLoss) {
   EXPECT_EQ(last, 0ms);
 }
 
-TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
+TEST_P(LeaseValidity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
   Lease lease = taken(spied, key, limited(1s));
   int releases = 0;
   spy.before = [&](std::string_view verb) {
@@ -110,7 +110,7 @@ TEST_P(Promise1Validity, HeldIsFalseBeforeTheFirstByteOfAReleaseLeaves) {
   EXPECT_EQ(releases, 2);
 }
 
-TEST_P(Promise1Validity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
+TEST_P(LeaseValidity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
   spy.behind = [&](std::string_view verb) {
     if (verb == "acquire") clock.advance(30s);
   };
@@ -120,7 +120,7 @@ TEST_P(Promise1Validity, GrantExpiredOnArrivalIsReleasedAndNotReturned) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise1Validity, LateGrantThatCannotBeReleasedIsUnknown) {
+TEST_P(LeaseValidity, LateGrantThatCannotBeReleasedIsUnknown) {
   ASSERT_TRUE(reachable(spied));
   std::optional<Stopped> stopped;
   spy.behind = [&](std::string_view verb) {

@@ -1,7 +1,7 @@
-// Promise 10: a lease key is a plain string key holding the token, so that every other SET NX PX lock excludes ours.
+// A lease key is a plain string key holding the token, so that every other SET NX PX lock excludes ours.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "support/monitor.hpp"
 
 namespace redlease {
@@ -9,7 +9,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise10Interop : public OverBothWays {
+class OtherLockLibraries : public OverBothWays {
  protected:
   bool plain_lock(const std::string& name, const std::string& token, const std::string& px = "60000") {
     return truth.command({"SET", name, token, "NX", "PX", px}).text == "OK";
@@ -23,9 +23,9 @@ class Promise10Interop : public OverBothWays {
                .integer == 1;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise10Interop, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, OtherLockLibraries, both_ways, name_of);
 
-TEST_P(Promise10Interop, KeyHoldsOnlyTokenWithTtl) {
+TEST_P(OtherLockLibraries, KeyHoldsOnlyTokenWithTtl) {
   const Lease lease = taken(client, key, limited(1s, 20s));
   EXPECT_EQ(truth.command({"TYPE", key}).text, "string");
   EXPECT_EQ(truth.get(key), lease.token().str());
@@ -35,12 +35,12 @@ TEST_P(Promise10Interop, KeyHoldsOnlyTokenWithTtl) {
   EXPECT_EQ(lease.token().str()[16], '.');
 }
 
-TEST_P(Promise10Interop, LeaseLeavesOnlyHelperKeyBehind) {
+TEST_P(OtherLockLibraries, LeaseLeavesOnlyHelperKeyBehind) {
   taken(client, key, limited(10s)).release();
   EXPECT_EQ(truth.keys("*" + key + "*"), std::vector<std::string>{meta_of(key)});
 }
 
-TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
+TEST_P(OtherLockLibraries, PlainLockExcludesLeaseUntilReleased) {
   ASSERT_TRUE(plain_lock(key, "plain"));
   const Busy busy = busy_of(client.try_acquire<Lease>(key, limited(10s)));
   EXPECT_EQ(busy.holder, "") << "it is not one of ours";
@@ -50,7 +50,7 @@ TEST_P(Promise10Interop, PlainLockExcludesLeaseUntilReleased) {
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::acquired);
 }
 
-TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
+TEST_P(OtherLockLibraries, LeaseExcludesPlainLockAndUnlock) {
   Lease lease = taken(client, key, limited(10s));
   EXPECT_FALSE(plain_lock(key, "plain"));
   EXPECT_FALSE(plain_unlock(key, "plain"));
@@ -59,13 +59,13 @@ TEST_P(Promise10Interop, LeaseExcludesPlainLockAndUnlock) {
   EXPECT_TRUE(plain_lock(key, "plain"));
 }
 
-TEST_P(Promise10Interop, EmptyValueCountsAsForeignLock) {
+TEST_P(OtherLockLibraries, EmptyValueCountsAsForeignLock) {
   truth.command({"SET", key, "", "PX", "60000"});
   EXPECT_EQ(outcome_of(client.try_acquire<Lease>(key, limited(10s))), AcquireOutcome::busy);
   EXPECT_EQ(truth.get(key), "");
 }
 
-TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
+TEST_P(OtherLockLibraries, ForeignSuccessorIsReportedAsForeign) {
   Lease ours = taken(client, key, {.label = "mine"});
   truth.command({"SET", key, "plain", "PX", "60000"});
   const LeaseInfo info = client.inspect(key).value();
@@ -77,7 +77,7 @@ TEST_P(Promise10Interop, ForeignSuccessorIsReportedAsForeign) {
   ours.abandon();
 }
 
-TEST_P(Promise10Interop, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
+TEST_P(OtherLockLibraries, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
   const std::vector<std::vector<std::string>> makers{{"HSET", key, "f", "v"},
                                                      {"RPUSH", key, "v"},
                                                      {"SADD", key, "v"},
@@ -97,7 +97,7 @@ TEST_P(Promise10Interop, WrongTypeKeyIsRejectedImmediatelyAndUnchanged) {
   }
 }
 
-TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
+TEST_P(OtherLockLibraries, WrongTypeHelperKeyDoesNotBlockRelease) {
   Lease lease = taken(client, key, limited(10s));
   truth.del(meta_of(key));
   truth.command({"RPUSH", meta_of(key), "v"});
@@ -110,7 +110,7 @@ TEST_P(Promise10Interop, WrongTypeHelperKeyDoesNotBlockRelease) {
   EXPECT_FALSE(truth.exists(key));
 }
 
-TEST_P(Promise10Interop, ForcedBreakTakesAPlainLockButNoLongText) {
+TEST_P(OtherLockLibraries, ForcedBreakTakesAPlainLockButNoLongText) {
   ASSERT_TRUE(plain_lock(key, "plain"));
   EXPECT_TRUE(client.break_lease(key, BreakMode::force).value());
   EXPECT_FALSE(truth.exists(key));
@@ -121,7 +121,7 @@ TEST_P(Promise10Interop, ForcedBreakTakesAPlainLockButNoLongText) {
   EXPECT_TRUE(truth.exists(key));
 }
 
-TEST_P(Promise10Interop, ScriptsTouchOnlyDeclaredKeys) {
+TEST_P(OtherLockLibraries, ScriptsTouchOnlyDeclaredKeys) {
   Monitor monitor(server.url());
   Lease lease = taken(client, key, limited(10s));
   lease.renew();
@@ -138,7 +138,7 @@ TEST_P(Promise10Interop, ScriptsTouchOnlyDeclaredKeys) {
   }
 }
 
-TEST_P(Promise10Interop, EachCallIsOneRequest) {
+TEST_P(OtherLockLibraries, EachCallIsOneRequest) {
   taken(client, key, limited(10s)).renew();
   Monitor monitor(server.url());
   Lease lease = taken(client, key, limited(10s));

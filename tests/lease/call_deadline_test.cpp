@@ -1,14 +1,14 @@
-// Promise 8: every call has one absolute deadline, and every call that can wait obeys a stop token.
+// Every call has one absolute deadline, and every call that can wait obeys a stop token.
 #include <thread>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 
 namespace redlease {
 namespace {
 
 using namespace testing_support;
 
-class Promise8OneDeadlinePerCall : public OverBothWays {
+class OneDeadlinePerCall : public OverBothWays {
  protected:
   // Each verb in turn, on a connection that stands and that this does harm to.
   template <class Harm>
@@ -34,9 +34,9 @@ class Promise8OneDeadlinePerCall : public OverBothWays {
   FaultProxy proxy{url};
   Client proxied{proxy.url()};
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise8OneDeadlinePerCall, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, OneDeadlinePerCall, both_ways, name_of);
 
-TEST_P(Promise8OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
+TEST_P(OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
     Faults dribbling;
     dribbling.down.dribble = 1;
@@ -45,14 +45,14 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingReplyDoesNotExtendTimeout) {
   });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, BlackHoleDoesNotExtendTimeout) {
+TEST_P(OneDeadlinePerCall, BlackHoleDoesNotExtendTimeout) {
   expect_each_call_within(150ms, [&] {
     proxy.withhold_requests();
     proxy.withhold_replies();
   });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
+TEST_P(OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   Faults dribbling;
   dribbling.down.dribble = 1;
   dribbling.down.every = 25ms;
@@ -65,7 +65,7 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingHandshakeCountsTowardTimeout) {
   expect_for_people(error, key, place_of(proxy.url()));
 }
 
-TEST_P(Promise8OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
+TEST_P(OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
   Faults dribbling;
   dribbling.down.dribble = 3;
   dribbling.down.every = 1ms;
@@ -74,7 +74,7 @@ TEST_P(Promise8OneDeadlinePerCall, TricklingConnectionSucceedsWithinTimeout) {
   EXPECT_EQ(taken(fresh, key, limited(5s)).release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
+TEST_P(OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
   Lease lease = taken(proxied, key, limited(100ms));
   Faults late;
   late.down.delay = 500ms;
@@ -85,7 +85,7 @@ TEST_P(Promise8OneDeadlinePerCall, LateRenewalReplyIsNotMatchedToNextCall) {
   EXPECT_EQ(lease.loss(), LossCause::taken);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond) {
+TEST_P(OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond) {
   ASSERT_TRUE(reachable(client));
   const Stopped stopped(server);
   const std::string where = place_of(url);
@@ -105,7 +105,7 @@ TEST_P(Promise8OneDeadlinePerCall, PingInspectBreakAndFencedSetTakeAtMostASecond
   expect_in_time("fenced_set", [&] { return fenced_set(client, key, "v", FencingToken{1}).error(); });
 }
 
-TEST_P(Promise8OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
+TEST_P(OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   proxy.refuse();
   proxy.cut_all();
   Client nobody(proxy.url());
@@ -114,7 +114,7 @@ TEST_P(Promise8OneDeadlinePerCall, ClosedPortIsReportedImmediately) {
   EXPECT_LE(watch.elapsed_ms(), 1s);
 }
 
-TEST_P(Promise8OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
+TEST_P(OneDeadlinePerCall, AnUncontendedAcquireDoesNotSleepFirst) {
   const Stopwatch watch;
   const Lease lease = lease_of(client.try_acquire<Lease>(key, {.wait = 10s}));
   EXPECT_LE(watch.elapsed(), 2ms);

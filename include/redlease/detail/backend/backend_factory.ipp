@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view memory_scheme = "memory:";
 
-Store memory_store(std::string_view url, const NodeConfig& config) {
+BackendFactory memory_factory(std::string_view url, const NodeConfig& config) {
   const std::string name(url.substr(memory_scheme.size()));
   if (name.starts_with('/') || name.find('?') != name.npos)
     throw std::invalid_argument("redlease: memory: takes a bare name (memory:jobs) or none, and no options");
@@ -34,7 +34,7 @@ Store memory_store(std::string_view url, const NodeConfig& config) {
   return {std::string(url), add_backends};
 }
 
-Store quorum_store(const std::vector<ServerConfig>& servers, Millis quarantine, const NodeConfig& config) {
+BackendFactory quorum_factory(const std::vector<ServerConfig>& servers, Millis quarantine, const NodeConfig& config) {
   static_assert(max_quorum_size <= max_nodes);
   std::string name;
   for (const ServerConfig& server : servers) name += (name.empty() ? "quorum:" : ",") + server.display;
@@ -47,7 +47,7 @@ Store quorum_store(const std::vector<ServerConfig>& servers, Millis quarantine, 
 }
 
 // One server, the primary that sentinels name, or a cluster. Both loops share what is known about the servers.
-Store redis_store(const ServerConfig& server, const NodeConfig& config) {
+BackendFactory redis_factory(const ServerConfig& server, const NodeConfig& config) {
   const auto add_backends = [server, config](Engine& engine) {
     const auto topology = server.cluster.empty() ? nullptr : std::make_shared<ClusterTopology>(server);
     const auto sentinels =
@@ -66,7 +66,7 @@ Store redis_store(const ServerConfig& server, const NodeConfig& config) {
 
 }  // namespace
 
-Store open_store(std::string_view url, const ClientOptions& options) {
+BackendFactory make_backend_factory(std::string_view url, const ClientOptions& options) {
   if (url.starts_with(memory_scheme) || is_quorum(url)) {
     if (options.acks != 0)
       throw std::invalid_argument("redlease: acks must be 0 for memory: and quorum:, whose servers have no replicas");
@@ -75,7 +75,7 @@ Store open_store(std::string_view url, const ClientOptions& options) {
   const NodeConfig config{.clock = options.clock != nullptr ? options.clock : &Clock::real(),
                           .retention = options.fence_retention,
                           .acks = {options.acks, options.on_disk}};
-  if (url.starts_with(memory_scheme)) return memory_store(url, config);
+  if (url.starts_with(memory_scheme)) return memory_factory(url, config);
 
   const ReplyReader probe;  // throws here if another hiredis is linked, and not when a task connects
   const auto credentials = options.credentials ? std::make_shared<CredentialCache>(options.credentials) : nullptr;
@@ -90,7 +90,7 @@ Store open_store(std::string_view url, const ClientOptions& options) {
     }
   }
   set_up_tls(servers, options.tls);
-  return is_quorum(url) ? quorum_store(servers, options.quarantine, config) : redis_store(servers.front(), config);
+  return is_quorum(url) ? quorum_factory(servers, options.quarantine, config) : redis_factory(servers.front(), config);
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,8 +1,8 @@
-// Promise 3: a token is one acquisition, and spent once withdrawn.
+// A token is one acquisition, and spent once withdrawn.
 #include <set>
 #include <vector>
 
-#include "promise_support.hpp"
+#include "lease_support.hpp"
 #include "redlease/detail/backend/redis/scripts.hpp"
 #include "support/monitor.hpp"
 
@@ -11,7 +11,7 @@ namespace {
 
 using namespace testing_support;
 
-class Promise3OwnerToken : public OverBothWays {
+class OwnerTokenUse : public OverBothWays {
  protected:
   static bool is_acquire(const MonitorLine& line) {
     if (line.by_script() || !line.name().starts_with("EVAL")) return false;
@@ -45,9 +45,9 @@ class Promise3OwnerToken : public OverBothWays {
     return doubtful.try_acquire<Lease>(key, {.wait = 20s, .op_timeout = 1s});
   }
 };
-INSTANTIATE_TEST_SUITE_P(Over, Promise3OwnerToken, both_ways, name_of);
+INSTANTIATE_TEST_SUITE_P(Over, OwnerTokenUse, both_ways, name_of);
 
-TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
+TEST_P(OwnerTokenUse, BusyReplyAlsoConsumesToken) {
   truth.command({"SET", key, "another", "PX", "60000"});
   Monitor monitor(server.url());
   for (int i = 0; i < 5; ++i) busy_of(client.try_acquire<Lease>(key));
@@ -57,7 +57,7 @@ TEST_P(Promise3OwnerToken, BusyReplyAlsoConsumesToken) {
 }
 
 // Both requests have one token. The withdrawal takes back what the first got, and the second comes later.
-TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
+TEST_P(OwnerTokenUse, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   ASSERT_TRUE(reachable(doubtful));
@@ -87,7 +87,7 @@ TEST_P(Promise3OwnerToken, ARetryThatArrivesAfterTheWithdrawalIsWithdrawnToo) {
       << "nobody holds it for " << truth.pttl(key) << " ms";
 }
 
-TEST_P(Promise3OwnerToken, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
+TEST_P(OwnerTokenUse, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   FaultProxy proxy(url);
   std::string token, fence_on_server;
   Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
@@ -102,7 +102,7 @@ TEST_P(Promise3OwnerToken, RetryAfterPendingRequestFindsOwnGrantWithSameFence) {
   EXPECT_EQ(lease.release(), ReleaseOutcome::released);
 }
 
-TEST_P(Promise3OwnerToken, WaitWithdrawsNothingWhileItGoesOn) {
+TEST_P(OwnerTokenUse, WaitWithdrawsNothingWhileItGoesOn) {
   FaultProxy proxy(url);
   std::string token;
   const Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
@@ -115,7 +115,7 @@ TEST_P(Promise3OwnerToken, WaitWithdrawsNothingWhileItGoesOn) {
 }
 
 // A withdrawal of the token might arrive after the retry, and end the lease under its holder.
-TEST_P(Promise3OwnerToken, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
+TEST_P(OwnerTokenUse, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing) {
   FaultProxy proxy(url);
   std::string token;
   const Lease lease = lease_of(acquire_unanswered(proxy, [&](const std::string& first) {
@@ -127,7 +127,7 @@ TEST_P(Promise3OwnerToken, RetryAfterDisconnectKeepsItsTokenAndWithdrawsNothing)
   EXPECT_EQ(truth.get(key), token);
 }
 
-TEST_P(Promise3OwnerToken, AWithdrawnTokenIsNeverSentAgain) {
+TEST_P(OwnerTokenUse, AWithdrawnTokenIsNeverSentAgain) {
   FaultProxy proxy(url);
   Client doubtful(proxy.url());
   Monitor monitor(server.url());

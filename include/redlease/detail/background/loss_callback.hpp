@@ -13,11 +13,12 @@ namespace redlease::inline v0::detail {
 
 // Notifies the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. Whoever drops the
 // last reference destroys what on_lost captured.
-class Notice {
+class LossCallback {
  public:
-  Notice() noexcept = default;
+  LossCallback() noexcept = default;
   // `stop`: a source that several leases share.
-  explicit Notice(std::function<void(LossCause)> on_lost, std::stop_source stop = std::stop_source(std::nostopstate))
+  explicit LossCallback(std::function<void(LossCause)> on_lost,
+                        std::stop_source stop = std::stop_source(std::nostopstate))
       : on_lost_(std::move(on_lost)), stop_(std::move(stop)) {}
 
   // The next three functions need the renewal loop's lock.
@@ -81,45 +82,45 @@ class Notice {
   LossCause cause_{};
 
  public:
-  std::shared_ptr<Notice> next_stop, next_loss;  // links of a NoticeQueue
+  std::shared_ptr<LossCallback> next_stop, next_loss;  // links of a LossCallbackQueue
 };
 
 // A queue of notices, as a linked list. A notice can be in one queue of each kind, once. push() allocates nothing.
-template <std::shared_ptr<Notice> Notice::*next>
-class NoticeQueue {
+template <std::shared_ptr<LossCallback> LossCallback::*next>
+class LossCallbackQueue {
  public:
-  NoticeQueue() noexcept = default;
-  NoticeQueue(const NoticeQueue&) = delete;
-  NoticeQueue& operator=(const NoticeQueue&) = delete;
-  ~NoticeQueue() {
+  LossCallbackQueue() noexcept = default;
+  LossCallbackQueue(const LossCallbackQueue&) = delete;
+  LossCallbackQueue& operator=(const LossCallbackQueue&) = delete;
+  ~LossCallbackQueue() {
     while (!empty()) (void)pop();  // one by one: otherwise each notice would destroy the next, recursively
   }
 
   bool empty() const noexcept { return first_ == nullptr; }
 
-  void push(std::shared_ptr<Notice> notice) noexcept {
-    Notice* const last = notice.get();
-    (empty() ? first_ : last_->*next) = std::move(notice);
+  void push(std::shared_ptr<LossCallback> loss_callback) noexcept {
+    LossCallback* const last = loss_callback.get();
+    (empty() ? first_ : last_->*next) = std::move(loss_callback);
     last_ = last;
   }
-  std::shared_ptr<Notice> pop() noexcept {
-    std::shared_ptr<Notice> notice = std::move(first_);
-    first_ = std::move((*notice).*next);
-    return notice;
+  std::shared_ptr<LossCallback> pop() noexcept {
+    std::shared_ptr<LossCallback> loss_callback = std::move(first_);
+    first_ = std::move((*loss_callback).*next);
+    return loss_callback;
   }
   // Appends all notices of the other queue.
-  void take(NoticeQueue& other) noexcept {
+  void take(LossCallbackQueue& other) noexcept {
     if (other.empty()) return;
     (empty() ? first_ : last_->*next) = std::move(other.first_);
     last_ = other.last_;
   }
 
  private:
-  std::shared_ptr<Notice> first_;
-  Notice* last_{nullptr};  // valid unless empty()
+  std::shared_ptr<LossCallback> first_;
+  LossCallback* last_{nullptr};  // valid unless empty()
 };
 
-using StopQueue = NoticeQueue<&Notice::next_stop>;
-using LossQueue = NoticeQueue<&Notice::next_loss>;
+using StopQueue = LossCallbackQueue<&LossCallback::next_stop>;
+using LossQueue = LossCallbackQueue<&LossCallback::next_loss>;
 
 }  // namespace redlease::inline v0::detail

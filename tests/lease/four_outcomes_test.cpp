@@ -1,5 +1,5 @@
-// Promise 2: four outcomes, never merged.
-#include "promise_support.hpp"
+// Four outcomes, never merged.
+#include "lease_support.hpp"
 #include "support/scripted_server.hpp"
 
 namespace redlease {
@@ -7,10 +7,10 @@ namespace {
 
 using namespace testing_support;
 
-class Promise2Outcomes : public OverBothWays {};
-INSTANTIATE_TEST_SUITE_P(Over, Promise2Outcomes, both_ways, name_of);
+class FourOutcomes : public OverBothWays {};
+INSTANTIATE_TEST_SUITE_P(Over, FourOutcomes, both_ways, name_of);
 
-TEST_P(Promise2Outcomes, AFreeKeyIsAcquired) {
+TEST_P(FourOutcomes, AFreeKeyIsAcquired) {
   auto result = client.try_acquire<Lease>(key);
   ASSERT_EQ(result.outcome(), AcquireOutcome::acquired) << describe(result);
   EXPECT_EQ(result.busy(), nullptr);
@@ -20,7 +20,7 @@ TEST_P(Promise2Outcomes, AFreeKeyIsAcquired) {
   EXPECT_EQ(truth.get(key), lease.token().str());
 }
 
-TEST_P(Promise2Outcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
+TEST_P(FourOutcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
   const Lease lease = taken(client, key, {.ttl = 30s, .label = "nightly run"});
   Client other(url);
   const Busy busy = busy_of(other.try_acquire<Lease>(key));
@@ -30,7 +30,7 @@ TEST_P(Promise2Outcomes, HeldKeyIsBusyAndReportsHolderAndTtl) {
   EXPECT_TRUE(busy.holder.ends_with(":" + std::to_string(::getpid()) + " nightly run")) << busy.holder;
 }
 
-TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
+TEST_P(FourOutcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   for (const bool executed : {true, false}) {
@@ -45,7 +45,7 @@ TEST_P(Promise2Outcomes, ARequestWithoutAReplyIsUnknownWhateverTheServerDid) {
   }
 }
 
-TEST_P(Promise2Outcomes, UnreachableServerIsUnavailable) {
+TEST_P(FourOutcomes, UnreachableServerIsUnavailable) {
   FaultProxy proxy(url);
   proxy.refuse();
   Client nobody(proxy.url());
@@ -55,7 +55,7 @@ TEST_P(Promise2Outcomes, UnreachableServerIsUnavailable) {
   EXPECT_TRUE(contains(error.detail, "nothing was sent")) << error.detail;
 }
 
-TEST_P(Promise2Outcomes, AGuardNeverRunsItsScopeWithoutTheLease) {
+TEST_P(FourOutcomes, AGuardNeverRunsItsScopeWithoutTheLease) {
   const Lease lease = taken(client, key);
   Client other(url);
   bool ran = false;
@@ -71,7 +71,7 @@ TEST_P(Promise2Outcomes, AGuardNeverRunsItsScopeWithoutTheLease) {
   EXPECT_FALSE(ran);
 }
 
-TEST_P(Promise2Outcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
+TEST_P(FourOutcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
   FaultProxy proxy(url);
   Client cut_off(proxy.url());
   ASSERT_TRUE(reachable(cut_off));
@@ -95,7 +95,7 @@ TEST_P(Promise2Outcomes, GuardDistinguishesUnknownFromUnavailableAndWithdraws) {
   }
 }
 
-TEST_P(Promise2Outcomes, ABareErrorFromWithinAScriptIsUnknown) {
+TEST_P(FourOutcomes, ABareErrorFromWithinAScriptIsUnknown) {
   // It does run scripts, so that this may come from the middle of one.
   ScriptedServer odd([](const ScriptedServer::Command& command) -> std::string {
     if (command[0] == "TIME") return "*2\r\n$10\r\n1700000000\r\n$1\r\n0\r\n";
