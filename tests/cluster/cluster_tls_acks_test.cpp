@@ -34,7 +34,14 @@ class ClusterOverTls : public ::testing::Test {
   bool replica_has(const Lease& lease, std::size_t primary) {
     RawClient replica(cluster.node(primary + 3).unix_url());
     replica.command({"READONLY"});
-    return replica.get(lease.key().str()) == lease.token().str();
+    // After a slot has moved, the replica answers MOVED until the other nodes have told it of that.
+    RawReply reply;
+    const auto serves_the_slot = [&] {
+      reply = replica.command({"GET", lease.key().str()});
+      return reply.kind != RawReply::Kind::error;
+    };
+    EXPECT_TRUE(eventually(serves_the_slot, 30s)) << reply.text;
+    return reply.text == lease.token().str();
   }
 
   TestCluster& cluster{served().cluster};
