@@ -106,7 +106,7 @@ inline Cycle plain_lock(Connection& connection, const std::string& key) {
           encode({"EVALSHA", load_compare_and(connection, "'del',KEYS[1]"), "1", key, plain_token})};
 }
 
-// The cheapest hand-off: a token in a list. Somebody must push it once at the start.
+// The cheapest hand-over: a token in a list. Somebody must push it once at the start.
 inline const std::string pop_token = encode({"BLPOP", "token", "0"});
 inline const std::string push_token = encode({"LPUSH", "token", "1"});
 

@@ -1,6 +1,6 @@
 """Measures the drivers in peers/ for scripts/bench peers. Each driver times itself: see peers/README.md.
 
-The results go into docs/performance.md and docs/peers.svg, but only if all libraries were measured.
+The results go into README, docs/performance.md and docs/peers.svg, but only if all libraries were measured.
 """
 import argparse
 import socket
@@ -86,10 +86,21 @@ class Library:
 def tables(libraries, machine):
     cycles = table(["one cycle over TCP", "median", "99th percentile"], [
         [each.name, duration(median(each.cycles)), duration(quantiles(each.cycles, n=100)[98])] for each in libraries])
-    turns = table([f"{CLIENTS} clients, one key", "hand-off", "longest wait", "turns a second", "turns per client"], [
+    turns = table([f"{CLIENTS} clients, one key", "hand-over", "longest wait", "turns a second", "turns per client"], [
         [each.name, duration(median(each.gaps)), duration(median(each.longest_waits)), number(median(each.rates)),
          f"{median(each.fewest):.0f}–{median(each.most):.0f}"] for each in libraries])
     return "\n\n".join([machine, cycles, turns])
+
+
+def summary(libraries):
+    """The table that README shows, and with which docs/performance.md opens."""
+    labels = {"hiredis": "{}, as the baseline", "redlease": "{}", "redis-plus-plus": "{}, no fence"}
+    rows = []
+    for each in libraries:
+        label = labels.get(each.name.split()[0])
+        if label:
+            rows.append([label.format(each.name), duration(median(each.cycles)), duration(median(each.longest_waits))])
+    return table(["library", "acquire and release a free lock", f"longest wait of {CLIENTS} contending clients"], rows)
 
 
 def draw_picture(libraries):
@@ -100,7 +111,7 @@ def draw_picture(libraries):
          [(each.name, median(each.longest_waits)) for each in libraries]),
         (f"{CLIENTS} clients, one key: turns a second (longer is better)", number,
          [(each.name, median(each.rates)) for each in libraries]),
-        (f"{CLIENTS} clients, one key: hand-off (shorter is better)", duration,
+        (f"{CLIENTS} clients, one key: hand-over (shorter is better)", duration,
          [(each.name, median(each.gaps)) for each in libraries])])
 
 
@@ -139,6 +150,8 @@ def main():
     text = tables(libraries, arguments.machine)
     if arguments.redis_plus_plus:
         replace_section("performance.md", "peers", text)
+        for page in "performance.md", "../README.md":
+            replace_section(page, "summary", summary(libraries))
         draw_picture(libraries)
     else:
         print(text, end="\n\n")

@@ -30,7 +30,7 @@ void renewal_redlease(State& state) {
   state.counters["failed"] =
       static_cast<double>(std::count_if(guards.begin(), guards.end(), [](const auto& guard) { return !guard.held(); }));
 }
-BENCHMARK(renewal_redlease)->Iterations(1)->Repetitions(1)->MeasureProcessCPUTime();
+BENCHMARK(renewal_redlease)->Iterations(1)->Repetitions(3)->MeasureProcessCPUTime();
 
 // The same pace in 20 bursts. Like the library, it encodes each request when it is due.
 void renewal_pipelined(State& state) {
@@ -55,7 +55,7 @@ void renewal_pipelined(State& state) {
   }
   report_cpu_per_renewal(state, held_leases);
 }
-BENCHMARK(renewal_pipelined)->Iterations(1)->Repetitions(1)->MeasureProcessCPUTime();
+BENCHMARK(renewal_pipelined)->Iterations(1)->Repetitions(3)->MeasureProcessCPUTime();
 
 // What a released name leaves on the server, and for how long: ClientOptions::fence_retention as the server applies it.
 void server_memory(State& state) {

@@ -1,4 +1,4 @@
-"""report.py RESULTS.json MACHINE: writes the results of redlease_bench into docs/performance.md and its picture."""
+"""report.py RESULTS_FOLDER MACHINE: writes the results of redlease_bench into docs/performance.md, its picture and README."""
 import sys
 from statistics import median
 
@@ -14,9 +14,16 @@ def rate(value):
 
 
 def ratio(ours, theirs):
-    """Of the medians, and in brackets from the worst pair of repetitions to the best."""
-    spread = f" ({min(ours) / max(theirs):.2f}–{max(ours) / min(theirs):.2f})" if len(ours) > 1 else ""
-    return f"**{median(ours) / median(theirs):.2f}**{spread}"
+    """The median of the ratios of the single rounds, and their range. If the rounds disagree, only the range is given."""
+    ratios = sorted(one / other for one, other in zip(ours, theirs, strict=True))
+    middle = median(ratios)
+    if len(ratios) == 1:
+        return f"{middle:.2f} (one round)"
+    spread = f"({ratios[0]:.2f}–{ratios[-1]:.2f})"
+    agreeing = [each for each in ratios if abs(each / middle - 1) <= 0.1]
+    if len(agreeing) < 0.7 * len(ratios):
+        return f"varies {spread}"
+    return f"**{middle:.2f}** {spread}"
 
 
 def compare(work, show, ours, baseline, theirs):
@@ -38,12 +45,12 @@ delayed = {"redlease": values(FENCED), "redlease, async": values("delayed_async/
            "redis-semaphore": values(PEER)}
 per_core = {"redlease": values(FENCED, "per_server_core"), "redlease, no fence": values(UNFENCED, "per_server_core"),
             "redis-semaphore": values(PEER, "per_server_core")}
-handoff = {side: values(f"handoff_{side.lower()}") for side in ("redlease", "BLPOP")}
+hand_over = {side: values(f"hand_over_{side.lower()}") for side in ("redlease", "BLPOP")}
 grants = {servers: values(f"many_waiters/servers:{servers}") for servers in (1, 5)}
 fairness = {servers: values(f"fairness/servers:{servers}") for servers in (1, 5)}
 memory = {name: median(values("server_memory", name)) for name in ("bytes_per_name", "retention", "steady_bytes")}
 
-overview = table(["leases a second", "with a fence", "without", "redis-semaphore", "ratio with a fence", "ratio without"], [
+throughput = table(["leases a second", "with a fence", "without", "redis-semaphore", "ratio with a fence", "ratio without"], [
     [label, *(number(median(each)) for each in (fenced, unfenced, peer)), ratio(fenced, peer), ratio(unfenced, peer)]
     for label, fenced, unfenced, peer in (
         ("one core of the server", *per_core.values()),
@@ -66,7 +73,7 @@ times = table(["time: lower is better", *columns], [
 rates = table(["rate: higher is better", *columns], [
     compare("cycles, 16 threads", rate, threads["redlease"], "replay, a connection each", threads["replay"]),
     compare("cycles, 256 threads, 1 ms delay", rate, delayed["redlease"], "replay, pipelined", values("delayed_replay")),
-    compare("hand-offs, 32 processes", rate, handoff["redlease"], "`BLPOP` and `LPUSH`", handoff["BLPOP"]),
+    compare("hand-overs, 32 processes", rate, hand_over["redlease"], "`BLPOP` and `LPUSH`", hand_over["BLPOP"]),
     compare("grants, quorum of 5, 200 waiters", rate, grants[5], "redlease, one server", grants[1]),
     compare("the same in 4 processes", rate, fairness[5], "redlease, one server", fairness[1]),
 ])
@@ -82,7 +89,7 @@ client = table(["in a busy client", "redlease"], [
     ["cancelling them all, until the queues are empty", duration(median(values("async_waits/10000", "real_time")))],
 ])
 load = table(["load on the server", "redlease"], [
-    ["requests per hand-off, worst of 2, 32 and 200 waiters", number(max(values("handoff_requests", "requests")))],
+    ["requests per hand-over, worst of 2, 32 and 200 waiters", number(max(values("hand_over_requests", "requests")))],
     ["connections per server, 200 waiters", "{:.0f} (quorum: {:.0f})".format(
         *(max(values(f"many_waiters/servers:{servers}", "connections")) for servers in (1, 5)))],
     ["memory at 100 new names a second", f"{number(memory['steady_bytes'] / 1e6)} MB"],
@@ -106,20 +113,22 @@ shares = table(["many holders and waiters", "redlease"], [
 failed = {run["name"].split("/iterations")[0] for run in results.runs if run.get("failed")}
 failures = ", ".join(f"{sum(values(name, 'failed')):,.0f} in `{name}`" for name in sorted(failed)) or "none"
 
-replace_section("performance.md", "overview", f"""\
-{overview}
+costs = f"""\
+- **A fence has its price at the server.** One core of the server handles {number(median(per_core["redlease"]))} leases a second with a fence, and {number(median(per_core["redlease, no fence"]))} without.
+- Renewing 100,000 leases takes {median(renewal["redlease"]) * 100_000 / 10:.1%} of a core in the client.
+- A released name occupies {memory["bytes_per_name"]:.0f} bytes on the server for {memory["retention"] / 60:,.0f} minutes."""
 
-- Acquiring and releasing a free lease takes **{duration(median(cycle["redlease"]))}** at a local server, and **{duration(median(cycle["no fence"]))}** without a fence.
-- Keeping 100,000 leases takes **{median(renewal["redlease"]) * 100_000 / 10:.1%}** of a core in the client.
-- A released name occupies **{memory["bytes_per_name"]:.0f} bytes** on the server for {memory["retention"] / 60:,.0f} minutes.""")
+for page in "performance.md", "../README.md":
+    replace_section(page, "costs", costs)
+replace_section("performance.md", "throughput", throughput)
 replace_section("performance.md", "figures",
                 "\n\n".join([sys.argv[2], times, rates, semaphore, shares, client, load, f"Failed calls and lost leases: {failures}."]))
 draw("performance.svg", "What a lease costs: times (shorter is better) and rates (longer is better)", [
     panel("Leases a second for one core of the server", rate, per_core),
     panel("Leases a second, 256 callers, 1 ms delay", rate, delayed),
-    panel("Time to acquire and release", duration, {
+    panel("Time of a cycle, Unix socket, one core", duration, {
         "redlease": cycle["redlease"], "redlease, no fence": cycle["no fence"], "plain lock": cycle["plain lock"]}),
-    panel("The same at a quorum of 5", duration, quorum[0]),
-    panel("Hand-offs a second, 32 processes", rate, handoff),
+    panel("Time of a cycle at a quorum of 5", duration, quorum[0]),
+    panel("Hand-overs a second, 32 processes", rate, hand_over),
     panel("CPU time per renewal, 100,000 leases", duration, renewal),
 ])

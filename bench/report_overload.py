@@ -1,4 +1,4 @@
-"""report_overload.py RESULTS.json: writes the overload benchmarks into docs/performance.md and docs/overload.svg."""
+"""report_overload.py RESULTS_FOLDER: writes the overload benchmarks into docs/performance.md and docs/overload.svg."""
 import math
 import sys
 

@@ -16,7 +16,7 @@
 namespace bench {
 namespace {
 
-constexpr std::size_t handoff_processes = 32;
+constexpr std::size_t hand_over_processes = 32;
 
 bool take_turn(Client& client, Millis hold, std::stop_token stop = {}) {
   auto lease =
@@ -54,19 +54,19 @@ void measure_processes(State& state, std::size_t count, const std::function<void
   }
 }
 
-void handoff_redlease(State& state) {
+void hand_over_redlease(State& state) {
   const RedisServer server;
-  measure_processes(state, handoff_processes, [&](Tally& tally) {
+  measure_processes(state, hand_over_processes, [&](Tally& tally) {
     Client client(server.unix_url());
     for (;;) tally.add(take_turn(client, 1ms));
   });
 }
-BENCHMARK(handoff_redlease)->Iterations(1)->UseRealTime();
+BENCHMARK(hand_over_redlease)->Iterations(1)->UseRealTime();
 
-void handoff_blpop(State& state) {
+void hand_over_blpop(State& state) {
   const RedisServer server;
   Connection(server.socket_path()).round_trip(push_token);
-  measure_processes(state, handoff_processes, [&](Tally& tally) {
+  measure_processes(state, hand_over_processes, [&](Tally& tally) {
     Connection connection(server.socket_path());
     for (;;) {
       connection.round_trip(pop_token);
@@ -76,10 +76,10 @@ void handoff_blpop(State& state) {
     }
   });
 }
-BENCHMARK(handoff_blpop)->Iterations(1)->UseRealTime();
+BENCHMARK(hand_over_blpop)->Iterations(1)->UseRealTime();
 
 // Separate from the rate, because MONITOR slows the server.
-void handoff_requests(State& state) {
+void hand_over_requests(State& state) {
   const RedisServer server;
   Client client(server.unix_url());
   const Workers waiters(static_cast<std::size_t>(state.range(0)),
@@ -88,7 +88,7 @@ void handoff_requests(State& state) {
   const auto requests = record_commands(server, [&] { measure_rate(state, waiters.tally(), 0ms); });
   state.counters["requests"] = static_cast<double>(requests.size()) / static_cast<double>(state.items_processed());
 }
-BENCHMARK(handoff_requests)
+BENCHMARK(hand_over_requests)
     ->ArgName("waiters")
     ->Arg(2)
     ->Arg(32)
