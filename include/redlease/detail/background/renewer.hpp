@@ -2,7 +2,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <span>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -12,7 +11,7 @@
 #include "redlease/detail/background/dispatcher.hpp"
 #include "redlease/detail/background/notifier.hpp"
 #include "redlease/detail/background/renewal_entry.hpp"
-#include "redlease/detail/background/timer_heap.hpp"
+#include "redlease/detail/background/renewal_timers.hpp"
 #include "redlease/detail/background/withdrawals.hpp"
 
 namespace redlease::inline v0::detail {
@@ -75,13 +74,13 @@ class Renewer {
   Deadline close() noexcept;
 
  private:
-  // What a lease waits for: its next time (a node in timers_), room to be sent (a node in due_), or a reply (no
-  // node).
+  // What a lease waits for: its next time (a timer in timers_), room to be sent (a timer in due_), or a reply (no
+  // timer).
   enum class Where : std::uint8_t { timers, due, in_flight };
-  // What a step reads for each node. Slots lie close together; the leases themselves are far apart.
+  // What a step reads for each timer. Slots lie close together; the leases themselves are far apart.
   struct Slot {
     RenewalEntry* entry{nullptr};
-    Deadline alarm{Deadline::max()};  // time of the only valid node; if in flight: of the next signal
+    Deadline alarm{Deadline::max()};  // time of the only valid timer; if in flight: of the next signal
     std::uint32_t generation : 31 {0};
     std::uint32_t next_free : 30 {RenewalEntry::no_slot};
     Where where : 2 {Where::timers};
@@ -117,13 +116,12 @@ class Renewer {
   // Timers and signals: renewer_step.ipp.
   Deadline step() noexcept;
   void fire(Deadline now);
-  std::span<const TimerHeap::Node> take_turn(std::span<TimerHeap::Node> room, Deadline until);
   void signal(RenewalEntry&);
   void ask_to_stop(RenewalEntry&);
   void lose(RenewalEntry&, LossCause);
   void report_loss(const RenewalEntry&, LossCause);
   void schedule(const RenewalEntry&);
-  RenewalEntry* awake(const TimerHeap::Node&, Where);  // null: the node is no longer valid
+  RenewalEntry* awake(const RenewalTimer&, Where);  // null: the timer is no longer valid
 
   Backend& backend_;
   Loop& loop_;
@@ -135,8 +133,8 @@ class Renewer {
   std::vector<Slot> slots_;
   std::uint32_t free_slot_{RenewalEntry::no_slot};
   std::size_t entry_count_{0};
-  TimerHeap timers_;  // by the time of the next step
-  TimerHeap due_;     // renewals that wait for room, by the time of their next signal
+  RenewalTimers timers_;  // by the time of the next step
+  RenewalTimers due_;     // renewals that wait for room, by the time of their next signal
   bool stepping_{false};
   std::size_t work_done_{0};  // in this step
   Notifier::Calls outbox_;

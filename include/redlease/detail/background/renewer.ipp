@@ -29,18 +29,17 @@ Renewer::Renewer(Backend& backend, CallLoop call_loop, Notifier& notifier, Confi
 void Renewer::keep(RenewalEntry& entry) {
   const std::scoped_lock lock(loop_);
   start();
-  timers_.make_room(std::max(timers_.size(), entry_count_) + 1);
   take_slot(entry);
   try {
     if (needs_loss_callback(entry)) stand_by();
+    schedule(entry);
   } catch (...) {
     free_slot(entry);
     throw;
   }
-  schedule(entry);
-  // unregister() leaves the lease's node behind.
+  // unregister() leaves the lease's timer behind.
   if (timers_.size() > 2 * entry_count_ + 64) {
-    timers_.sweep([this](const TimerHeap::Node& node) { return awake(node, Where::timers) == nullptr; });
+    timers_.remove_if([this](const RenewalTimer& timer) { return awake(timer, Where::timers) == nullptr; });
   }
   max_op_timeout_ = std::max(max_op_timeout_, entry.plan.op_timeout());
   if (slots_[entry.slot].alarm < wake_at_) wakeup_->post();

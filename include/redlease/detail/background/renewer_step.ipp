@@ -1,9 +1,7 @@
 // The Renewer's timers and signals.
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <optional>
-#include <span>
 
 #include "redlease/detail/background/renewer.hpp"
 #include "redlease/detail/base/loss.hpp"
@@ -13,14 +11,6 @@ namespace {
 
 // Signals and finished renewals in one step. Other threads must not wait for the lock while very many are due.
 constexpr std::size_t max_work_per_step = 256;
-
-// Prefetches a lease. Always inlined: g++ would otherwise drop the call, as one without effect.
-[[gnu::always_inline]] inline void fetch(const RenewalEntry* entry) noexcept {
-  if (entry == nullptr) return;
-  __builtin_prefetch(entry);
-  __builtin_prefetch(&entry->plan);
-  __builtin_prefetch(&entry->acquired);  // the cache line where the plan ends
-}
 
 }  // namespace
 
@@ -50,50 +40,36 @@ void Renewer::fire(Deadline now) {
     due_.pop();
     if (entry != nullptr) signal(*entry);
   }
-  std::array<TimerHeap::Node, 32> room;
-  for (bool more = true; more && work_done_ < max_work_per_step;) {
+  while (work_done_ < max_work_per_step) {
     const Deadline until = has_room() ? deadline_after(now, early_) : now;
     if (timers_.next() > until) break;
-    for (const TimerHeap::Node& node : take_turn(room, until)) {
-      RenewalEntry* entry = awake(node, Where::timers);
-      if (entry == nullptr) continue;
-      slots_[entry->slot].alarm = Deadline::max();
-      const RenewalPlan::Next next = entry->plan.next();
-      if (entry->plan.signal().at <= now) {
-        signal(*entry);
-      } else if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, entry->plan.early()) <= now) {
-        early_ = entry->plan.early();
-        send(*entry, now);
-      } else {
-        if (next.step == RenewalPlan::Step::give_up && next.at <= now) {
-          const Deadline sent_at = next.at - entry->plan.op_timeout();
-          entry->plan.gave_up(now);
-          on_failure(*entry, unanswered().error, sent_at, now);
-        }
-        schedule(*entry);  // its time was moved
-        more = more && node.at <= now;
-      }
+    const RenewalTimer timer = timers_.top();
+    timers_.pop();
+    RenewalEntry* const entry = awake(timer, Where::timers);
+    if (entry == nullptr) continue;
+    slots_[entry->slot].alarm = Deadline::max();
+
+    if (entry->plan.signal().at <= now) {
+      signal(*entry);
+      continue;
     }
+    const RenewalPlan::Next next = entry->plan.next();
+    if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, entry->plan.early()) <= now) {
+      early_ = entry->plan.early();
+      send(*entry, now);
+      continue;
+    }
+    if (next.step == RenewalPlan::Step::give_up && next.at <= now) {
+      const Deadline sent_at = next.at - entry->plan.op_timeout();
+      entry->plan.gave_up(now);
+      on_failure(*entry, unanswered().error, sent_at, now);
+    }
+    schedule(*entry);
+    // If the timer was taken ahead of its time and the lease could not join the batch, the batch ends here. The timer
+    // may be back at the top of the queue, and this loop would otherwise take it again forever.
+    if (timer.at > now) break;
   }
   if (has_room()) early_ = {};  // otherwise the batch goes on when replies have made room
-}
-
-// Takes the nodes that are due by `until`, as many as fit into `room`, and prefetches their leases.
-std::span<const TimerHeap::Node> Renewer::take_turn(std::span<TimerHeap::Node> room, Deadline until) {
-  std::size_t count = 0;
-  for (; count < room.size() && timers_.next() <= until; timers_.pop()) {
-    room[count] = timers_.top();
-    __builtin_prefetch(&slots_[room[count++].slot]);
-  }
-  const auto turn = room.first(count);
-  for (const TimerHeap::Node& node : turn) fetch(slots_[node.slot].entry);
-  for (const TimerHeap::Node& node : turn) {
-    if (const RenewalEntry* entry = slots_[node.slot].entry; entry != nullptr) {
-      __builtin_prefetch(entry->key().data());
-      __builtin_prefetch(entry->token().data());
-    }
-  }
-  return turn;
 }
 
 void Renewer::signal(RenewalEntry& entry) {
@@ -133,7 +109,7 @@ void Renewer::report_loss(const RenewalEntry& entry, LossCause cause) {
   report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
 }
 
-// Adds a node for the next step. If there is an earlier node, that one stays, and the lease is scheduled again at its
+// Adds a timer for the next step. If there is an earlier timer, that one stays, and the lease is scheduled again at its
 // time.
 void Renewer::schedule(const RenewalEntry& entry) {
   const Deadline at = entry.plan.next().at;
@@ -145,9 +121,9 @@ void Renewer::schedule(const RenewalEntry& entry) {
   if (at < Deadline::max()) timers_.push({at, entry.slot, slot.generation});
 }
 
-RenewalEntry* Renewer::awake(const TimerHeap::Node& node, Where where) {
-  const Slot& slot = slots_[node.slot];
-  const bool counts = slot.generation == node.generation && slot.alarm == node.at && slot.where == where;
+RenewalEntry* Renewer::awake(const RenewalTimer& timer, Where where) {
+  const Slot& slot = slots_[timer.slot];
+  const bool counts = slot.generation == timer.generation && slot.alarm == timer.at && slot.where == where;
   return counts ? slot.entry : nullptr;
 }
 
