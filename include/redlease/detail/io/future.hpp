@@ -1,4 +1,6 @@
 #pragma once
+// Future passes one result from another thread to a task of a Loop, which can wait for it without blocking the loop.
+// TlsLoader uses it to wait for a helper thread, and the Renewer to wait for a renewal on the call loop.
 #include <atomic>
 #include <exception>
 #include <optional>
@@ -8,10 +10,12 @@
 
 namespace redlease::inline v0::detail {
 
-// The result of blocking work on another thread. Both sides share it, since the task may give up first.
+// The task may stop waiting before the result is ready, so the task and the producing thread must share ownership of
+// the Future.
 template <class T>
 class Future {
  public:
+  // Calls `work`, stores its result or exception, and wakes the waiting task. Call it once, from any thread.
   template <class Work>
   void fulfil(const Work& work) noexcept {
     try {
@@ -23,7 +27,8 @@ class Future {
     changed_.notify_all();
   }
 
-  // Empty: the limits were reached. Throws what the work threw.
+  // Waits for the result, and rethrows the exception if the work threw one. Returns std::nullopt if the deadline passes
+  // or a stop is requested first.
   Task<std::optional<T>> get(Loop& loop, const Cancellation& cancellation) {
     Broadcast::Listener changed(loop, changed_);
     if (!ready_) co_await changed.wait(cancellation);

@@ -11,21 +11,24 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis helper_linger{1'000};
+constexpr Millis helper_idle_timeout{1'000};
 
 }  // namespace
 
-// Weak, since the simulation runs several processes in one address space, and gives each a pool of its own.
+// This is a weak symbol so that the simulation tests can replace it. They run several simulated processes in one
+// address space, and give each a pool of its own.
 [[gnu::weak]] HelperPool& HelperPool::get() { return process_wide<HelperPool>(); }
 
 HelperPool::JobId HelperPool::submit(std::function<void()> job) {
   const std::scoped_lock lock(mutex_);
   if (std::cmp_less_equal(std::ranges::count_if(workers_, &Worker::is_idle), queued_.size())) {
-    std::list<Worker> added(1);  // joins the others only if its thread starts
+    // The worker is prepared in a separate list, so that workers_ is unchanged if start_thread() throws.
+    std::list<Worker> added(1);
     added.front().thread = start_thread("redlease-helper", [this, self = added.begin()] { work(self); });
     workers_.splice(workers_.end(), added);
   }
-  queued_.push_back({++last_id_, std::move(job)});
+  ++last_id_;
+  queued_.push_back({last_id_, std::move(job)});
   unfinished_.insert(last_id_);
   submitted_.notify_one();
   return last_id_;
@@ -34,13 +37,15 @@ HelperPool::JobId HelperPool::submit(std::function<void()> job) {
 void HelperPool::wait(JobId id, Deadline until) {
   std::unique_lock lock(mutex_);
   while (unfinished_.contains(id) && LeaseClock::now() < until)
-    finished_.wait_for(lock, std::min<LeaseClock::duration>(time_left(until, LeaseClock::now()), helper_linger));
+    finished_.wait_for(lock, std::min<LeaseClock::duration>(time_left(until, LeaseClock::now()), helper_idle_timeout));
 }
 
 void HelperPool::join_idle() noexcept {
-  std::list<Worker> ending;  // destroyed, and so joined, after the unlock
+  // Destroying this list joins the threads, which need the mutex to finish. So the list is declared before the lock.
+  std::list<Worker> ending;
   const std::scoped_lock lock(mutex_);
-  if (!queued_.empty()) return;  // another Client is using the pool, and calls this at its own end
+  // Queued jobs need the idle threads. They belong to another Client, which will call join_idle() in its turn.
+  if (!queued_.empty()) return;
   for (auto next = workers_.begin(); next != workers_.end();) {
     const auto worker = next++;
     if (!worker->is_idle) continue;
@@ -52,18 +57,20 @@ void HelperPool::join_idle() noexcept {
 
 void HelperPool::work(std::list<Worker>::iterator self) noexcept {
   std::unique_lock lock(mutex_);
-  while (submitted_.wait_for(lock, helper_linger, [&] { return self->must_end || !queued_.empty(); })) {
+  while (submitted_.wait_for(lock, helper_idle_timeout, [&] { return self->must_end || !queued_.empty(); })) {
     if (self->must_end) return;
     Job job = std::move(queued_.front());
     queued_.pop_front();
     self->is_idle = false;
     lock.unlock();
+    // The job is both called and destroyed here, so that what it has captured is not destroyed under the mutex.
     std::exchange(job.run, nullptr)();
     lock.lock();
     self->is_idle = true;
     unfinished_.erase(job.id);
     finished_.notify_all();
   }
+  // No job came within the idle timeout. A thread cannot join itself, so it detaches before it destroys its Worker.
   self->thread.detach();
   workers_.erase(self);
 }

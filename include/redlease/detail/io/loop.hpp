@@ -1,4 +1,11 @@
 #pragma once
+// Loop is the library's event loop, and the only place where it waits for sockets. Every operation on a server is a
+// coroutine (a Task) that runs on a Loop. A Client has two loops: the call loop for the program's calls, and the
+// renewal loop for the Renewer.
+//
+// A loop is not tied to one thread. Its tasks run one at a time, on whichever thread holds the loop's lock. A thread
+// that is inside Loop::run(), waiting for the result of a task, is called a caller. The thread that currently polls the
+// sockets and timers is said to drive the loop.
 #include <condition_variable>
 #include <coroutine>
 #include <cstddef>
@@ -26,7 +33,8 @@ namespace redlease::inline v0::detail {
 
 struct FlushTag;
 
-// A descriptor that a Loop polls.
+// The base class for objects, such as a Connection, that want the loop to tell them when a file descriptor is ready.
+// Use it only under the loop's lock.
 class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
  public:
   virtual ~Pollable() { unwatch(); }
@@ -35,24 +43,28 @@ class Pollable : public ListHook<Pollable>, public ListHook<FlushTag> {
  protected:
   explicit Pollable(Loop& loop) noexcept : loop_(loop) {}
 
+  // Makes the loop call on_ready() whenever the descriptor has one of these poll(2) events, or an error.
   void watch(int descriptor, short events) noexcept;
   void unwatch() noexcept;
-  // flush() is called after the ready tasks have run, so their requests share one write. Unless `at_once`, a thread
-  // leaves that to the one that drives the loop, and more requests can join.
+  // Asks the loop to call flush() after all ready tasks have run, so that their requests leave in one write. If another
+  // thread is driving the loop, the flush is normally left to that thread, which lets more requests collect. With
+  // `at_once`, the current thread does it when it unlocks the loop.
   void schedule_flush(bool at_once) noexcept;
 
  private:
   friend class Loop;
-  // Both may destroy this object.
+  // An implementation of on_ready() or flush() is allowed to destroy this object.
   virtual void on_ready(short events) noexcept = 0;
   virtual void flush() noexcept {}
 
   Loop& loop_;
   pollfd interest_{-1, 0, 0};
-  std::size_t index_{0};  // in the latest poll
+  // The position that this object had in Loop::polled_ during the latest poll.
+  std::size_t index_{0};
 };
 
-// See Loop::on_caller().
+// The awaitable that Loop::on_caller() returns. It suspends a task until the thread that called Loop::run() for that
+// task has executed the function.
 class CallerJob : public ListHook<> {
  public:
   CallerJob(Loop& loop, FunctionRef<void()> function) noexcept : loop_(loop), function_(function) {}
@@ -77,31 +89,41 @@ class CallerJob : public ListHook<> {
   std::exception_ptr exception_;
 };
 
-// A thread that is blocked in Loop::run().
+// The state of one thread that is blocked in Loop::run(). It lives on that thread's stack.
 struct Caller : ListHook<> {
+  // The thread sleeps on this semaphore while another thread drives the loop.
   Semaphore wakeup;
+  // The functions that tasks have passed to Loop::on_caller(), and that this thread has yet to execute.
   IntrusiveList<CallerJob> jobs;
+  // The exception that the task has thrown, which Loop::run() will rethrow.
   std::exception_ptr exception;
+  // The events that this thread will pass to the observer once it has released the loop's lock.
   EventQueue events;
-  // What it may still be polling after Loop::take_over().
+  // When the loop's own thread takes over the driving, this thread may still be inside poll(2). Loop::take_over() moves
+  // the descriptor list and the waker of that poll here, so that they remain valid.
   std::vector<pollfd> descriptors;
   std::unique_ptr<Waker> waker;
-  bool done{false}, sleeping{false};
-  bool dismissed{false};  // it was woken with its result, and needs the lock no more
+  bool done{false};
+  bool sleeping{false};
+  // True if the task had finished when the thread was woken. The thread can then return without locking the loop again.
+  bool woken_with_result{false};
 };
 
-// An event loop: the only place where the library waits for sockets. Its tasks run under one lock, on any thread.
+// Only one thread at a time drives the loop, that is, polls its sockets and timers. If nobody is doing so, a thread
+// that calls run() does it itself, because handing the call to another thread would make it a third slower on loopback.
 //
-// One thread at a time drives it. A caller that finds it idle does so itself, because a thread in between would add a
-// third to a call on loopback. Otherwise the loop's own thread does, which starts on demand and ends when idle. It
-// also takes over from a caller that others wait for, since that one may be in a signal handler or have a low priority.
+// The loop also has a thread of its own, which starts on demand and ends when it is idle. That thread drives for
+// background tasks, and when several callers are waiting. It also takes over from a caller that has driven for too long
+// while others wait, since that caller may be stuck in a signal handler or have a low priority.
 class Loop {
  public:
-  // `thread_name`: a literal. `observer`: see report().
+  // `thread_name` names the loop's own thread. It is not copied, so pass a string literal. `observer` receives the
+  // events that tasks pass to report().
   explicit Loop(const char* thread_name, std::shared_ptr<Observer> observer = nullptr, System& = System::real());
   ~Loop() { stop(); }
 
-  // Lets a thread use the loop and its tasks' state. Unlocking runs the tasks that have become ready.
+  // A thread must hold this lock to use the loop, or any state that its tasks use. Before unlock() releases the lock,
+  // it runs the tasks that have become ready.
   void lock() noexcept;
   void unlock() noexcept;
 
@@ -114,43 +136,51 @@ class Loop {
     return *std::move(result);
   }
 
-  // Ends the loop's thread for good. Call it without the lock, before destroying what the tasks use.
+  // Ends the loop's own thread and keeps it from starting again. Call it without the lock, before destroying any object
+  // that the tasks use.
   void stop() noexcept;
 
-  // All other members need the lock.
+  // The remaining functions may be called only with the loop's lock held, as it always is inside a task.
+
   System& system() const noexcept { return system_; }
   bool is_driven() const noexcept { return driven_; }
   Deadline now() noexcept { return now_ = system_.now(); }
-  // The latest reading of the clock, from this turn of the loop.
+  // Returns the time without reading the clock again. It is updated by now(), and whenever a thread locks the loop.
   Deadline cached_now() const noexcept { return now_; }
   bool expired(const Cancellation& cancellation) noexcept {
     return cancellation.stop.stop_requested() || now() >= cancellation.deadline;
   }
   std::uint64_t random() noexcept { return random_(); }
   LeaseClock::duration random_below(LeaseClock::duration max) noexcept;
-  // Up to a quarter longer, so that clients which fail together do not retry together.
+  // Returns the delay plus a random amount of up to a quarter of it, so that clients which fail together do not retry
+  // together.
   LeaseClock::duration jittered(LeaseClock::duration delay) noexcept { return delay + random_below(delay / 4); }
   Task<void> sleep_until(Deadline);
   Task<void> sleep_until(Deadline, const Cancellation&);
-  // Waits for one of the poll events, or an error. False: the limits were reached.
+  // Waits until the stream has one of the poll(2) events, or an error. Returns false if the deadline passes or a stop
+  // is requested first.
   Task<bool> wait_ready(const Stream&, short events, const Cancellation&);
 
-  // For tasks that must go on without a caller. Throws std::system_error.
+  // Starts the loop's own thread unless it is running. Background tasks need that thread to make progress while nobody
+  // is inside run(). Throws std::system_error if it cannot be started.
   void ensure_thread();
 
-  // Runs the program's code on the thread that called run() for this task, without the lock.
+  // Awaiting the result executes `job` without the loop's lock, on the thread that called run() for the current task.
+  // Tasks must call the program's code in this way, because that code may block or use the Client again.
   [[nodiscard]] CallerJob on_caller(FunctionRef<void()> job) noexcept { return {*this, job}; }
 
-  // Queues an event that belongs to no single call. The next caller passes it to the observer, without the lock.
+  // Queues an event that belongs to no particular call. The next thread that returns from run(), or executes an
+  // on_caller() job, passes it to the observer without holding the lock.
   void report(const Event& event) noexcept { events_.add(event); }
-  // The same for the first event of its kind. Later ones are ignored.
+  // Queues the event for the observer, unless this function has been given an event of the same kind before.
   void report_once(const Event& event) noexcept {
     if ((reported_kinds_ & bit_of(event.kind)) == 0) report(event);
     reported_kinds_ |= bit_of(event.kind);
   }
-  // Whether callers would pass such an event of report_once() to an observer.
+  // Whether the loop has an observer, and report_once() would still accept an event of this kind.
   bool wants_report(Event::Kind kind) const noexcept { return observer_ && (reported_kinds_ & bit_of(kind)) == 0; }
-  // For a loop without callers.
+  // Moves the queued events to `into`. The Renewer collects them in this way, since its loop has no callers that would
+  // deliver them.
   void take_events(EventQueue& into) noexcept {
     if (!events_.empty()) into.take(events_);
   }
@@ -160,8 +190,12 @@ class Loop {
   friend class Pollable;
   friend class Signal;
 
+  // When the loop's own thread has to look for work: at once, or at its next periodic check, a few milliseconds later.
+  enum class Urgency : std::uint8_t { now, next_check };
+
   static std::uint64_t bit_of(Event::Kind kind) noexcept { return std::uint64_t{1} << static_cast<unsigned>(kind); }
 
+  // The outermost task of a run() call. It stores the result or exception of `task`, and wakes the calling thread.
   template <class T>
   Task<void> complete(Task<T> task, std::optional<T>& result, Caller& caller) {
     try {
@@ -174,20 +208,21 @@ class Loop {
     wake(caller);
   }
 
-  // Who drives: loop_driver.ipp.
+  // These functions decide which thread drives the loop. They are defined in loop_driver.ipp.
   void block(FunctionRef<Task<void>(Caller&)> root);
   void run_jobs(Caller&) noexcept;
   void deliver(EventQueue&) const noexcept;
   void drive(FunctionRef<bool()> should_stop) noexcept;
   void run_thread() noexcept;
+  bool thread_should_drive() const noexcept;
   void find_driver() noexcept;
-  bool wake_thread(bool at_once) noexcept;
+  bool wake_thread(Urgency) noexcept;
   void take_over() noexcept;
   void wake(Caller&) noexcept;
   void release_mutex() noexcept;
-  bool has_work() const noexcept { return suspended_ > 0 || writers_ > 0; }
+  bool has_work() const noexcept { return suspended_tasks_ > 0 || writers_ > 0; }
 
-  // One turn: loop.ipp.
+  // These functions poll the sockets and run the tasks. They are defined in loop.ipp.
   void run_ready() noexcept;
   void run_and_flush() noexcept;
   void poll() noexcept;
@@ -201,36 +236,60 @@ class Loop {
 
   std::mutex mutex_;
   FramePool frames_;
-  FramePool* outer_frames_{nullptr};  // of another loop that the thread has locked
+  // The pool that the thread used before it locked this loop, and gets back when it unlocks. It is null unless the
+  // thread also holds the lock of another loop.
+  FramePool* outer_frames_{nullptr};
   Deadline now_{};
   std::minstd_rand random_;
   TimerQueue timers_;
+  // The signals whose waiting tasks are to be resumed.
   IntrusiveList<Signal, ReadyTag> ready_;
-  std::size_t suspended_{0}, writers_{0};  // tasks that wait, and sockets with unsent output
+  std::size_t suspended_tasks_{0};
+  // The number of sockets that are waiting to become writable.
+  std::size_t writers_{0};
   EventQueue events_;
-  std::uint64_t reported_kinds_{0};  // by report_once(): a bit for each kind
+  // Has a bit set for each kind of event that report_once() has seen.
+  std::uint64_t reported_kinds_{0};
 
   IntrusiveList<Pollable, Pollable> pollables_;
   IntrusiveList<Pollable, FlushTag> unflushed_;
   std::vector<pollfd> descriptors_;
-  std::vector<Pollable*> polled_;  // by descriptor; null if it has left since
+  // polled_[i] is the owner of descriptors_[i], or null if it has called unwatch() since the poll began.
+  std::vector<Pollable*> polled_;
+  // The time at which the current poll will time out.
   Deadline poll_until_{};
-  bool poll_outdated_{false}, flush_at_once_{false};
+  // True if something has changed that the polling thread must see, so that unlock() has to interrupt its poll.
+  bool poll_outdated_{false};
+  bool flush_at_once_{false};
 
   TaskGroup calls_;
-  IntrusiveList<Caller> sleepers_, to_wake_;
+  IntrusiveList<Caller> sleeping_callers_;
+  // The sleeping threads that will be woken as soon as the mutex is released.
+  IntrusiveList<Caller> to_wake_;
+  // The caller that is driving the loop. It is null if the loop's own thread is driving, or nobody is.
   Caller* driving_caller_{nullptr};
+  // From this time on, the loop's own thread may take over the driving from driving_caller_.
   Deadline take_over_at_{};
-  std::size_t takeovers_{0};  // a driver that finds it changed drives no more
-  bool driven_{false}, stopping_{false};
-  Deadline reserved_until_{};  // for the next caller: until then, background tasks alone do not make the thread drive
+  // Counts the calls of take_over(). If it changes while the driving thread has the lock released, that thread knows
+  // that it has been replaced.
+  std::size_t takeovers_{0};
+  bool driven_{false};
+  bool stopping_{false};
+  // Another call often follows soon after one has ended. Until this time the loop's own thread does not drive merely
+  // for background tasks, so that the next caller can drive the loop itself.
+  Deadline reserved_until_{};
   std::condition_variable thread_wakeup_;
-  bool thread_running_{false}, thread_parked_{false};
+  bool thread_running_{false};
+  // True if the loop's own thread has stopped checking for work every few milliseconds, and so has to be notified.
+  bool thread_parked_{false};
   std::jthread thread_;
 
-  Mutex post_mutex_;  // no other lock is taken under it
+  // Guards what Signal::post() uses. No other lock is ever taken while it is held, so a thread can post a signal
+  // without risking a deadlock, whatever locks it holds.
+  Mutex post_mutex_;
   IntrusiveList<Signal, PostedTag> posted_ REDLEASE_GUARDED_BY(post_mutex_);
-  bool in_poll_ REDLEASE_GUARDED_BY(post_mutex_){false};  // and not interrupted yet
+  // True while a thread is waiting in poll(2) and nobody has interrupted it yet.
+  bool in_poll_ REDLEASE_GUARDED_BY(post_mutex_){false};
   std::unique_ptr<Waker> waker_;
 };
 

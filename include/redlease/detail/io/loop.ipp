@@ -1,3 +1,5 @@
+// The part of Loop that polls sockets and timers, and resumes the tasks that have become ready. loop_driver.ipp decides
+// which thread does this.
 #include "redlease/detail/io/loop.hpp"
 
 #include <algorithm>
@@ -8,8 +10,12 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis max_poll{1'000};   // poll does not count a suspend
-constexpr Millis degraded_poll{2};  // if no descriptor is left for the waker
+// The timeout of poll(2) does not advance while the machine is suspended, but our deadlines do. With this limit, the
+// loop notices an expired deadline within a second after the machine resumes.
+constexpr Millis max_poll{1'000};
+// If the process has no file descriptor left for a Waker, other threads cannot interrupt a poll. The loop then looks
+// for new work at this interval.
+constexpr Millis max_poll_without_waker{2};
 
 class Readiness final : public Pollable {
  public:
@@ -68,18 +74,20 @@ Task<bool> Loop::wait_ready(const Stream& stream, short events, const Cancellati
 
 void Loop::post(Signal& signal) noexcept {
   const MutexLock lock(post_mutex_);
-  signal.shared_ = true;
+  signal.was_ever_posted_ = true;
   posted_.push_back(signal);
   interrupt_poll();
 }
 
 void Loop::interrupt_poll() noexcept {
-  if (std::exchange(in_poll_, false) && waker_) waker_->set();
+  if (!in_poll_) return;
+  in_poll_ = false;
+  if (waker_) waker_->set();
 }
 
 void Loop::run_ready() noexcept {
   while (Signal* const signal = ready_.pop_front()) {
-    --suspended_;
+    --suspended_tasks_;
     std::exchange(signal->task_, {}).resume();
   }
 }
@@ -92,7 +100,8 @@ void Loop::run_and_flush() noexcept {
   flush_at_once_ = false;
 }
 
-// Lists the descriptors, the waker's last. False: the waker is missing.
+// Builds the list of descriptors to poll, with the waker's descriptor at its end. Returns false if no Waker could be
+// created, in which case the list has only the sockets.
 bool Loop::prepare_poll() noexcept {
   descriptors_.clear();
   polled_.clear();
@@ -111,11 +120,13 @@ bool Loop::prepare_poll() noexcept {
   return true;
 }
 
-// Waits without the lock, then makes tasks ready. Sockets come first: a reply is worth more than a timeout.
+// Releases the lock and waits for a socket, a posted signal or a timer. Then it marks the affected tasks as ready.
+// Sockets are handled before timers, so that a request whose reply has arrived does not time out.
 void Loop::poll() noexcept {
-  const bool complete = prepare_poll();
+  const bool has_waker = prepare_poll();
   const Deadline begun = now();
-  poll_until_ = std::clamp<Deadline>(timers_.next(), begun, begun + (complete ? max_poll : degraded_poll));
+  const Millis longest = has_waker ? max_poll : max_poll_without_waker;
+  poll_until_ = std::clamp<Deadline>(timers_.next(), begun, begun + longest);
   auto timeout = poll_until_ - begun;
   {
     const MutexLock lock(post_mutex_);
@@ -128,8 +139,9 @@ void Loop::poll() noexcept {
   const std::size_t takeovers = takeovers_;
   release_mutex();
   system_.poll(descriptors, timeout);
-  if (complete && descriptors.back().revents != 0) waker->clear();
+  if (has_waker && descriptors.back().revents != 0) waker->clear();
   lock();
+  // If the loop's own thread has taken over meanwhile, it handles the sockets, and this poll's results are dropped.
   if (takeovers != takeovers_) return;
 
   const Deadline polled_at = now_;
@@ -140,11 +152,13 @@ void Loop::poll() noexcept {
     const MutexLock lock(post_mutex_);
     in_poll_ = false;
     while (Signal* const signal = posted_.pop_front()) {
-      if (signal->posted_.exchange(false)) signal->set();
+      const bool was_posted = signal->posted_.exchange(false);
+      if (was_posted) signal->set();
       if (signal->stopped_) signal->schedule();
     }
   }
-  // A later timer needs another poll: this thread may have been paused after this one, and the reply be there by now.
+  // A timer later than poll_until_ has to wait for the next poll, even if it is due by now. This thread may have been
+  // paused after poll(2) returned, and firing the timer could time out a request whose reply has arrived since.
   while (timers_.next() <= std::min(polled_at, poll_until_)) timers_.top().schedule();
 }
 

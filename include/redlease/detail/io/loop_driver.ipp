@@ -1,4 +1,5 @@
-// Which thread drives a Loop.
+// The part of Loop that decides which thread drives it, that is, polls its sockets and timers. This is either a caller
+// (a thread that is blocked in Loop::run()) or the loop's own thread. The other callers sleep until they are needed.
 #include <algorithm>
 #include <exception>
 #include <mutex>
@@ -11,11 +12,13 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis thread_linger{1'000};
-// After a call, background tasks wait this long for the next caller to drive them. Otherwise a thread that calls in a
-// loop would always find the loop's thread driving.
+constexpr Millis loop_thread_idle_timeout{1'000};
+// After a call has ended, the loop's own thread waits this long before it drives the loop for background tasks.
+// Otherwise a program that makes one call after another would always find that thread driving, and each call would pay
+// for switching threads.
 constexpr Millis caller_precedence{5};
-// How long a caller may drive if others wait for it.
+// How long a thread of the program may drive the loop, if other callers depend on it, before the loop's own thread
+// takes over.
 constexpr Millis max_caller_drive{20};
 
 }  // namespace
@@ -32,13 +35,15 @@ void Loop::unlock() noexcept {
   if (!driven_) {
     if (has_work()) find_driver();
   } else if (poll_outdated_ || !unflushed_.empty() || timers_.next() < poll_until_) {
+    // The driving thread began its poll before these changes were made, and would sleep through them.
     const MutexLock lock(post_mutex_);
     interrupt_poll();
   }
   release_mutex();
 }
 
-// Callers are woken without the mutex, since their next call needs it.
+// Unlocks the mutex without running any tasks, and then wakes the threads in to_wake_. If they were woken first, they
+// would only block on the mutex.
 void Loop::release_mutex() noexcept {
   IntrusiveList<Caller> callers;
   while (Caller* const caller = to_wake_.front()) callers.push_back(*caller);
@@ -47,15 +52,19 @@ void Loop::release_mutex() noexcept {
   while (Caller* const caller = callers.pop_front()) caller->wakeup.post();
 }
 
+// Tells a thread in run() that its task has finished, that it has an on_caller() job, or that it should drive the loop.
 void Loop::wake(Caller& caller) noexcept {
   take_events(caller.events);
   if (driven_) reserved_until_ = now_ + caller_precedence;
   if (&caller == driving_caller_) poll_outdated_ = true;
-  if (!std::exchange(caller.sleeping, false)) return;
-  caller.dismissed = caller.done;
+  if (!caller.sleeping) return;
+  caller.sleeping = false;
+  caller.woken_with_result = caller.done;
   to_wake_.push_back(caller);
 }
 
+// Implements run(). It starts the task, and until that has finished, the calling thread executes the task's on_caller()
+// jobs, drives the loop if nobody else does, and otherwise sleeps.
 void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
   Caller caller;
   const auto is_needed = [&caller] { return caller.done || !caller.jobs.empty(); };
@@ -69,12 +78,14 @@ void Loop::block(FunctionRef<Task<void>(Caller&)> root) {
       take_over_at_ = now_ + max_caller_drive;
       drive(is_needed);
     } else {
-      if (driving_caller_ != nullptr) wake_thread(false);
+      // If another thread of the program is driving, the loop's own thread must be ready to take over in case it
+      // stalls.
+      if (driving_caller_ != nullptr) wake_thread(Urgency::next_check);
       caller.sleeping = true;
-      sleepers_.push_back(caller);
+      sleeping_callers_.push_back(caller);
       lock.unlock();
       caller.wakeup.wait();
-      if (caller.dismissed) break;
+      if (caller.woken_with_result) break;
       lock.lock();
     }
   }
@@ -88,7 +99,8 @@ void CallerJob::submit(Caller& caller) noexcept {
   loop_.wake(caller);
 }
 
-// The caller's other tasks may add jobs and events while the lock is released.
+// Executes the caller's on_caller() jobs without the lock, and then resumes their tasks. The jobs and events are first
+// moved to local lists, because other tasks of this caller may add more while the lock is released.
 void Loop::run_jobs(Caller& caller) noexcept {
   IntrusiveList<CallerJob> jobs;
   while (CallerJob* const job = caller.jobs.front()) jobs.push_back(*job);
@@ -111,23 +123,29 @@ void Loop::deliver(EventQueue& events) const noexcept {
   if (observer_ && !events.empty()) events.deliver(*observer_, {}, Deadline::max());
 }
 
+// Alternates between running tasks and polling, until should_stop() returns true or another thread takes over.
 void Loop::drive(FunctionRef<bool()> should_stop) noexcept {
   const std::size_t takeovers = takeovers_;
   driven_ = true;
-  for (run_and_flush(); !should_stop(); run_and_flush()) {
+  run_and_flush();
+  while (!should_stop()) {
     if (to_wake_.empty()) {
       poll();
     } else {
+      // Releasing the mutex wakes the threads in to_wake_. This thread may not need to drive any more after that.
       release_mutex();
       lock();
     }
     if (takeovers != takeovers_) return;
+    run_and_flush();
   }
   driving_caller_ = nullptr;
   driven_ = false;
 }
 
-// It needs no help from the caller, which keeps its waker: the next driver could clear that before the caller saw it.
+// Takes the driving away from a thread of the program. That thread may be stalled, so this function does not wait for
+// it. The thread keeps the current Waker, and the loop will create a new one. If they shared it, the next driver could
+// clear the Waker before the old driver had woken from its poll.
 void Loop::take_over() noexcept {
   Caller& caller = *std::exchange(driving_caller_, nullptr);
   const MutexLock lock(post_mutex_);
@@ -138,52 +156,74 @@ void Loop::take_over() noexcept {
   driven_ = false;
 }
 
-// False: there is no thread. Then callers drive, and background tasks go on with the next call.
-bool Loop::wake_thread(bool at_once) noexcept {
+// Makes the loop's own thread look for work, and starts it if necessary. Returns false if it cannot be started. Callers
+// then have to drive the loop, and background tasks make progress only during calls.
+bool Loop::wake_thread(Urgency urgency) noexcept {
   try {
     ensure_thread();
   } catch (const std::system_error&) {
     return false;
   }
-  if (std::exchange(thread_parked_, false) || at_once) thread_wakeup_.notify_one();
+  const bool was_parked = std::exchange(thread_parked_, false);
+  if (was_parked || urgency == Urgency::now) thread_wakeup_.notify_one();
   return true;
 }
 
-// A lone caller drives for itself, and so does the first of many if there is no thread.
+// Finds a thread to drive the loop when there is work and nobody is driving.
 void Loop::find_driver() noexcept {
-  if ((sleepers_.empty() || sleepers_.has_several()) && wake_thread(!sleepers_.empty())) return;
-  if (Caller* const first = sleepers_.front()) wake(*first);
+  if (sleeping_callers_.empty()) {
+    wake_thread(Urgency::next_check);
+    return;
+  }
+  if (sleeping_callers_.has_several()) {
+    const bool has_thread = wake_thread(Urgency::now);
+    if (has_thread) return;
+  }
+  // A single caller drives the loop itself. So does the first of several if the loop's own thread cannot be started.
+  if (Caller* const first = sleeping_callers_.front()) wake(*first);
 }
 
 void Loop::ensure_thread() {
   if (thread_running_ || stopping_) return;
-  // The new thread joins the former one, which may still be destroying thread_local objects of the program's Clock.
+  // The previous thread may still be destroying thread_local objects that the program's Clock has created. To avoid
+  // waiting for that under the lock, the new thread takes its handle, and joins it when it ends itself.
   thread_ = start_thread(thread_name_, [this, former = std::move(thread_)] { run_thread(); });
   thread_running_ = true;
 }
 
+// Whether the loop's own thread is needed to drive the loop, either for callers or for background tasks.
+bool Loop::thread_should_drive() const noexcept {
+  if (stopping_) return false;
+  if (!sleeping_callers_.empty()) return true;
+  // Several threads are about to get their results, so more concurrent calls are likely to follow.
+  if (to_wake_.has_several()) return true;
+  return has_work() && now_ >= reserved_until_;
+}
+
+// The main function of the loop's own thread.
 void Loop::run_thread() noexcept {
-  const auto is_idle = [this] {
-    if (stopping_) return true;
-    return sleepers_.empty() && !to_wake_.has_several() && (!has_work() || now_ < reserved_until_);
-  };
+  const auto is_idle = [this] { return !thread_should_drive(); };
   lock();
-  for (Deadline active_at = now_; !stopping_;) {
-    const bool watching = driving_caller_ != nullptr && !sleepers_.empty();
-    if (watching && now_ >= take_over_at_) take_over();
-    if (!driven_ && !is_idle()) {
+  Deadline active_at = now_;
+  while (!stopping_) {
+    const bool others_wait_for_driver = driving_caller_ != nullptr && !sleeping_callers_.empty();
+    if (others_wait_for_driver && now_ >= take_over_at_) take_over();
+    if (!driven_ && thread_should_drive()) {
       drive(is_idle);
       active_at = now_;
       release_mutex();
       lock();
       continue;
     }
-    if (!watching && now_ >= std::max(active_at, reserved_until_) + thread_linger) break;
-    // While blocking calls arrive back to back, this thread wakes every 5 ms, which saves each call a notify.
-    thread_parked_ = !watching && now_ >= reserved_until_;
+    if (!others_wait_for_driver && now_ >= std::max(active_at, reserved_until_) + loop_thread_idle_timeout) break;
+    // While calls keep arriving, this thread checks for work every 5 ms, so that the calls need not spend time on
+    // notifying it. Otherwise it parks: it sleeps until it is notified or its idle timeout has passed.
+    thread_parked_ = !others_wait_for_driver && now_ >= reserved_until_;
     std::unique_lock held(mutex_, std::adopt_lock);
-    thread_wakeup_.wait_for(held, thread_parked_ ? thread_linger : caller_precedence);
+    thread_wakeup_.wait_for(held, thread_parked_ ? loop_thread_idle_timeout : caller_precedence);
     held.release();
+    // The condition variable has locked the mutex without calling lock(), and other threads may have changed
+    // outer_frames_ meanwhile.
     outer_frames_ = nullptr;
     now();
   }
@@ -194,7 +234,10 @@ void Loop::run_thread() noexcept {
 void Loop::stop() noexcept {
   {
     const std::scoped_lock lock(*this);
-    stopping_ = poll_outdated_ = flush_at_once_ = true;
+    stopping_ = true;
+    // These flags make unlock() interrupt a poll that is in progress, and write any pending output.
+    poll_outdated_ = true;
+    flush_at_once_ = true;
     thread_wakeup_.notify_one();
   }
   if (thread_.joinable()) thread_.join();

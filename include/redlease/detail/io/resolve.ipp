@@ -19,7 +19,8 @@ namespace redlease::inline v0::detail {
 namespace {
 
 constexpr std::size_t max_lookups = 16, max_host_names = 1'024;
-// An older lookup may hang on a name server that has since recovered, so it is not shared.
+// A call shares a running lookup of the same name if that began less than this long ago. An older lookup may be stuck
+// although the name server has recovered, so the call starts a new one.
 constexpr Millis share_lookup_for{1'000};
 
 Found addresses_of(const std::string& host, int flags) {
@@ -42,7 +43,8 @@ Found addresses_of(const std::string& host, int flags) {
   return found;
 }
 
-// Whether the name server has answered. "No such name" is a result: the old address may be another server's now.
+// Whether the name server has answered. "No such name" counts as an answer and so discards the known addresses, because
+// they may belong to another server by now.
 bool is_dns_answer(const Found& found) noexcept {
 #ifdef EAI_NODATA
   if (found.code == EAI_NODATA) return true;
@@ -62,6 +64,7 @@ bool contains_all(const Found& found, const std::vector<SocketAddress>& addresse
   });
 }
 
+// Turns the result of a lookup into addresses with the given port, or into an error for the user.
 Result<Resolved> with_port(const Found& found, const std::string& host, std::uint16_t port,
                            std::stop_token outdated = {}) {
   if (found.code == EAI_SYSTEM) {
@@ -80,20 +83,27 @@ Result<Resolved> with_port(const Found& found, const std::string& host, std::uin
   return Resolved{std::move(addresses), std::move(outdated)};
 }
 
+// Keeps track of the running lookups and of each name's last known addresses. The process has one instance.
 class Resolver {
  public:
   Task<Result<Resolved>> resolve(Loop&, const std::string& name, std::uint16_t port, const Cancellation&, Lookup);
 
  private:
-  // The mutex guards all that changes. Lookups of one host are numbered from 1, and may end in any order.
+  // What is known about one host name. mutex_ guards all members except `name` and `lookup`, which never change.
   struct Host {
     std::string name;
     Lookup lookup;
-    std::uint64_t started{0}, finished{0}, answered{0};  // the highest number of each
-    Found answer{}, error{};                             // the latest of each
-    std::stop_source outdated{std::nostopstate};         // for connections to `answer` that the next one has to confirm
+    // The lookups of a name are numbered from 1, and may end in any order. These are the highest numbers among the
+    // lookups that have started, that have ended in any way, and that got an answer from the name server.
+    std::uint64_t started{0}, finished{0}, answered{0};
+    // The results of the newest lookup that got an answer, and of the last one that failed.
+    Found answer{}, error{};
+    // Calls that had to fall back on the old addresses in `answer` get a token of this source. It is stopped if the
+    // next answer lacks one of those addresses, which closes the connections that those calls made.
+    std::stop_source outdated{std::nostopstate};
     Deadline started_at{};
-    std::optional<Deadline> silent_since{};  // no lookup has ended since one began at this time
+    // Since when calls have been waiting for the name server. It is reset whenever a lookup of this name ends.
+    std::optional<Deadline> silent_since{};
   };
 
   std::shared_ptr<Host> host_of(const std::string& name, Lookup) REDLEASE_REQUIRES(mutex_);
@@ -102,7 +112,9 @@ class Resolver {
 
   Mutex mutex_;
   Broadcast finished_;
-  std::vector<std::shared_ptr<Host>> hosts_ REDLEASE_GUARDED_BY(mutex_);  // the most recently used last
+  // The names in order of their last use. When the list is full, the first one, which is the least recently used, is
+  // dropped.
+  std::vector<std::shared_ptr<Host>> hosts_ REDLEASE_GUARDED_BY(mutex_);
   std::size_t running_ REDLEASE_GUARDED_BY(mutex_){0};
 };
 
@@ -118,10 +130,11 @@ std::shared_ptr<Resolver::Host> Resolver::host_of(const std::string& name, Looku
   return hosts_.back();
 }
 
-// Makes sure that a lookup of the host is running, or returns why none can.
+// Makes sure that a lookup of the host is running. Returns an error text if none is running and none can be started.
 std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& host, Deadline now) {
   const bool full = running_ >= max_lookups;
-  if (host->finished < host->started && (full || now - host->started_at < share_lookup_for)) return std::nullopt;
+  const bool is_running = host->finished < host->started;
+  if (is_running && (full || now - host->started_at < share_lookup_for)) return std::nullopt;
   if (full) return fmt::format("{} other lookups have had no answer yet; is the name server down?", max_lookups);
   try {
     HelperPool::get().submit([this, host, number = host->started + 1] { look_up(*host, number); });
@@ -134,6 +147,7 @@ std::optional<std::string> Resolver::join_or_start(const std::shared_ptr<Host>& 
   return std::nullopt;
 }
 
+// Runs on a helper thread. It makes the blocking lookup, stores the result and wakes the waiting tasks.
 void Resolver::look_up(Host& host, std::uint64_t number) noexcept {
   Found found = host.lookup(host.name);
   const MutexLock lock(mutex_);
@@ -155,23 +169,25 @@ Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, st
                                          const Cancellation& cancellation, Lookup lookup) {
   Broadcast::Listener finished(loop, finished_);
   std::shared_ptr<Host> host;
-  std::optional<std::string> refusal;
-  std::uint64_t own = 0, answered = 0;
+  std::optional<std::string> start_error;
+  std::uint64_t awaited_lookup = 0, answered = 0;
   Deadline until = cancellation.deadline;
   {
     const MutexLock lock(mutex_);
     const Deadline now = loop.now();
     host = host_of(name, lookup);
-    refusal = join_or_start(host, now);
-    own = host->started, answered = host->answered;
+    start_error = join_or_start(host, now);
+    awaited_lookup = host->started;
+    answered = host->answered;
     if (!host->silent_since) host->silent_since = now;
-    // The name may have moved, so a new answer is worth half of the time. The rest is for connecting.
+    // Even if addresses are known, the name may point elsewhere by now. So the call waits for a fresh answer, but for
+    // at most half of its time, which leaves the other half for connecting to the known addresses.
     if (!host->answer.addresses.empty()) until = deadline_after(*host->silent_since, time_left(until, now) / 2);
   }
 
   const auto is_done = [&] {
     const MutexLock lock(mutex_);
-    return refusal || host->finished >= own || host->answered != answered;
+    return start_error || host->finished >= awaited_lookup || host->answered != answered;
   };
   while (!is_done() && loop.now() < until) {
     if (cancellation.stop.stop_requested())
@@ -185,8 +201,8 @@ Task<Result<Resolved>> Resolver::resolve(Loop& loop, const std::string& name, st
     if (!host->outdated.stop_possible()) host->outdated = std::stop_source();
     co_return with_port(host->answer, name, port, host->outdated.get_token());
   }
-  if (refusal) co_return failure(Errc::resolve_failed, name, *refusal);
-  if (host->finished >= own) co_return with_port(host->error, name, port);
+  if (start_error) co_return failure(Errc::resolve_failed, name, *start_error);
+  if (host->finished >= awaited_lookup) co_return with_port(host->error, name, port);
   co_return failure(Errc::timed_out, name, "no reply in time; is the name server down?");
 }
 

@@ -1,5 +1,7 @@
 #pragma once
-// What a task can wait for: a signal, a deadline or a stop request, whichever comes first.
+// Signal is how a task of a Loop waits: until somebody sets the signal, a deadline passes or a stop is requested,
+// whichever comes first. Waiting for a socket and sleeping are both built on it. Broadcast lets any thread wake several
+// such tasks, even on different loops.
 #include <atomic>
 #include <coroutine>
 #include <cstddef>
@@ -19,7 +21,8 @@ class Loop;
 struct ReadyTag;
 struct PostedTag;
 
-// A flag that one task waits for. Everything but post() needs the loop's lock.
+// A flag that one task at a time can wait for. All functions except post() need the loop's lock, including the
+// constructor and the destructor.
 class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
  public:
   struct Awaiter {
@@ -29,18 +32,19 @@ class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
     bool await_resume() const noexcept { return signal.consume(); }
   };
 
-  // Reserves a timer, so that waiting never fails. Throws std::bad_alloc.
+  // Reserves memory in the loop's timer queue, so that wait() cannot fail later. Throws std::bad_alloc.
   explicit Signal(Loop&);
   ~Signal();
 
   Loop& loop() const noexcept { return loop_; }
-  // The task is resumed later, never inside this call.
+  // Sets the flag. The loop resumes the waiting task later, never inside this call.
   void set() noexcept;
-  // The same from any thread, whatever locks it holds.
+  // Asks the thread that drives the loop to set the flag. Any thread may call this, whatever locks it holds.
   void post() noexcept;
 
-  // co_await returns whether the flag was set, and resets it. Even after the deadline, the loop first reads the replies
-  // that have arrived.
+  // Waits for the flag. co_await returns true and clears the flag if it was set, and returns false if the deadline or a
+  // stop request ended the wait. Even if the deadline has already passed, the loop polls its sockets once, so that a
+  // reply which has arrived is not missed.
   [[nodiscard]] Awaiter wait(Deadline deadline = Deadline::max()) noexcept {
     deadline_ = deadline;
     return {*this};
@@ -63,20 +67,25 @@ class Signal : public ListHook<ReadyTag>, public ListHook<PostedTag> {
   };
 
   void suspend(std::coroutine_handle<>) noexcept;
+  // Queues the waiting task, if there is one, for the loop to resume. It does not set the flag.
   void schedule() noexcept;
   bool consume() noexcept;
 
   Loop& loop_;
   std::coroutine_handle<> task_;
   Deadline deadline_{};
-  std::uint32_t timer_{no_timer};  // the index in the TimerQueue
+  // The position of this signal in the TimerQueue's heap, while a task waits for it with a deadline.
+  std::uint32_t timer_{no_timer};
   bool set_{false};
   std::atomic<bool> posted_{false}, stopped_{false};
-  std::atomic<bool> shared_{false};  // another thread has queued it at some time
+  // True once post() or a stop request has put this signal into Loop::posted_. Only then does the destructor have to
+  // lock that list.
+  std::atomic<bool> was_ever_posted_{false};
   std::optional<std::stop_callback<OnStop>> on_stop_;
 };
 
-// The waiting signals by deadline, in a binary heap.
+// A binary heap of the signals that tasks are waiting for, with the earliest deadline on top. Unlike
+// std::priority_queue it can remove any element, which is needed because most waits end before their deadline.
 class TimerQueue {
  public:
   Deadline next() const noexcept { return heap_.empty() ? Deadline::max() : heap_.front().deadline; }
@@ -100,7 +109,8 @@ class TimerQueue {
 // Notifies tasks on any loop that shared state has changed. Thread-safe.
 class Broadcast {
  public:
-  // Create it before reading the state, so that no change is missed.
+  // A Signal that is set by each notify_all(). Create the Listener before reading the shared state, or a change between
+  // the two steps would be missed.
   class Listener : public Signal, public ListHook<Broadcast> {
    public:
     Listener(Loop&, Broadcast&);

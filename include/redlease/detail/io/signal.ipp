@@ -10,11 +10,11 @@ Signal::Signal(Loop& loop) : loop_(loop) { loop_.timers_.reserve_one(); }
 
 Signal::~Signal() {
   on_stop_.reset();
-  if (shared_) {
+  if (was_ever_posted_) {
     const MutexLock lock(loop_.post_mutex_);
     ListHook<PostedTag>::unlink();
   }
-  if (task_) --loop_.suspended_;
+  if (task_) --loop_.suspended_tasks_;
   loop_.timers_.remove(*this);
   loop_.timers_.release_one();
 }
@@ -36,7 +36,7 @@ void Signal::OnStop::operator()() const noexcept {
 
 void Signal::suspend(std::coroutine_handle<> task) noexcept {
   task_ = task;
-  ++loop_.suspended_;
+  ++loop_.suspended_tasks_;
   if (deadline_ != Deadline::max()) loop_.timers_.add(*this);
 }
 
@@ -70,14 +70,19 @@ void TimerQueue::remove(Signal& signal) noexcept {
   if (hole < heap_.size()) sift(hole, last);
 }
 
-// Moves the hole up or down until the timer fits into it.
+// Puts `timer` into the heap, in which the position `hole` is vacant. The vacancy is first moved up or down to where
+// the timer's deadline keeps the heap in order.
 void TimerQueue::sift(std::size_t hole, Timer timer) noexcept {
   const auto fill = [&](const Timer& with) {
     heap_[hole] = with;
     with.signal->timer_ = static_cast<std::uint32_t>(hole);
   };
-  for (; hole > 0 && timer.deadline < heap_[(hole - 1) / 2].deadline; hole = (hole - 1) / 2)
-    fill(heap_[(hole - 1) / 2]);
+  while (hole > 0) {
+    const std::size_t parent = (hole - 1) / 2;
+    if (heap_[parent].deadline <= timer.deadline) break;
+    fill(heap_[parent]);
+    hole = parent;
+  }
   for (std::size_t child = 2 * hole + 1; child < heap_.size(); child = 2 * hole + 1) {
     if (child + 1 < heap_.size() && heap_[child + 1].deadline < heap_[child].deadline) ++child;
     if (heap_[child].deadline >= timer.deadline) break;

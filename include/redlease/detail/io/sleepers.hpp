@@ -1,4 +1,7 @@
 #pragma once
+// Sleepers makes tests with a ManualClock deterministic. After a test has moved that clock, Core::catch_up() uses this
+// class on the test's thread to wake all waiting acquires. It then waits until each of them has either finished, or has
+// reacted to the new time and gone back to sleep.
 #include <atomic>
 #include <cstddef>
 #include <mutex>
@@ -8,14 +11,14 @@
 
 namespace redlease::inline v0::detail {
 
-// Lets a test that has moved its clock wait until each acquire of a loop has ended, or has seen the new time and
-// sleeps.
 class Sleepers {
  public:
-  // An acquire, until its result is ready for the program. It has at most one Sleeper at a time.
+  // Counts one acquire as in progress, from its start until its result is ready for the program. An acquire has at most
+  // one Sleeper at a time, so all acquires are asleep when there are as many sleeping tasks as Calls.
   class Call {
    public:
-    // `sleepers` is null with the real clock. A call that is `blocking` ends on the thread that began it.
+    // `sleepers` is null if the Client uses the real clock, and then nothing is counted. If `blocking` is true, the
+    // object must be destroyed on the thread that created it.
     Call(Sleepers* sleepers, bool blocking) noexcept : sleepers_(sleepers), blocking_(blocking) {
       if (sleepers_ == nullptr) return;
       ++sleepers_->calls_;
@@ -34,7 +37,7 @@ class Sleepers {
     const bool blocking_;
   };
 
-  // The task of a call, from its first sleep until it ends. The loop's lock guards it.
+  // Represents the task of a waiting acquire, from its first sleep until it ends. The loop's lock guards it.
   struct Sleeper : ListHook<> {
     Signal* wakeup{nullptr};
     bool has_seen_clock{false};
@@ -42,17 +45,19 @@ class Sleepers {
 
   explicit Sleepers(Loop& loop) noexcept : loop_(loop) {}
 
-  // Whether this thread is inside a call, as an observer is. It cannot wait for the calls then.
+  // Whether this thread is inside a blocking acquire, for example in an observer that the acquire has called. Such a
+  // thread must not wait for all acquires to sleep, because it would wait for itself.
   static bool is_inside_call() noexcept { return calls_of_thread > 0; }
 
-  // The task has done all that was due, and waits for this signal now. Needs the loop's lock.
+  // Records that a task has done everything that is due at the current time, and is about to sleep on `wakeup`. The
+  // loop's lock must be held.
   void add(Sleeper& sleeper, Signal& wakeup) noexcept {
     if (!sleeper.is_linked()) all_.push_back(sleeper);
     sleeper.wakeup = &wakeup;
     sleeper.has_seen_clock = true;
   }
 
-  // These two take the loop's lock.
+  // Wakes all sleeping tasks so that they read the clock again. Call it without the loop's lock.
   void wake_all() noexcept {
     const std::scoped_lock lock(loop_);
     all_.for_each([](Sleeper& sleeper) {
@@ -60,10 +65,13 @@ class Sleepers {
       sleeper.wakeup->post();
     });
   }
+  // Whether every acquire in progress has gone back to sleep since wake_all(). Call it without the loop's lock.
   bool are_all_asleep() noexcept {
     const std::scoped_lock lock(loop_);
     std::size_t asleep = 0;
-    all_.for_each([&](const Sleeper& sleeper) { asleep += sleeper.has_seen_clock ? 1 : 0; });
+    all_.for_each([&](const Sleeper& sleeper) {
+      if (sleeper.has_seen_clock) ++asleep;
+    });
     return asleep >= calls_;
   }
 

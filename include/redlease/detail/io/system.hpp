@@ -1,5 +1,6 @@
 #pragma once
-// The seam between a Loop and the operating system, which unit tests and fuzzers replace.
+// System and Stream are the interfaces through which a Loop and its tasks use the clock and the network. Unit tests and
+// fuzzers implement them to run without real sockets. They are called on whichever thread is running the loop.
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -20,17 +21,20 @@ namespace redlease::inline v0::detail {
 
 class Loop;
 
-// A non-blocking byte stream. See os/socket.hpp for the meaning of the calls.
+// A non-blocking byte stream, such as a socket or a TLS session. connect_error(), send() and receive() behave like
+// connect_error(), send_some() and receive_some() in os/socket.hpp.
 class Stream {
  public:
   virtual ~Stream() = default;
-  // What System::poll knows it by.
+  // Returns the file descriptor to pass to System::poll() in order to wait for this stream.
   virtual int descriptor() const noexcept = 0;
   virtual std::error_code connect_error() noexcept { return {}; }
-  // After would_block, the next call must begin with the same bytes.
+  // Sends as many of the bytes as possible. After a result of would_block, the next call must begin with the same
+  // bytes, because TLS may already have encrypted them.
   virtual Transfer send(std::string_view bytes) noexcept = 0;
   virtual Transfer receive(std::span<char> buffer) noexcept = 0;
-  // Whether receive() may have more although the descriptor is not readable.
+  // Whether the stream has input in a buffer of its own, so that receive() may return data although the descriptor is
+  // not readable.
   virtual bool has_buffered_input() const noexcept { return false; }
   // Ends the stream in both directions. Any thread may call it.
   virtual void shutdown() const noexcept = 0;
@@ -38,7 +42,8 @@ class Stream {
 
 struct Resolved {
   std::vector<SocketAddress> addresses;
-  // If these are old addresses, because the name server is slow: stops when it answers with others.
+  // If the name server was slow or failed, `addresses` come from an earlier lookup. This token is then stopped if the
+  // next answer lacks one of them, so that a connection to the wrong server can be closed.
   std::stop_token outdated{};
 };
 
@@ -49,11 +54,12 @@ class System {
 
   virtual Deadline now() noexcept = 0;
   virtual std::uint32_t random_seed() noexcept = 0;
-  // Errors: resolve_failed, timed_out, cancelled.
+  // Returns the addresses of a host, or fails with resolve_failed, timed_out or cancelled.
   virtual Task<Result<Resolved>> resolve(Loop&, const std::string& host, std::uint16_t port, const Cancellation&) = 0;
-  // Starts to connect. Null: see `error`.
+  // Starts to connect, without waiting for the connection. On failure it returns null and sets `error`.
   virtual std::unique_ptr<Stream> connect(const SocketAddress&, std::error_code& error) = 0;
-  // As poll(2). It may return early.
+  // Waits like poll(2), but may return before the timeout even if no descriptor is ready. It is called without the
+  // loop's lock.
   virtual void poll(std::span<pollfd>, LeaseClock::duration timeout) noexcept = 0;
 };
 

@@ -32,7 +32,9 @@ class RealSystem final : public System {
 
   std::uint32_t random_seed() noexcept override {
     std::array<unsigned char, sizeof(std::uint32_t)> bytes{};
-    (void)read_entropy(bytes);  // only for jitter; OwnerToken::generate() reports a failure
+    // A failure is ignored, because the seed is only used for jitter. Owner tokens do need good randomness, and
+    // OwnerToken::generate() reports it if the kernel has none.
+    (void)read_entropy(bytes);
     return std::bit_cast<std::uint32_t>(bytes);
   }
 
@@ -44,17 +46,20 @@ class RealSystem final : public System {
   std::unique_ptr<Stream> connect(const SocketAddress& address, std::error_code& error) override {
     OwnedFd fd = open_socket(address, error);
     if (!error) error = start_connect(fd.get(), address);
-    return error ? nullptr : std::make_unique<SocketStream>(std::move(fd));
+    if (error) return nullptr;
+    return std::make_unique<SocketStream>(std::move(fd));
   }
 
   void poll(std::span<pollfd> polled, LeaseClock::duration timeout) noexcept override {
-    constexpr std::chrono::microseconds timer_slack{50};  // the kernel sleeps no shorter
+    // The kernel may extend any sleep by this much, so a shorter timeout is better met by not sleeping at all.
+    constexpr std::chrono::microseconds timer_slack{50};
     (void)poll_for(polled, timeout < timer_slack ? LeaseClock::duration::zero() : timeout);
   }
 };
 
 }  // namespace
 
-System& System::real() noexcept { return const_cast<RealSystem&>(immortal<RealSystem>()); }  // it has no state
+// The const_cast is harmless, because RealSystem has no state that could be modified.
+System& System::real() noexcept { return const_cast<RealSystem&>(immortal<RealSystem>()); }
 
 }  // namespace redlease::inline v0::detail

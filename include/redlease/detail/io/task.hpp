@@ -1,5 +1,9 @@
 #pragma once
-// The coroutine type of all operations. docs/design.md has the rules that avoid known compiler bugs.
+// Task is the coroutine type in which the library's operations are written, and TaskGroup runs several tasks
+// concurrently. A task belongs to a Loop and runs under that loop's lock, so it must never block. It may continue on a
+// different thread after each co_await.
+//
+// Before writing a coroutine, read the rules under "Coroutines" in docs/design.md, which avoid known compiler bugs.
 #include <array>
 #include <coroutine>
 #include <cstddef>
@@ -7,13 +11,15 @@
 #include <optional>
 #include <utility>
 
-// g++ takes a source file that another includes for a header, and then warns of each lambda in a coroutine's frame.
+// Our .ipp files are included by other files, so g++ treats them as headers. It would then warn about each coroutine
+// that keeps a lambda in its frame, although each .ipp file is compiled only once.
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic ignored "-Wsubobject-linkage"
 #endif
 
-// clang keeps the address of a thread_local across a suspension, and frames change threads. So it must not inline what
-// reads one. With g++, inlining makes a frame's size class a constant.
+// FramePool's functions read a thread_local. If clang inlines them into a coroutine, it reuses the variable's address
+// after a co_await, when the coroutine may be on another thread. So they must not be inlined with clang. With g++
+// inlining is useful, since a frame's size class is then computed at compile time.
 #ifdef __clang__
 #define REDLEASE_FRAME_INLINING [[gnu::noinline]]
 #else
@@ -24,7 +30,8 @@ namespace redlease::inline v0::detail {
 
 struct Caller;
 
-// Recycles coroutine frames, so that operations allocate nothing in steady state. Not thread-safe.
+// Recycles the memory of coroutine frames, so that operations allocate nothing in steady state. Each Loop has one pool,
+// which only the thread that holds the loop's lock uses.
 class FramePool {
  public:
   FramePool() noexcept = default;
@@ -32,7 +39,8 @@ class FramePool {
   FramePool& operator=(const FramePool&) = delete;
   ~FramePool();
 
-  // Sets the pool that this thread uses, and returns the former one. Null: the heap.
+  // Sets the pool that allocate() and deallocate() use on this thread, and returns the previous one. While the pool is
+  // null, they use the heap directly.
   static FramePool* use(FramePool*) noexcept;
   REDLEASE_FRAME_INLINING static void* allocate(std::size_t size);
   REDLEASE_FRAME_INLINING static void deallocate(void* frame, std::size_t size) noexcept;
@@ -41,14 +49,18 @@ class FramePool {
   struct Block {
     Block* next;
   };
-  std::array<Block*, 64> free_{};  // by size class
+  // One list of free blocks for each size class. The blocks in free_[i] have i * 64 bytes.
+  std::array<Block*, 64> free_{};
   std::size_t bytes_{0};
 };
 
-struct LeaseFixtureBase {
+// The part of a Task's promise type that does not depend on the type of its result.
+struct PromiseBase {
   struct FinalAwaiter {
-    const LeaseFixtureBase& promise;
-    bool await_ready() const noexcept { return promise.detached; }  // then the frame destroys itself
+    const PromiseBase& promise;
+    // A task in a TaskGroup has no Task object that would destroy it. It does not suspend at its end, which frees its
+    // frame.
+    bool await_ready() const noexcept { return promise.detached; }
     std::coroutine_handle<> await_suspend(std::coroutine_handle<>) const noexcept {
       return promise.continuation ? promise.continuation : std::noop_coroutine();
     }
@@ -62,18 +74,23 @@ struct LeaseFixtureBase {
   std::suspend_always initial_suspend() const noexcept { return {}; }
   FinalAwaiter final_suspend() const noexcept { return {*this}; }
   void unhandled_exception() noexcept {
-    if (detached) std::terminate();  // renewals or loss signals would otherwise stop in silence
+    // Nobody awaits a task in a TaskGroup, so nobody could catch its exception. Ending the process is safer than
+    // letting renewals or loss signals stop unnoticed.
+    if (detached) std::terminate();
     exception = std::current_exception();
   }
 
+  // The coroutine that awaits this task, and is resumed when the task ends.
   std::coroutine_handle<> continuation;
   std::exception_ptr exception;
-  Caller* caller{nullptr};  // the thread that is blocked for this task, if any
+  // The thread that is blocked in Loop::run() for this task. It is null for a background task.
+  Caller* caller{nullptr};
+  // True if the task was started by TaskGroup::spawn(), and not by a co_await.
   bool detached{false};
 };
 
 template <class T>
-struct Promise : LeaseFixtureBase {
+struct Promise : PromiseBase {
   Promise() noexcept = default;
   auto get_return_object() noexcept { return std::coroutine_handle<Promise>::from_promise(*this); }
   void return_value(T&& value) { result.emplace(std::move(value)); }
@@ -84,7 +101,7 @@ struct Promise : LeaseFixtureBase {
 };
 
 template <>
-struct Promise<void> : LeaseFixtureBase {
+struct Promise<void> : PromiseBase {
   Promise() noexcept = default;
   ~Promise() {
     if (link != nullptr) *link = next;
@@ -94,8 +111,10 @@ struct Promise<void> : LeaseFixtureBase {
   void return_void() const noexcept {}
   void take() const noexcept {}
 
-  Promise* next{nullptr};   // in a TaskGroup
-  Promise** link{nullptr};  // what points to this one there
+  // The tasks of a TaskGroup form a linked list. `link` is the address of the pointer that points to this task, which
+  // lets the task remove itself when it ends.
+  Promise* next{nullptr};
+  Promise** link{nullptr};
 };
 
 // A coroutine that starts when it is awaited. It is created, resumed and destroyed only under its Loop's lock.
@@ -113,7 +132,8 @@ class [[nodiscard]] Task {
   }
 
   bool await_ready() const noexcept { return false; }
-  // A task that ends without waiting returns here. So the stack stays flat even if the compiler makes no tail calls.
+  // Starts the task by an ordinary call. If the task ends without waiting, that call returns and the parent simply
+  // continues. Symmetric transfer could overflow the stack in builds where the compiler makes no tail calls.
   template <class Parent>
   bool await_suspend(std::coroutine_handle<Parent> parent) const noexcept {
     handle_.promise().caller = parent.promise().caller;
@@ -126,7 +146,8 @@ class [[nodiscard]] Task {
     return handle_.promise().take();
   }
 
-  // co_await returns a reference to the result, which is valid as long as this object. That saves a move.
+  // `co_await task.in_place()` returns a reference to the result inside the task, which saves a move. The reference is
+  // valid as long as the Task exists. Always await a named Task in this way, because g++ 11 would try to copy it.
   struct InPlace {
     const Task& task;
     bool await_ready() const noexcept { return false; }
@@ -146,7 +167,8 @@ class [[nodiscard]] Task {
   std::coroutine_handle<promise_type> handle_;
 };
 
-// co_await returns the task's caller, for TaskGroup::spawn().
+// `co_await CurrentCaller()` returns the thread that is blocked in Loop::run() for the current task. Pass the result to
+// TaskGroup::spawn() if the new task needs Loop::on_caller().
 struct CurrentCaller {
   Caller* caller{nullptr};
 
@@ -159,7 +181,8 @@ struct CurrentCaller {
   Caller* await_resume() const noexcept { return caller; }
 };
 
-// Owns tasks that run concurrently. It is one pointer, so that each lease can have one.
+// Owns tasks that run concurrently. A task leaves the group when it ends. The group is only as large as a pointer, so
+// each lease can afford to have one.
 class TaskGroup {
  public:
   TaskGroup() noexcept = default;
@@ -168,9 +191,11 @@ class TaskGroup {
   ~TaskGroup() { cancel(); }
 
   bool empty() const noexcept { return first_ == nullptr; }
-  // Runs the task until it first waits. An exception that leaves the task ends the process.
+  // Adds the task to the group, and runs it until it first has to wait. If an exception escapes from the task, the
+  // process is terminated.
   void spawn(Task<void>, Caller* = nullptr) noexcept;
-  // Destroys the tasks where they wait. None of them may call this.
+  // Destroys all tasks of the group without resuming them, which runs the destructors of their local variables. A task
+  // must not cancel its own group, because it would be destroyed while it runs.
   void cancel() noexcept;
 
  private:

@@ -12,7 +12,8 @@ namespace {
 #endif
 
 #ifdef REDLEASE_ASAN
-constexpr std::size_t max_pooled_bytes = 1;  // a recycled frame would hide a use after free
+// Under AddressSanitizer no frame is recycled, because that would hide a use after free.
+constexpr std::size_t max_pooled_bytes = 1;
 #else
 constexpr std::size_t max_pooled_bytes = std::size_t{1} << 20;
 #endif
@@ -44,8 +45,10 @@ void* FramePool::allocate(std::size_t size) {
 void FramePool::deallocate(void* frame, std::size_t size) noexcept {
   FramePool* const pool = current_pool;
   const std::size_t index = size_class(size);
-  if (pool == nullptr || index >= pool->free_.size() || pool->bytes_ + size > max_pooled_bytes)
-    return ::operator delete(frame);
+  if (pool == nullptr || index >= pool->free_.size() || pool->bytes_ + size > max_pooled_bytes) {
+    ::operator delete(frame);
+    return;
+  }
   pool->bytes_ += index * frame_granule;
   pool->free_[index] = new (frame) Block{pool->free_[index]};
 }

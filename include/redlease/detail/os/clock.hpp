@@ -1,14 +1,17 @@
 #pragma once
+// Reads the system clock behind LeaseClock, by which deadlines and timeouts are measured. Any thread may use it.
 #include <chrono>
 #include <ctime>
 
 namespace redlease::inline v0::detail {
 
-// A monotonic time that continues during a suspend, where the system has such a clock. POSIX promises none. Safety
-// depends on it, so REDLEASE_PORTABLE does not change the choice.
+// Returns a monotonic time that keeps advancing while the machine is suspended, if the system has such a clock. With a
+// clock that stops, a holder would wake up believing in a lease that has long expired at the server. That is why even a
+// build with REDLEASE_PORTABLE uses these clocks, although they are not part of POSIX.
 inline std::chrono::nanoseconds time_since_boot() noexcept {
 #if defined(__APPLE__)
-  constexpr clockid_t id = CLOCK_MONOTONIC_RAW;  // mach_continuous_time
+  // On macOS this clock is mach_continuous_time(), which includes the time that the machine sleeps.
+  constexpr clockid_t id = CLOCK_MONOTONIC_RAW;
 #elif defined(CLOCK_BOOTTIME)
   constexpr clockid_t id = CLOCK_BOOTTIME;
 #else

@@ -1,5 +1,7 @@
 #pragma once
-// Detects fork() without taking a lock.
+// These helpers keep the library safe in a program that calls fork(). The child inherits the parent's sockets and
+// mutexes but not its other threads, so it must use neither the parent's connections nor its event loops. Any thread
+// may use the helpers. They take no lock, because a lock that is held during a fork would stay locked in the child.
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -7,7 +9,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Increases by one in the child of every fork. Costs one atomic load.
+// Returns a number that is one higher in a forked child than in its parent. An object can store it, to find out later
+// whether it has been inherited through a fork. The call costs one atomic load.
 std::uint64_t fork_generation() noexcept;
 
 // Owns a descriptor that forked children must not keep open. The fork handler closes all registered descriptors in the
@@ -16,7 +19,8 @@ std::uint64_t fork_generation() noexcept;
 class OwnedFd {
  public:
   OwnedFd() noexcept = default;
-  // A descriptor of 0, 1 or 2 is replaced by a higher one. On failure get() is -1, and errno says why.
+  // Takes ownership of `fd`. If it is 0, 1 or 2, it is replaced by a higher number, so that the program does not use it
+  // as a standard stream. On failure, get() returns -1 and errno says why.
   explicit OwnedFd(int fd) noexcept;
   OwnedFd(OwnedFd&& other) noexcept : slot_(std::exchange(other.slot_, nullptr)) {}
   OwnedFd& operator=(OwnedFd&& other) noexcept {
@@ -24,7 +28,8 @@ class OwnedFd {
     return *this;
   }
   ~OwnedFd();
-  int get() const noexcept;  // -1: no descriptor, or closed by fork
+  // Returns the descriptor, or -1 if there is none. In a forked child, an inherited OwnedFd has none.
+  int get() const noexcept;
   struct Slot;
 
  private:
@@ -52,11 +57,12 @@ class PerProcess {
     if (made != nullptr && made->generation == now) return *made->value;
     Made* fresh = new Made{now, make_()};
     if (made_.compare_exchange_strong(made, fresh, std::memory_order_acq_rel)) return *fresh->value;
+    // Another thread has created the object first, and the failed exchange has made `made` point to that one.
     delete fresh->value;
     delete fresh;
     return *made->value;
   }
-  // Null if this process has not made one.
+  // Returns the object without creating it, or null if get() has not been called in this process.
   T* existing() const noexcept {
     const Made* const made = made_.load(std::memory_order_acquire);
     return made != nullptr && made->generation == fork_generation() ? made->value : nullptr;

@@ -10,6 +10,8 @@
 
 namespace redlease::inline v0::detail {
 
+// An entry in the process-wide list of descriptors to close in a forked child. Entries are reused but never freed, so
+// the list can be walked without a lock.
 struct OwnedFd::Slot {
   std::atomic<int> fd;
   Slot* next;
@@ -17,11 +19,12 @@ struct OwnedFd::Slot {
 
 namespace {
 
-// Values of a slot without a descriptor. A slot closed by fork still has an owner, so it is not vacant.
+// The values of Slot::fd when the slot has no descriptor. Only a vacant slot may be reused. After the fork handler has
+// closed a descriptor, an inherited OwnedFd still points to the slot, and would close any new descriptor in it.
 constexpr int closed_by_fork = -1;
 constexpr int vacant = -2;
 
-// The handler in the child may only use lock-free atomics and close(2).
+// The fork handler must be async-signal-safe, so it may use atomics only if they are lock-free.
 static_assert(std::atomic<int>::is_always_lock_free && std::atomic<std::uint64_t>::is_always_lock_free &&
               std::atomic<OwnedFd::Slot*>::is_always_lock_free);
 std::atomic<std::uint64_t> forks{0};
@@ -35,8 +38,8 @@ void in_child() {
   }
 }
 
-// Registered at load, not on first use. A guard against registering twice would be a lock, and a fork could leave it
-// locked. Besides, handlers registered first run first in the child.
+// The fork handler is registered when the library is loaded. Registering it on first use would need a lock, which a
+// fork could leave locked. Registering early also makes it run in the child before the handlers that the program adds.
 [[gnu::constructor]] void watch_forks() { ::pthread_atfork(nullptr, nullptr, in_child); }
 
 OwnedFd::Slot* take_slot(int fd) noexcept {
@@ -51,8 +54,8 @@ OwnedFd::Slot* take_slot(int fd) noexcept {
   return slot;
 }
 
-// A program that was started with a closed stderr gets descriptor 2 for its next socket, and its log lines would then
-// go to the server. Returns -1 and sets errno on failure.
+// Moves a descriptor of 0, 1 or 2 to a higher number. A program that was started with a closed stderr gets descriptor 2
+// for its next socket, and its log lines would then go to the server. Returns -1 and sets errno on failure.
 int above_standard_streams(int fd) noexcept {
   if (fd < 0 || fd > STDERR_FILENO) return fd;
   const int moved = ::fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
@@ -77,8 +80,9 @@ OwnedFd::OwnedFd(int fd) noexcept {
 
 OwnedFd::~OwnedFd() {
   if (slot_ == nullptr) return;
-  // Shut down while it is registered, closed afterwards. A fork in between leaves the child with no socket or a dead
-  // one, and the child never closes a descriptor number that is in use again.
+  // The order matters if another thread forks meanwhile. The socket is shut down before its slot is vacated, so a child
+  // never keeps a live connection. It is closed only afterwards, so the child's fork handler never closes a descriptor
+  // number that has been reused for something else.
   if (const int fd = slot_->fd.load(); fd >= 0) ::shutdown(fd, SHUT_RDWR);
   if (const int fd = slot_->fd.exchange(vacant); fd >= 0) ::close(fd);
 }

@@ -1,4 +1,6 @@
 #pragma once
+// Semaphore lets one thread sleep until another wakes it. A thread in Loop::run() uses it to wait for its result, and
+// start_thread() to wait for the new thread.
 #include <semaphore.h>
 
 #include <condition_variable>
@@ -9,8 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Lets one thread sleep until another posts. The sleeper may destroy it as soon as wait() has returned, which
-// std::binary_semaphore does not allow. That one also spins.
+// The waiting thread may destroy the Semaphore as soon as wait() has returned, even if the other thread is still inside
+// post(). std::binary_semaphore does not allow that, and it also spins before it sleeps.
 class Semaphore {
  public:
   Semaphore(const Semaphore&) = delete;
@@ -21,12 +23,14 @@ class Semaphore {
   ~Semaphore() { ::sem_destroy(&semaphore_); }
   void post() noexcept { ::sem_post(&semaphore_); }
   void wait() noexcept {
-    while (::sem_wait(&semaphore_) != 0) continue;  // interrupted by a signal
+    // sem_wait() fails when a signal handler interrupts it, and then has to be repeated.
+    while (::sem_wait(&semaphore_) != 0) continue;
   }
 
  private:
   sem_t semaphore_;
-#else  // macOS has no sem_init
+#else
+  // macOS does not implement sem_init(), so the portable version uses a condition variable.
   Semaphore() = default;
   void post() noexcept {
     const std::scoped_lock lock(mutex_);

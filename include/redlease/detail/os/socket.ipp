@@ -23,7 +23,8 @@ bool set_socket_option(int fd, int level, int option, int value) noexcept {
 // Failures are ignored: the connection works without these options.
 void set_tcp_options(int fd) noexcept {
   set_socket_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-  // Detects a peer that has vanished within about a minute.
+  // With these keepalive settings, the kernel notices within about a minute that an idle connection's peer has
+  // vanished.
   set_socket_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
 #if defined(TCP_KEEPIDLE)
   set_socket_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 30);
@@ -36,7 +37,8 @@ void set_tcp_options(int fd) noexcept {
 #endif
 }
 
-// A connect to a closed local port can reach its own source port. We would then read our own commands as replies.
+// If nobody listens on a local port, the kernel may choose that very port as the source of a connection to it, and the
+// socket connects to itself. We would then read our own requests as replies.
 bool is_self_connected(int fd) noexcept {
   sockaddr_storage own{};
   sockaddr_storage peer{};
@@ -70,7 +72,9 @@ SocketAddress unix_address(const std::string& path) {
 std::string numeric_host(const SocketAddress& address) {
   char host[NI_MAXHOST];
   const auto* any = reinterpret_cast<const sockaddr*>(&address.storage);
-  return ::getnameinfo(any, address.size, host, sizeof host, nullptr, 0, NI_NUMERICHOST) == 0 ? host : "?";
+  const int error = ::getnameinfo(any, address.size, host, sizeof host, nullptr, 0, NI_NUMERICHOST);
+  if (error != 0) return "?";
+  return host;
 }
 
 OwnedFd open_socket(const SocketAddress& address, std::error_code& error) noexcept {
@@ -83,7 +87,7 @@ OwnedFd open_socket(const SocketAddress& address, std::error_code& error) noexce
   bool opened = fd.get() >= 0 && set_cloexec_nonblocking(fd.get());
 #endif
 #ifdef SO_NOSIGPIPE
-  opened = opened && set_socket_option(fd.get(), SOL_SOCKET, SO_NOSIGPIPE, 1);
+  if (opened) opened = set_socket_option(fd.get(), SOL_SOCKET, SO_NOSIGPIPE, 1);
 #endif
   if (!opened) {
     error = socket_errno();
@@ -96,7 +100,8 @@ OwnedFd open_socket(const SocketAddress& address, std::error_code& error) noexce
 
 std::error_code start_connect(int fd, const SocketAddress& address) noexcept {
   if (::connect(fd, reinterpret_cast<const sockaddr*>(&address.storage), address.size) == 0) return {};
-  return errno == EINPROGRESS || errno == EINTR ? std::error_code{} : socket_errno();
+  if (errno == EINPROGRESS || errno == EINTR) return {};
+  return socket_errno();
 }
 
 std::error_code connect_error(int fd) noexcept {

@@ -1,4 +1,7 @@
 #pragma once
+// Starts and joins the library's background threads. They are started on demand by whichever thread of the program
+// needs them first, and would normally inherit its signal mask, priority and processor affinity. start_thread()
+// prevents that where it can, because a signal handler or a low priority could delay a renewal.
 #include <pthread.h>
 
 #include <csignal>
@@ -18,18 +21,21 @@ bool should_restore_scheduling() noexcept;
 // cannot raise the priority.
 void restore_scheduling() noexcept;
 
-// A function that a thread of start_thread() calls at its end. Each thread has at most one, and sets it itself. The
-// destructor of a thread_local would do the same, but registering it waits for any dlopen() that is in progress.
+// A thread that start_thread() has started can call set_thread_cleanup() to have one function called just before it
+// ends. A thread_local with a destructor would do the same, but registering that destructor blocks while any other
+// thread is inside dlopen().
 using ThreadCleanup = void (*)() noexcept;
 void set_thread_cleanup(ThreadCleanup) noexcept;
 void run_thread_cleanup() noexcept;
 
-// Blocks all signals of the calling thread while it lives. New threads inherit that.
+// Blocks all signals on the calling thread for as long as this object exists. A thread that is started meanwhile
+// inherits the blocked signals.
 class SignalsBlocked {
  public:
   SignalsBlocked() noexcept {
     sigset_t all;
-    sigfillset(&all);  // may be a macro
+    // sigfillset is a macro on some systems, so it cannot be written with a leading `::`.
+    sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, &before_);
   }
   SignalsBlocked(const SignalsBlocked&) = delete;
@@ -40,16 +46,17 @@ class SignalsBlocked {
   sigset_t before_;
 };
 
-// Starts a thread that inherits nothing from the caller which could delay a renewal: it blocks all signals, and calls
-// restore_scheduling() if it should. Throws std::system_error if no thread can be started.
-// `name`: a literal of up to 15 characters, as shown by ps and debuggers.
+// Runs `work` on a new thread that blocks all signals and, where possible, has the priority and processors that the
+// process had at its start. `name` is shown by ps and debuggers, and must be a string literal of up to 15 characters.
+// Throws std::system_error if no thread can be started.
 template <class Work>
 std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
   const SignalsBlocked blocked;
   Semaphore restored;
   Semaphore* const to_restore = should_restore_scheduling() ? &restored : nullptr;
   std::jthread thread([=, run = std::move(work)]([[maybe_unused]] const std::stop_token& stop) mutable {
-#ifdef __APPLE__  // a thread can only name itself
+#ifdef __APPLE__
+    // On macOS, a thread's name can be set only by the thread itself.
     ::pthread_setname_np(name);
 #endif
     if (to_restore != nullptr) {
@@ -66,15 +73,21 @@ std::jthread start_thread([[maybe_unused]] const char* name, Work work) {
 #if defined(__linux__) || defined(__FreeBSD__)
   ::pthread_setname_np(thread.native_handle(), name);
 #endif
-  // Behind a real-time caller on the same processor, the new thread runs only while that caller waits.
+  // If the calling thread has real-time priority and is pinned to one processor, the new thread cannot run until the
+  // caller sleeps. Waiting here gives the new thread the chance to move to the other processors.
   if (to_restore != nullptr) restored.wait();
   return thread;
 }
 
-// Waits for the end of a thread. A callback may destroy the owner of its own thread, which is then detached.
+// Waits for the thread to end. A thread cannot wait for itself, so if `thread` is the calling thread, it is detached
+// instead. That happens when a callback destroys the object that owns the callback's thread.
 inline void join(std::jthread& thread) noexcept {
   if (!thread.joinable()) return;
-  thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
+  if (thread.get_id() == std::this_thread::get_id()) {
+    thread.detach();
+  } else {
+    thread.join();
+  }
 }
 
 }  // namespace redlease::inline v0::detail

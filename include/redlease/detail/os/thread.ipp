@@ -27,16 +27,20 @@ void run_thread_cleanup() noexcept {
 namespace redlease::inline v0::detail {
 namespace {
 
-// On Linux each of these belongs to a thread, and a new thread inherits them.
+// A thread's processor affinity and priority. Linux keeps these for each thread, and a new thread inherits them from
+// the thread that starts it.
 struct Scheduling {
-  // `thread`: its ID, or 0 for the calling one.
+  // Reads the settings of the thread with this ID, or of the calling thread if the ID is 0. If they cannot be read,
+  // `known` is false in the result.
   static Scheduling of(pid_t thread) noexcept {
     Scheduling found;
     // musl's sched_getscheduler() and sched_getparam() always fail, so the kernel is asked directly.
     found.policy = static_cast<int>(::syscall(SYS_sched_getscheduler, thread));
     found.nice = ::getpriority(PRIO_PROCESS, static_cast<id_t>(thread));
-    found.known = found.policy >= 0 && ::syscall(SYS_sched_getparam, thread, &found.parameters) == 0 &&
-                  ::sched_getaffinity(thread, sizeof found.processors, &found.processors) == 0;
+    if (found.policy < 0) return found;
+    if (::syscall(SYS_sched_getparam, thread, &found.parameters) != 0) return found;
+    if (::sched_getaffinity(thread, sizeof found.processors, &found.processors) != 0) return found;
+    found.known = true;
     return found;
   }
 
@@ -46,14 +50,18 @@ struct Scheduling {
   sched_param parameters{};
 };
 
-// Read from the main thread when the library is loaded, so taskset, chrt and nice on the command line still apply.
+// The settings that the library's threads are given. They are read from the main thread when the library is loaded, so
+// starting the program with taskset, chrt or nice still affects all its threads.
 const Scheduling process_scheduling = Scheduling::of(::getpid());
 
 bool has_own_scheduling() noexcept {
-  const Scheduling own = Scheduling::of(0), &process = process_scheduling;
-  return own.known && process.known &&
-         (!CPU_EQUAL(&own.processors, &process.processors) || own.policy != process.policy ||
-          own.parameters.sched_priority != process.parameters.sched_priority || own.nice > process.nice);
+  const Scheduling own = Scheduling::of(0);
+  const Scheduling& process = process_scheduling;
+  if (!own.known || !process.known) return false;
+  if (!CPU_EQUAL(&own.processors, &process.processors)) return true;
+  if (own.policy != process.policy) return true;
+  if (own.parameters.sched_priority != process.parameters.sched_priority) return true;
+  return own.nice > process.nice;
 }
 
 // A seccomp filter may answer a system call by killing the process, and there is no way to ask which calls it allows.

@@ -1,10 +1,12 @@
 #pragma once
+// Waker lets one thread interrupt another that is waiting in poll(2). A Loop polls the Waker's descriptor together with
+// its sockets, so that other threads can tell it about new work.
 #include "redlease/detail/os/fork.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Wakes a thread that polls descriptors: after set() the descriptor is readable until clear(). Any thread may call
-// either, and neither blocks. Clear first and look for work afterwards, or a wake-up can be lost.
+// After set(), the descriptor is readable until clear() is called. Any thread may call either, and neither blocks. The
+// woken thread must call clear() before it looks for work, or a set() between the two steps would be lost.
 class Waker {
  public:
   // Throws std::system_error if there is no descriptor left.
@@ -15,7 +17,9 @@ class Waker {
 
  private:
   OwnedFd read_end_;
-  OwnedFd write_end_;  // of a pipe; an eventfd needs none
+  // Only the portable version, which is a pipe, has a write end. On Linux, read_end_ is an eventfd that is both read
+  // and written.
+  OwnedFd write_end_;
 };
 
 }  // namespace redlease::inline v0::detail
