@@ -514,7 +514,7 @@ mutant 'a waiter follows its slot at once' backend/redis/subscriber.ipp '/subscr
 mutant 'the renewals of an ended lease are cancelled' background/renewer.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.ReleaseCancelsQueuedRenewal
 mutant 'a reply is judged by the time when it is read' background/renewer_requests.ipp \
-  '/>= near_the_end/s/config_.clock.now()/renewal.counted_from/' \
+  '/= can_use_cached_time/s/config_.clock.now()/renewal.counted_from/' \
   renewer_test_real RenewerRules.ReplyNearDeadlineIsJudgedWhenRead
 mutant 'a queued renewal is not sent once its lease is lost' background/renewer_step.ipp '/entry.renewals.cancel();/d' \
   renewer_test_real RenewerRules.NothingIsRenewedPastItsDeadlineWhileLossesAreSignalled

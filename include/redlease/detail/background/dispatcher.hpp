@@ -1,4 +1,9 @@
 #pragma once
+// The Dispatcher runs operations on a Client's call loop for threads that must not block. It serves AsyncClient and
+// AsioClient, guards that do not wait for their release, and the Renewer. Any thread may submit an operation.
+//
+// The Dispatcher's thread, redlease-async, makes one long Loop::run() call in which each operation is a task. So it is
+// also the thread that executes what the operations pass to Loop::on_caller(). It ends after a second without work.
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -14,55 +19,61 @@
 
 namespace redlease::inline v0::detail {
 
-// Runs the asynchronous operations of one Client, and what its Renewer hands to the call loop. Its thread is one
-// blocking caller of the call loop on behalf of all of them, so it also runs what they pass to Loop::on_caller(). It
-// ends after a second without work. Thread-safe.
 class Dispatcher {
  public:
   class Operation : public ListHook<> {
    public:
     virtual ~Operation() = default;
     virtual Task<void> run(Dispatcher&) = 0;
-    // Follows run(), even if that threw std::system_error. Like the destructor, it is called without the loop's lock.
+    // Called after run() has ended, even if run() threw std::system_error. finish() and the destructor run on the
+    // Dispatcher's thread without the loop's lock, so they may call the program's code.
     virtual void finish() noexcept = 0;
   };
 
-  // `owner` keeps this object alive while its thread runs.
+  // `owner` is the object that owns this Dispatcher. The Dispatcher's thread holds a shared_ptr to it, so that neither
+  // is destroyed while operations are running.
   Dispatcher(Loop& loop, std::weak_ptr<void> owner) : loop_(loop), owner_(std::move(owner)) {}
   ~Dispatcher() { close(); }
 
-  // Operations start in the order of these calls. It does not take the loop's lock. Throws std::system_error if no
-  // thread can be started, and then leaves the operation to the caller.
+  // Takes ownership of the operation and queues it, without taking the loop's lock. Operations start in the order in
+  // which they were submitted. Throws std::system_error if no thread can be started, and then the caller still owns the
+  // operation.
   void submit(std::unique_ptr<Operation>&);
-  // Waits for the operations and for the end of the thread, unless an operation calls this. Later ones still run.
+  // Waits until all operations have finished and the Dispatcher's thread has ended. If it is called on that thread, it
+  // does not wait. Operations that are submitted afterwards still run.
   void close() noexcept;
 
   // How many operations have been submitted so far. It does not need the loop's lock.
   std::uint64_t submitted_count() const noexcept { return submitted_count_; }
 
-  // The other members are for tasks of the loop.
+  // The remaining members may be used only by tasks of the call loop, which hold its lock.
 
-  // Registers a release while it is in flight. A resend could otherwise put it behind the next acquire of its key.
+  // An operation that releases a lease holds a Release until it is done, so that acquires of the same key can wait for
+  // it. An acquire could otherwise overtake a release that is queued or has to be resent, and find the lease busy.
   class Release;
-  // Waits until the first `submitted` operations have started, since any of them may be a release of this key. Then it
-  // waits for the key's releases that are in flight. Not for later ones: with shares there may be no gap between them.
+  // Makes an acquire wait for earlier releases of its key. `submitted` is what submitted_count() returned when the
+  // acquire began. The task waits until that many operations have started, since any of them may be such a release, and
+  // then for the key's releases that are in progress. It ignores releases that start later, because on a busy semaphore
+  // there may always be one.
   Task<void> await_release(std::string_view key, std::uint64_t submitted, const Cancellation&);
   // Whether await_release() may have anything to wait for.
   bool may_have_releases(std::uint64_t submitted) const noexcept {
     return started_count_ < submitted || !releases_.empty();
   }
-  // How long a request may have to queue if all operations that may send one do so at the same time.
+  // An estimate of how long a request would wait for its turn if all running operations sent one at the same time.
   const LeaseClock::duration& queueing_delay() const noexcept { return queueing_delay_; }
 
  private:
-  struct Follower : Signal, ListHook<> {
+  struct WaitingTask : Signal, ListHook<> {
     using Signal::Signal;
   };
-  using Releases = std::map<std::pair<std::string_view, std::uint64_t>, IntrusiveList<Follower>>;  // by key and number
-  // The releases at one server.
+  // The releases in progress, by key and serial number. Each has a list of the acquires that are waiting for it.
+  using Releases = std::map<std::pair<std::string_view, std::uint64_t>, IntrusiveList<WaitingTask>>;
+  // Limits the number of releases that are in flight at one server.
   struct Window {
-    std::size_t size{0};  // of those in flight and those that wait
-    IntrusiveList<Follower> waiting;
+    // Counts both the releases in flight and those in `waiting`.
+    std::size_t size{0};
+    IntrusiveList<WaitingTask> waiting;
   };
 
   void run_thread() noexcept;
@@ -75,7 +86,7 @@ class Dispatcher {
   std::atomic<bool> closed_{false};
   std::atomic<std::uint64_t> submitted_count_{0};
   std::uint64_t started_count_{0};
-  IntrusiveList<Follower> awaiting_start_;
+  IntrusiveList<WaitingTask> awaiting_start_;
   Releases releases_;
   std::map<ServerId, Window> windows_;
   std::uint64_t last_release_{0};
@@ -95,14 +106,14 @@ class Dispatcher::Release {
   Release& operator=(const Release&) = delete;
   ~Release();
 
-  // Very many guards may end at once. Their releases must fit into the server's backlog and into their timeouts, so
-  // each waits for this before it is sent.
+  // Await this before sending the release. It waits while too many releases are in flight at the same server. If very
+  // many guards end at once, their releases would otherwise overflow the connection's backlog or time out in it.
   [[nodiscard]] Signal::Awaiter turn() noexcept { return turn_.wait(); }
 
  private:
   Dispatcher& dispatcher_;
   Window& window_;
-  Follower turn_;
+  WaitingTask turn_;
   const Releases::iterator own_;
 };
 

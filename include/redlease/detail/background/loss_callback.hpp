@@ -1,4 +1,6 @@
 #pragma once
+// A LossCallback holds the two ways in which the program learns that a lease is lost: the guard's stop token and the
+// on_lost function. The Renewer queues it when the time has come, and a thread of the Notifier then calls it.
 #include <atomic>
 #include <cstddef>
 #include <functional>
@@ -11,19 +13,21 @@
 
 namespace redlease::inline v0::detail {
 
-// Notifies the holder of one lease that it is lost: stops the work's stop_token and calls on_lost. Whoever drops the
-// last reference destroys what on_lost captured.
+// The guard and the queues share a LossCallback. Dropping the last reference destroys what on_lost has captured, which
+// runs the program's destructors, so it must not happen on the renewal thread.
 class LossCallback {
  public:
   LossCallback() noexcept = default;
-  // `stop`: a source that several leases share.
+  // A guard for several names passes the same `stop` source for each of its leases, so that losing any of them stops
+  // the work.
   explicit LossCallback(std::function<void(LossCause)> on_lost,
                         std::stop_source stop = std::stop_source(std::nostopstate))
       : on_lost_(std::move(on_lost)), stop_(std::move(stop)) {}
 
-  // The next three functions need the renewal loop's lock.
+  // has_stop(), make_stop_source() and set_loss() may be called only with the renewal loop's lock held.
   bool has_stop() const noexcept { return stop_.stop_possible(); }
-  // `stopped`: the work was asked to stop before there was a token, so the first token is stopped already.
+  // Creates the stop source unless there is one. `stopped` says that the work should already have been stopped before
+  // the program asked for a stop token. The new source is then stopped from the start.
   void make_stop_source(bool stopped) {
     if (has_stop()) return;
     stop_ = std::stop_source();
@@ -35,39 +39,44 @@ class LossCallback {
   }
 
   bool has_on_lost() const noexcept { return static_cast<bool>(on_lost_); }
-  // Never changes after make_stop_source().
+  // The source is never replaced after make_stop_source(), so from then on it can be used without a lock.
   const std::stop_source& stop_source() const noexcept { return stop_; }
 
-  // Stops the work, which calls the program's stop callbacks. Only if has_stop().
+  // Stops the guard's stop token, which runs the program's stop callbacks on this thread. It does nothing if there is
+  // no stop source.
   void stop() noexcept { stop_.request_stop(); }
 
-  // Stops the work because its guard is about to release the lease. Returns false if one of the stop callbacks has
-  // released or destroyed that guard, which it notices because they have come through here too.
+  // Stops the guard's stop token because the guard is about to release its lease. Returns false if one of the program's
+  // stop callbacks has itself released or destroyed the guard, which the caller must then leave alone. Such a callback
+  // is detected because it makes a nested call of this function.
   bool stop_for_release() noexcept {
     const unsigned this_call = ++releases_begun_;
     stop();
     return releases_begun_ == this_call;
   }
 
-  // Stops the work, then calls on_lost, unless the lease was released before. Called once, after set_loss().
+  // Stops the guard's stop token, and then calls on_lost unless cancel() came first. The Notifier calls this once,
+  // after the Renewer has called set_loss().
   void lose() noexcept {
     if (stop_first_) stop();
     runner_ = std::this_thread::get_id();
-    if (!begun_.exchange(true)) {
+    const bool was_cancelled = begun_or_cancelled_.exchange(true);
+    if (!was_cancelled) {
       try {
         on_lost_(cause_);
       } catch (...) {
-        // There is no caller to report it to.
+        // An exception from on_lost is dropped, because this background thread has nobody to pass it to.
       }
     }
     runner_ = std::thread::id{};
     runner_.notify_all();
   }
 
-  // The lease was released, so on_lost will not be called any more. If it is running on another thread, this waits for
-  // its end, as the destructor of a std::stop_callback does.
-  void withdraw() noexcept {
-    if (!begun_.exchange(true)) return;
+  // Makes sure that on_lost is not called any more, because the lease is being released. If on_lost is already running
+  // on another thread, this waits for it to return, as the destructor of a std::stop_callback does.
+  void cancel() noexcept {
+    const bool has_begun = begun_or_cancelled_.exchange(true);
+    if (!has_begun) return;
     const std::thread::id runner = runner_;
     if (runner != std::thread::id{} && runner != std::this_thread::get_id()) runner_.wait(runner);
   }
@@ -76,16 +85,22 @@ class LossCallback {
   const std::function<void(LossCause)> on_lost_;
   std::stop_source stop_{std::nostopstate};
   std::atomic<std::thread::id> runner_{};  // the thread that runs on_lost
-  std::atomic<bool> begun_{false};
-  unsigned releases_begun_{0};  // only the thread that has the guard uses it
+  std::atomic<bool> begun_or_cancelled_{false};
+  // Counts the calls of stop_for_release(). It need not be atomic, because only the thread that releases the guard uses
+  // it.
+  unsigned releases_begun_{0};
+  // What has_stop() returned at the time of the loss. lose() runs without the lock, and so cannot call has_stop()
+  // itself.
   bool stop_first_{false};
   LossCause cause_{};
 
  public:
-  std::shared_ptr<LossCallback> next_stop, next_loss;  // links of a LossCallbackQueue
+  // The next element in the StopQueue and in the LossQueue that this object is in.
+  std::shared_ptr<LossCallback> next_stop, next_loss;
 };
 
-// A queue of notices, as a linked list. A notice can be in one queue of each kind, once. push() allocates nothing.
+// A first-in, first-out queue of LossCallbacks. They are linked through their own member `next`, so queueing a loss
+// needs no memory and cannot fail. A LossCallback can therefore be in only one StopQueue and one LossQueue at a time.
 template <std::shared_ptr<LossCallback> LossCallback::*next>
 class LossCallbackQueue {
  public:
@@ -93,14 +108,16 @@ class LossCallbackQueue {
   LossCallbackQueue(const LossCallbackQueue&) = delete;
   LossCallbackQueue& operator=(const LossCallbackQueue&) = delete;
   ~LossCallbackQueue() {
-    while (!empty()) (void)pop();  // one by one: otherwise each notice would destroy the next, recursively
+    // The elements are removed one by one. Otherwise each would destroy the next recursively, and could overflow the
+    // stack.
+    while (!empty()) (void)pop();
   }
 
   bool empty() const noexcept { return first_ == nullptr; }
 
   void push(std::shared_ptr<LossCallback> loss_callback) noexcept {
     LossCallback* const last = loss_callback.get();
-    (empty() ? first_ : last_->*next) = std::move(loss_callback);
+    end_link() = std::move(loss_callback);
     last_ = last;
   }
   std::shared_ptr<LossCallback> pop() noexcept {
@@ -108,16 +125,20 @@ class LossCallbackQueue {
     first_ = std::move((*loss_callback).*next);
     return loss_callback;
   }
-  // Appends all notices of the other queue.
+  // Moves all elements of the other queue to the end of this one.
   void take(LossCallbackQueue& other) noexcept {
     if (other.empty()) return;
-    (empty() ? first_ : last_->*next) = std::move(other.first_);
+    end_link() = std::move(other.first_);
     last_ = other.last_;
   }
 
  private:
+  // Returns the null pointer at the end of the list, where a new element is attached.
+  std::shared_ptr<LossCallback>& end_link() noexcept { return empty() ? first_ : last_->*next; }
+
   std::shared_ptr<LossCallback> first_;
-  LossCallback* last_{nullptr};  // valid unless empty()
+  // The last element. This pointer may dangle while the queue is empty.
+  LossCallback* last_{nullptr};
 };
 
 using StopQueue = LossCallbackQueue<&LossCallback::next_stop>;

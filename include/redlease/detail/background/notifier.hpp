@@ -1,4 +1,7 @@
 #pragma once
+// The Notifier calls the program's code on behalf of the Renewer and Withdrawals: stop callbacks, on_lost functions and
+// the Observer. It does so on threads of its own, named redlease-notify, so that a slow callback cannot delay a
+// renewal. Any thread may use it.
 #include <cstddef>
 #include <memory>
 #include <string_view>
@@ -10,47 +13,49 @@
 
 namespace redlease::inline v0::detail {
 
-// Calls the program's functions on threads of its own, and destroys there what they captured. So a slow function delays
-// nothing else. There are as many threads as calls in progress, within limits. Idle threads end after a second.
-// Thread-safe.
+// Each running callback has a thread to itself, up to max_threads, so one slow callback does not delay the others. That
+// thread also drops the Notifier's reference to the callback, which may destroy what it captured. Idle threads end
+// after a second.
 class Notifier {
  public:
-  // The most stop requests that run at once, and the most on_lost. Stop requests go first. Events are reported one at a
-  // time.
+  // At most this many threads run stop callbacks at a time, and as many again run on_lost functions. Stop callbacks are
+  // started first. Only one thread at a time delivers events to the Observer.
   static constexpr std::size_t max_threads = 64;
 
-  // The calls that are to be made.
+  // A batch of work for post(): stop tokens to stop, on_lost functions to call, and events for the Observer.
   struct Calls {
     StopQueue stops;
     LossQueue losses;
     EventQueue events;
   };
 
-  // `observer` may be null if no event is posted. `server`: the name that events carry.
+  // The observer may be null if no event will ever be posted. `server` is the server name that is put into the events.
   Notifier(std::shared_ptr<Observer>, std::string_view server);
   Notifier(const Notifier&) = delete;
   Notifier& operator=(const Notifier&) = delete;
   ~Notifier() { close(Deadline::min()); }
 
-  // Whether one thread stays even if there is nothing to call. Calls are then made even if no thread can be started
-  // later. Throws std::system_error if no thread can be started now.
-  void stand_by(bool);
+  // Keeps a thread alive even while there is nothing to call, so that a loss can be reported even if the process cannot
+  // start threads by then. Throws std::system_error if that thread cannot be started now.
+  void reserve_thread();
+  // Undoes reserve_thread(), so that all threads end when they are idle.
+  void release_reserved_thread();
 
-  // Takes all calls and makes them soon. Waits neither for the program's functions nor for threads to
-  // end. False: no thread is free for the first call and none can be started; call it again soon.
+  // Moves the calls into the Notifier's queues, and returns without waiting for them. Returns false if no thread is
+  // free and none can be started. The calls then remain queued, and post() should be called again soon to retry.
   bool post(Calls&) noexcept;
 
   // Whether all calls that were posted have returned.
   bool is_caught_up() const noexcept;
 
-  // Waits until everything posted was called. Events that were not delivered by `events_until` are dropped. From inside
-  // one of the program's functions it does not wait for that function. What is posted
-  // later is not called.
+  // Waits until all posted callbacks have returned. Events that have not been delivered by `events_until` are dropped,
+  // and anything that is posted later is ignored. If a callback itself calls close(), that callback is not waited for.
   void close(Deadline events_until) noexcept;
 
  private:
   struct State;
-  const std::shared_ptr<State> state_;  // shared with the threads: a call may destroy the Notifier
+  // The threads share ownership of the state, because a callback may destroy the Client, and with it this Notifier.
+  const std::shared_ptr<State> state_;
 };
 
 }  // namespace redlease::inline v0::detail

@@ -16,41 +16,57 @@
 namespace redlease::inline v0::detail {
 
 struct Notifier::State : std::enable_shared_from_this<State> {
-  static constexpr std::chrono::seconds linger{1};
+  static constexpr std::chrono::seconds idle_timeout{1};
 
   State(std::shared_ptr<Observer> target, std::string_view of) : observer(std::move(target)), server(of) {}
 
   const std::shared_ptr<Observer> observer;
   const std::string server;
   std::atomic<Deadline> events_until{Deadline::max()};
-  EventQueue in_delivery;  // used without the mutex, by the one thread that calls the Observer
+  // The events that are being passed to the Observer. Only one thread at a time does that, so it needs no mutex.
+  EventQueue in_delivery;
 
   std::mutex mutex;
   std::condition_variable posted;
   StopQueue stops;
   LossQueue losses;
   EventQueue events;
-  std::size_t stopping{0}, losing{0}, delivering{0};  // calls in progress, by kind
+  // The numbers of threads that are running stop callbacks, running on_lost functions, and delivering events.
+  std::size_t stopping{0}, losing{0}, delivering{0};
   std::vector<std::jthread> threads;
-  std::size_t free{0};  // threads that are not in a call
-  std::jthread ended;   // the last thread that ended, not joined yet
+  // The number of threads that are not running the program's code, and so can take the next call.
+  std::size_t free{0};
+  // The thread that ended most recently. The next thread that ends joins it, or else close() does.
+  std::jthread ended;
   bool closing{false};
-  bool standing_by{false};  // the last free threads do not end
+  // True between reserve_thread() and release_reserved_thread(). The last idle threads then do not end.
+  bool has_reservation{false};
 
+  // Whether a call is queued that may start now, given the limit on threads for its kind.
   bool ready() const noexcept {
-    return (!stops.empty() && stopping < max_threads) || (!losses.empty() && losing < max_threads) ||
-           (!events.empty() && delivering == 0);
+    if (!stops.empty() && stopping < max_threads) return true;
+    if (!losses.empty() && losing < max_threads) return true;
+    return can_deliver();
   }
 
-  // Gets a thread for the next call: if one is ready, or to stand by. False: a call is ready, but no thread is free and
-  // none can be started.
+  bool can_deliver() const noexcept { return !events.empty() && delivering == 0; }
+
+  // Whether an idle thread must stay alive because of reserve_thread(). With an Observer, two threads stay. If there
+  // were only one, each event would occupy it, and a new thread would be started to take its place in reserve.
+  bool must_stay_in_reserve() const noexcept {
+    const std::size_t reserved = observer ? 2 : 1;
+    return has_reservation && !closing && free <= reserved;
+  }
+
+  // Makes sure that a thread is free if a call is ready to start, or if one has to be kept in reserve. Returns false if
+  // a call is ready, but no thread is free and none can be started.
   bool ensure_worker() noexcept {
     const bool needed = ready();
     if (free > 0) {
       if (needed) posted.notify_one();
       return true;
     }
-    if (!needed && (!standing_by || closing)) return true;
+    if (!needed && (!has_reservation || closing)) return true;
     try {
       start();
       return true;
@@ -68,11 +84,9 @@ struct Notifier::State : std::enable_shared_from_this<State> {
   void work() noexcept {
     std::unique_lock lock(mutex);
     for (;;) {
-      if (!ready() && !closing) posted.wait_for(lock, linger, [&] { return closing || ready(); });
+      if (!ready() && !closing) posted.wait_for(lock, idle_timeout, [&] { return closing || ready(); });
       if (!ready()) {
-        // With an Observer, two: else each renewal would start a thread, to stand by while the Observer is notified of
-        // it.
-        if (standing_by && free <= (observer ? 2U : 1U) && !closing) continue;
+        if (must_stay_in_reserve()) continue;
         break;
       }
       --free;
@@ -82,7 +96,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     --free;
     const auto self = std::find_if(threads.begin(), threads.end(),
                                    [](const auto& t) { return t.get_id() == std::this_thread::get_id(); });
-    if (self == threads.end()) return;  // close() joins it
+    // If this thread is no longer in the list, close() has taken its handle and is responsible for joining it.
+    if (self == threads.end()) return;
     // Each thread joins the one that ended before it, without the mutex: a thread's end destroys the program's
     // thread_local objects, which may take long.
     std::jthread before = std::exchange(ended, std::move(*self));
@@ -91,7 +106,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     join(before);
   }
 
-  // Makes the next call; at least one must be posted. If every kind has reached its limit, the limits are ignored.
+  // Runs the next queued call on this thread. At least one must be queued. close() may call this although all queued
+  // calls are held back by max_threads, and then that limit is ignored.
   void call_next(std::unique_lock<std::mutex>& lock) noexcept {
     if (!stops.empty() && (stopping < max_threads || !ready())) {
       call(lock, stopping, [loss_callback = stops.pop()]() mutable {
@@ -101,7 +117,8 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     } else if (!losses.empty() && (losing < max_threads || !ready())) {
       call(lock, losing, [loss_callback = losses.pop()]() mutable {
         loss_callback->lose();
-        loss_callback.reset();  // may destroy what on_lost captured
+        // This may destroy what on_lost has captured, which has to happen before the mutex is locked again.
+        loss_callback.reset();
       });
     } else {
       in_delivery.take(events);
@@ -109,23 +126,30 @@ struct Notifier::State : std::enable_shared_from_this<State> {
     }
   }
 
-  void call(std::unique_lock<std::mutex>& lock, std::size_t& going, auto function) noexcept {
-    ++going;
-    (void)ensure_worker();  // each call gets a thread for the next, so that post() starts at most one
+  void call(std::unique_lock<std::mutex>& lock, std::size_t& running, auto function) noexcept {
+    ++running;
+    // This call may block for long, so another thread is found for the next one first. Since each thread does this,
+    // post() never has to start more than one thread.
+    (void)ensure_worker();
     lock.unlock();
     function();
     lock.lock();
-    --going;
+    --running;
   }
 };
 
 Notifier::Notifier(std::shared_ptr<Observer> observer, std::string_view server)
     : state_(std::make_shared<State>(std::move(observer), server)) {}
 
-void Notifier::stand_by(bool wanted) {
+void Notifier::reserve_thread() {
   const std::scoped_lock lock(state_->mutex);
-  if (wanted && state_->free == 0 && !state_->closing) state_->start();
-  state_->standing_by = wanted;
+  if (state_->free == 0 && !state_->closing) state_->start();
+  state_->has_reservation = true;
+}
+
+void Notifier::release_reserved_thread() {
+  const std::scoped_lock lock(state_->mutex);
+  state_->has_reservation = false;
 }
 
 bool Notifier::post(Calls& calls) noexcept {
@@ -143,7 +167,8 @@ bool Notifier::is_caught_up() const noexcept {
 }
 
 void Notifier::close(Deadline events_until) noexcept {
-  const std::shared_ptr<State> state = state_;  // a function that is called here may destroy this object
+  // This copy keeps the state alive, because a callback that runs below may destroy the Notifier.
+  const std::shared_ptr<State> state = state_;
   state->events_until = events_until;
   std::unique_lock lock(state->mutex);
   state->closing = true;
@@ -156,13 +181,15 @@ void Notifier::close(Deadline events_until) noexcept {
       for (std::jthread& thread : threads) join(thread);
       join(last);
       lock.lock();
-    } else if (!state->stops.empty() || !state->losses.empty() || (!state->events.empty() && state->delivering == 0)) {
-      state->call_next(lock);  // no thread could be started
+    } else if (!state->stops.empty() || !state->losses.empty() || state->can_deliver()) {
+      // Calls remain for which no thread could be started, so the closing thread runs them itself.
+      state->call_next(lock);
     } else {
       break;
     }
   }
-  state->events_until = Deadline::min();  // a thread that could not be joined drops its events
+  // If the Observer itself has called close(), its thread is still delivering events. This makes it drop the rest.
+  state->events_until = Deadline::min();
 }
 
 }  // namespace redlease::inline v0::detail

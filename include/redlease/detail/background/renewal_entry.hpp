@@ -1,8 +1,9 @@
 #pragma once
+// RenewalEntry is the state that the Renewer keeps for one lease. It is a member of the guard's GuardState, and is
+// shared between the threads that use the guard and the renewal thread.
 #include <atomic>
-#include <chrono>
-#include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,12 +16,14 @@
 
 namespace redlease::inline v0::detail {
 
-// The cause of a loss, or none yet. One byte, because clang needs libatomic for an atomic std::optional.
+// Holds the cause of a lease's loss, or nothing while the lease is not lost. It replaces
+// std::atomic<std::optional<LossCause>>, for which clang would need to link libatomic.
 class AtomicLoss {
  public:
   std::optional<LossCause> load() const noexcept {
     const int value = value_.load();
-    return value == none ? std::nullopt : std::optional(static_cast<LossCause>(value));
+    if (value == none) return std::nullopt;
+    return static_cast<LossCause>(value);
   }
   void store(LossCause cause) noexcept { value_.store(static_cast<std::uint8_t>(cause)); }
 
@@ -29,69 +32,67 @@ class AtomicLoss {
   std::atomic<std::uint8_t> value_{none};
 };
 
-// What a Renewer must know about a lease besides its plan. The strings neither change nor move while the lease is kept.
+// The facts about a lease from which a RenewalEntry is constructed. The entry does not copy the strings, so they must
+// neither change nor move while it is registered with the Renewer.
 struct RenewedLease {
-  const std::string &key, &token;  // key: with the prefix
-  const std::string* label;        // for events; may be null
+  const std::string& key;  // the Redis key, including the Client's prefix
+  const std::string& token;
+  const std::string* label;  // the label that the lease's events carry, or null if it has none
   FencingToken fence;
   Deadline acquired;
   Millis min_hold;
 };
 
-// One lease that a Renewer keeps. It belongs to the holder, who must call unregister() before destroying it. The
-// members that each renewal uses come first and close together: with very many leases, most of the time goes into
-// fetching memory.
-class RenewalEntry {
- public:
-  static constexpr std::uint32_t no_slot = (std::uint32_t{1} << 30) - 1;
+// The guard owns its entry, and must call Renewer::unregister() before destroying it. While the entry is registered,
+// the guard may read the atomic and constant members at any time. The renewal loop's lock guards the others.
+struct RenewalEntry {
+  static constexpr std::uint32_t no_slot = std::numeric_limits<std::uint32_t>::max();
 
   RenewalEntry(const RenewedLease& lease, const RenewalPlan& first_plan,
                std::shared_ptr<LossCallback> callback) noexcept
-      : key_(lease.key.data()),
-        token_(lease.token.data()),
-        key_size_(static_cast<std::uint16_t>(lease.key.size())),
-        token_size_less_1_(static_cast<std::uint8_t>(lease.token.size() - 1)),
-        has_min_hold(lease.min_hold > Millis(0)),
+      : key(lease.key),
+        token(lease.token),
+        label(lease.label),
+        fence(lease.fence),
+        acquired(lease.acquired),
+        min_hold(lease.min_hold),
         deadline(first_plan.deadline()),
         plan(first_plan),
-        acquired(lease.acquired),
-        fence(lease.fence),
-        label(lease.label),
-        loss_callback(std::move(callback)),
-        min_hold(lease.min_hold) {
-    static_assert(LeaseKey::max_size <= 0xffff && OwnerToken::max_size <= 0x100);
-  }
+        loss_callback(std::move(callback)) {}
 
-  std::string_view key() const noexcept { return {key_, key_size_}; }
-  std::string_view token() const noexcept { return {token_, token_size_less_1_ + std::size_t{1}}; }
+  bool has_min_hold() const noexcept { return min_hold > Millis(0); }
 
- private:
-  const char *key_, *token_;
-  const std::uint16_t key_size_;
-  const std::uint8_t token_size_less_1_;
-
- public:
-  // The holder may read `loss` and `deadline` at any time.
-  AtomicLoss loss;  // set when the loss is signalled
-
-  // While the lease is kept, only the Renewer uses the other members.
-  std::uint32_t slot : 30 {no_slot};
-  bool stopped : 1 {false};  // the work was asked to stop
-  const bool has_min_hold : 1;
-
-  std::atomic<Deadline> deadline;
-  RenewalPlan plan;
-  TaskGroup renewals;                          // those in flight, or the withdrawal of a lost lease
-  std::shared_ptr<const std::string> failure;  // of the latest renewal; null if that succeeded
-
-  const Deadline acquired;
-  const FencingToken fence;
+  const std::string_view key;
+  const std::string_view token;
   const std::string* const label;
-  std::shared_ptr<LossCallback> loss_callback;  // null: no on_lost, and stop_token() was not called
-  const std::chrono::duration<std::int32_t, std::milli> min_hold;
-  std::atomic<bool> has_stop_source{false};  // from then on, the holder may read the notice's source at any time
-  bool use_call_loop{false};                 // for the next renewal
-  bool is_announced{true};                   // false until the observers have heard of the grant: see Renewer::announce
+  const FencingToken fence;
+  const Deadline acquired;
+  const Millis min_hold;
+
+  // A copy of plan.deadline() that the guard can read without a lock.
+  std::atomic<Deadline> deadline;
+  // The Renewer sets this when it finds that the lease is lost.
+  AtomicLoss loss;
+  // Once this is true, loss_callback has a stop source that never changes, and the guard may use it without a lock.
+  std::atomic<bool> has_stop_source{false};
+
+  // The lease's index in Renewer::slots_, or no_slot while the lease is not registered.
+  std::uint32_t slot{no_slot};
+  RenewalPlan plan;
+  // The tasks of the renewals in flight. After a loss, it also holds the task that withdraws the owner token.
+  TaskGroup renewals;
+  // The error text of the latest renewal, or null if that renewal succeeded.
+  std::shared_ptr<const std::string> failure;
+  // This may be null if the program has neither given an on_lost function nor asked for the guard's stop token.
+  std::shared_ptr<LossCallback> loss_callback;
+  // True once the Renewer has decided to stop the guard's stop token, even if no such token exists yet.
+  bool stopped{false};
+  // True if the next renewal should use the connection of the program's calls, because the last one found the server
+  // unavailable on the renewals' own connection.
+  bool use_call_loop{false};
+  // False while the observers have yet to be told of the grant. The event for a loss is held back until
+  // Renewer::announce() sets this flag.
+  bool is_announced{true};
 };
 
 }  // namespace redlease::inline v0::detail

@@ -1,4 +1,10 @@
 #pragma once
+// The Renewer renews all guarded leases of one Client, and tells their holders when a lease is lost. Each guard
+// registers its lease with keep() and removes it with unregister(), from any thread. The work is done by one task on
+// the renewal loop, on the thread redlease-renew. That loop's lock guards the Renewer's state.
+//
+// In these files, a lease's signals are the two things that happen if no renewal succeeds in time: the guard's stop
+// token is stopped, and the lease is declared lost. RenewalPlan::signal() says which of them is next, and when.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -16,15 +22,16 @@
 
 namespace redlease::inline v0::detail {
 
-// Renews the leases of one Client and signals their loss. It is a task on the renewal loop, and ends after a second
-// without work. Thread-safe: the loop's lock guards it.
+// Renewals that are due at about the same time are sent together. If too many are due, the leases that are closest to
+// being stopped or lost go first. The Renewer's task ends after a second without leases.
 //
-// Renewals that are due are sent together, those with the earliest deadline first. The program's functions and its
-// Observer are called on the Notifier's threads. What the program handed in is destroyed there too.
+// The program's callbacks and its Observer are called and destroyed on the Notifier's threads, never on the renewal
+// thread, where a slow one would delay the renewals of all leases.
 class Renewer {
  public:
-  // What runs on the call loop. The Renewer reaches it only through the dispatcher, since any thread of the program may
-  // hold that loop's lock.
+  // The objects that belong to the Client's other loop, which serves the program's calls. The Renewer uses them only by
+  // submitting operations to the dispatcher. It must not take that loop's lock, because a thread of the program could
+  // hold the lock and so delay renewals.
   struct CallLoop {
     Backend& backend;
     Dispatcher& dispatcher;
@@ -33,12 +40,12 @@ class Renewer {
 
   struct Config {
     const Clock& clock;
-    std::string prefix;  // see name_under()
-    std::string holder;  // "host:pid"
-    bool is_observed;    // whether anybody wants events
+    std::string prefix;  // the Client's key prefix, which is removed from the keys in events
+    std::string holder;  // how events name this process, as "host:pid"
+    bool is_observed;    // whether the Client has an observer to send events to
   };
 
-  // All references must outlive it.
+  // All objects that the arguments refer to must outlive the Renewer.
   Renewer(Backend&, CallLoop, Notifier&, Config);
   Renewer(const Renewer&) = delete;
   Renewer& operator=(const Renewer&) = delete;
@@ -46,62 +53,74 @@ class Renewer {
   // Renews and watches this lease from now on. Throws std::system_error if no thread can be started.
   void keep(RenewalEntry&);
 
-  // The observers have now heard of the grant of a lease that was kept with is_announced = false. If it was lost
-  // meanwhile, this reports the loss. Code that counts the held leases relies on that order.
+  // For a lease that was registered with is_announced = false, call this once the observers have been told of the
+  // grant. If the lease has been lost meanwhile, the loss is reported now. Observers that count the held leases rely on
+  // hearing of the grant before the loss.
   void announce(RenewalEntry&) noexcept;
 
-  // Ends renewing and watching: no renewal is sent, no loss is noticed and on_lost is not called after this. A loss
-  // that was noticed before may still stop the work. Waits for the lease's on_lost if that is running, unless called
-  // from inside it.
+  // Stops renewing and watching the lease. After this call no renewal is sent and on_lost is not called, though a loss
+  // that was noticed earlier may still stop the guard's stop token. If on_lost is running on another thread, this waits
+  // for it to return.
   void unregister(RenewalEntry&) noexcept;
 
-  // The source that is stopped when the lease is lost or about to be lost. Only the first call takes the lock, since
-  // work of low priority may poll the token.
+  // Returns the source of the guard's stop token, which is stopped when the lease is lost or about to be lost. Only the
+  // first call for a lease takes the loop's lock. Otherwise a thread of low priority that keeps asking for the token
+  // could hold up renewals.
   const std::stop_source& stop_source(RenewalEntry&) noexcept;
 
-  // For a holder that has seen the deadline pass. Waits for a renewal whose reply is being handled at this moment.
-  // After the return, a deadline that has passed never changes.
+  // Waits until the Renewer has finished with any reply that it is handling at this moment. A guard that sees its
+  // deadline pass calls this and then reads the deadline again. If that has still passed, no renewal can extend it any
+  // more, so a lease that was once seen as lost never appears held again.
   void settle() noexcept { const std::scoped_lock lock(loop_); }
 
-  // For a clock that a test moves: whether nothing is due or in flight, and the Notifier has all calls. If not, the
-  // task is woken.
+  // Whether no timer is due, no renewal is in flight, and all callbacks and events have been passed to the Notifier. If
+  // there is work to do, it wakes the Renewer's task. A ManualClock polls this after a test has advanced it.
   bool is_caught_up() noexcept;
 
-  // The error of the lease's latest renewal; null if that succeeded.
+  // Returns the error text of the lease's latest renewal, or null if that renewal succeeded.
   std::shared_ptr<const std::string> last_failure(const RenewalEntry&) noexcept;
 
-  // Ends the task, when no lease is kept any more. Returns until when the observer should still get their events.
+  // Ends the Renewer's task. Call it after all leases have been unregistered. Returns the time until which the Notifier
+  // should go on delivering the remaining events to the observer.
   Deadline close() noexcept;
 
  private:
-  // What a lease waits for: its next time (a timer in timers_), room to be sent (a timer in due_), or a reply (no
-  // timer).
-  enum class Where : std::uint8_t { timers, due, in_flight };
-  // What a step reads for each timer. Slots lie close together; the leases themselves are far apart.
+  enum class WaitsFor : std::uint8_t {
+    timer,     // The lease is in timers_ until the next step of its plan is due.
+    capacity,  // The lease is in due_, because it needs a renewal while too many others are in flight.
+    reply,     // The lease has a renewal in in_flight_, and needs no timer meanwhile.
+  };
+  // Each registered lease has a slot. Timers refer to the slot and not to the lease, so that a timer can safely be
+  // recognised as stale after its lease has been destroyed.
   struct Slot {
     RenewalEntry* entry{nullptr};
-    Deadline alarm{Deadline::max()};  // time of the only valid timer; if in flight: of the next signal
-    std::uint32_t generation : 31 {0};
-    std::uint32_t next_free : 30 {RenewalEntry::no_slot};
-    Where where : 2 {Where::timers};
+    // The time of the lease's current timer. Any timer of this slot with a different time is stale.
+    Deadline alarm{Deadline::max()};
+    // Increases whenever the slot is freed, so that its next lease is not affected by the timers of the previous one.
+    std::uint32_t generation{0};
+    // The free slots form a linked list, which begins at free_slot_.
+    std::uint32_t next_free{RenewalEntry::no_slot};
+    WaitsFor waits_for{WaitsFor::timer};
   };
 
   struct InFlight;
 
   void start();
-  void stand_by();
+  void expect_loss_callback();
+  void release_unneeded_thread();
   static bool needs_loss_callback(const RenewalEntry& entry) noexcept {
     return entry.loss_callback && entry.slot != RenewalEntry::no_slot && !entry.loss.load();
   }
   Task<void> run();
+  Deadline next_wakeup(Deadline now, Millis max_sleep) const noexcept;
   bool is_idle() noexcept;
-  // Adds the members that describe the lease to the event, and queues it.
+  // Fills in the event's key, fence, holder and label, and queues the event for the observer.
   void report(const RenewalEntry&, Event) noexcept;
   void take_slot(RenewalEntry&);
   void free_slot(RenewalEntry&);
 
-  // Requests and their results: renewer_requests.ipp.
-  bool has_room() noexcept;
+  // These functions send requests and handle their results. They are defined in renewer_requests.ipp.
+  bool window_has_capacity() noexcept;
   Deadline window_ends() const noexcept;
   void send(RenewalEntry&, Deadline now);
   Task<void> renew(RenewalEntry&, Deadline now);
@@ -113,15 +132,17 @@ class Renewer {
   Task<Renewal> renew_on_call_loop(const RenewRequest&, const Cancellation&);
   Task<void> withdraw_lost(const RenewalEntry&);
 
-  // Timers and signals: renewer_step.ipp.
+  // These functions handle the timers, and tell holders of a loss. They are defined in renewer_step.ipp.
   Deadline step() noexcept;
-  void fire(Deadline now);
-  void signal(RenewalEntry&);
+  void fire_timers(Deadline now);
+  void signal_holder(RenewalEntry&);
   void ask_to_stop(RenewalEntry&);
   void lose(RenewalEntry&, LossCause);
   void report_loss(const RenewalEntry&, LossCause);
   void schedule(const RenewalEntry&);
-  RenewalEntry* awake(const RenewalTimer&, Where);  // null: the timer is no longer valid
+  // Returns the lease that a timer belongs to. Returns null if the timer is stale, because the lease has been
+  // unregistered or rescheduled since.
+  RenewalEntry* entry_of(const RenewalTimer&, WaitsFor);
 
   Backend& backend_;
   Loop& loop_;
@@ -133,25 +154,41 @@ class Renewer {
   std::vector<Slot> slots_;
   std::uint32_t free_slot_{RenewalEntry::no_slot};
   std::size_t entry_count_{0};
-  RenewalTimers timers_;  // by the time of the next step
-  RenewalTimers due_;     // renewals that wait for room, by the time of their next signal
+  // The leases that are waiting for the next step of their plan, ordered by the time of that step.
+  RenewalTimers timers_;
+  // The leases whose renewal is due but must wait because too many are in flight. They are ordered by the time at which
+  // their work would be stopped or they would be lost, so the most urgent one is renewed first.
+  RenewalTimers due_;
   bool stepping_{false};
-  std::size_t work_done_{0};  // in this step
+  // Counts the work of the current step(), which returns when this reaches max_work_per_step.
+  std::size_t work_done_{0};
+  // The callbacks and events that will be passed to the Notifier after the current or next step().
   Notifier::Calls outbox_;
-  std::shared_ptr<const std::string> latest_failure_;  // in an outage, all leases share one text
+  // The error text of the latest failed renewal. In an outage all leases fail with the same text, and share this copy.
+  std::shared_ptr<const std::string> latest_failure_;
 
   IntrusiveList<InFlight> in_flight_;
-  Deadline in_flight_alarm_{Deadline::max()};  // at or before their first timeout or signal
-  LeaseClock::duration early_{};  // once one lease is renewed, those that are due within this time go with it
+  // When in_flight_ has to be checked next. Before this time none of its renewals times out, and none of their leases
+  // has to be stopped or declared lost.
+  Deadline in_flight_alarm_{Deadline::max()};
+  // Once one lease is being renewed, others that would be due within this time are renewed with it, so that the
+  // requests share a pipeline. It is zero between such batches.
+  LeaseClock::duration batch_ahead_{};
+  // The number of renewals that were sent since window_began_ and are still in flight.
   std::size_t window_used_{0};
   Deadline window_began_{};
 
   Millis max_op_timeout_{1};
-  Signal* wakeup_{nullptr};                // of run(), while it runs
-  Deadline wake_at_{Deadline::min()};      // when its current wait ends
-  Deadline busy_until_{};                  // when there was work last
-  std::size_t pending_loss_callbacks_{0};  // kept leases with a LossCallback that are not lost
-  bool stands_by_{false};                  // the Notifier keeps a thread ready
+  // The signal that the task run() sleeps on. It is null while that task does not exist.
+  Signal* wakeup_{nullptr};
+  // When the next step() is due. keep() wakes the task only if the new lease needs attention before then.
+  Deadline wake_at_{Deadline::min()};
+  // The last time at which the Renewer had a lease or other work. Its task ends a second later.
+  Deadline busy_until_{};
+  // The number of registered leases that have a LossCallback and are not lost yet.
+  std::size_t pending_loss_callbacks_{0};
+  // True while the Notifier keeps a thread in reserve for reporting losses.
+  bool has_reserved_thread_{false};
   TaskGroup task_;
 };
 

@@ -1,3 +1,4 @@
+// The part of the Renewer that registers and unregisters leases, and its main task, Renewer::run().
 #include "redlease/detail/background/renewer.hpp"
 
 #include <algorithm>
@@ -10,11 +11,17 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-constexpr Millis linger{1'000};          // without work, before the task ends
-constexpr Millis longest_wait{1'000};    // the kernel's timers stop while the machine is suspended; leases run on
-constexpr Millis fake_clock_step{5};     // a test's clock wakes no thread, so it is polled
-constexpr Millis until_next_thread{20};  // if none could be started for the program's functions
-constexpr Millis stall{100};
+// The Renewer's task ends after it has had no work for this long.
+constexpr Millis renewer_idle_timeout{1'000};
+// The kernel's timers stop while the machine is suspended, but leases keep expiring. So the task never sleeps for
+// longer than this without reading the clock.
+constexpr Millis max_renewer_sleep{1'000};
+// A Clock that the program supplies may jump without waking the task, so such a clock is read at this interval.
+constexpr Millis fake_clock_step{5};
+// If the Notifier could not start a thread for the program's callbacks, the task makes it try again after this time.
+constexpr Millis notifier_retry_interval{20};
+// If the task wakes up more than this much later than it planned, the observer gets a `stalled` event.
+constexpr Millis renewer_stall_threshold{100};
 
 }  // namespace
 
@@ -31,25 +38,36 @@ void Renewer::keep(RenewalEntry& entry) {
   start();
   take_slot(entry);
   try {
-    if (needs_loss_callback(entry)) stand_by();
+    if (needs_loss_callback(entry)) expect_loss_callback();
     schedule(entry);
   } catch (...) {
     free_slot(entry);
     throw;
   }
-  // unregister() leaves the lease's timer behind.
+  // unregister() leaves the lease's timer in the queue. Such stale timers are removed once they are the majority, or a
+  // program that takes many leases briefly would pile them up.
   if (timers_.size() > 2 * entry_count_ + 64) {
-    timers_.remove_if([this](const RenewalTimer& timer) { return awake(timer, Where::timers) == nullptr; });
+    timers_.remove_if([this](const RenewalTimer& timer) { return entry_of(timer, WaitsFor::timer) == nullptr; });
   }
   max_op_timeout_ = std::max(max_op_timeout_, entry.plan.op_timeout());
   if (slots_[entry.slot].alarm < wake_at_) wakeup_->post();
 }
 
-// One more lease has a loss to report. A thread stands by for that, since it may be impossible to start one then.
-void Renewer::stand_by() {
+// Counts one more lease whose holder must be told of a loss. The Notifier reserves a thread for that now, because it
+// may be impossible to start one when the loss happens. Throws std::system_error, but has counted the lease even then.
+void Renewer::expect_loss_callback() {
   ++pending_loss_callbacks_;
-  if (!stands_by_) notifier_.stand_by(true);
-  stands_by_ = true;
+  if (!has_reserved_thread_) notifier_.reserve_thread();
+  has_reserved_thread_ = true;
+}
+
+// Lets the Notifier's reserved thread end once no lease can need it, and all callbacks have been passed to the
+// Notifier.
+void Renewer::release_unneeded_thread() {
+  if (!has_reserved_thread_ || pending_loss_callbacks_ > 0) return;
+  if (!outbox_.losses.empty() || !outbox_.stops.empty()) return;
+  has_reserved_thread_ = false;
+  notifier_.release_reserved_thread();
 }
 
 void Renewer::announce(RenewalEntry& entry) noexcept {
@@ -69,7 +87,7 @@ void Renewer::unregister(RenewalEntry& entry) noexcept {
     busy_until_ = loop_.cached_now();
     entry.plan.end();
   }
-  if (entry.loss_callback) entry.loss_callback->withdraw();
+  if (entry.loss_callback) entry.loss_callback->cancel();
 }
 
 const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
@@ -80,9 +98,9 @@ const std::stop_source& Renewer::stop_source(RenewalEntry& entry) noexcept {
   entry.loss_callback->make_stop_source(entry.stopped);
   entry.has_stop_source.store(true, std::memory_order_release);
   try {
-    if (!counted && needs_loss_callback(entry)) stand_by();
+    if (!counted && needs_loss_callback(entry)) expect_loss_callback();
   } catch (const std::system_error&) {
-    // Then a thread is started when there is something to report.
+    // No thread could be reserved. The Notifier will try again to start one when there is a loss to report.
   }
   return entry.loss_callback->stop_source();
 }
@@ -111,16 +129,15 @@ Deadline Renewer::close() noexcept {
 
 void Renewer::take_slot(RenewalEntry& entry) {
   if (free_slot_ == RenewalEntry::no_slot) {
-    if (slots_.size() == slots_.capacity()) slots_.reserve(slots_.size() + slots_.size() / 8 + 64);
     slots_.emplace_back();
     free_slot_ = static_cast<std::uint32_t>(slots_.size() - 1);
   }
-  entry.slot = free_slot_ & RenewalEntry::no_slot;
+  entry.slot = free_slot_;
   free_slot_ = slots_[entry.slot].next_free;
   Slot& slot = slots_[entry.slot];
   slot.entry = &entry;
   slot.alarm = Deadline::max();
-  slot.where = Where::timers;
+  slot.waits_for = WaitsFor::timer;
   ++entry_count_;
 }
 
@@ -131,7 +148,7 @@ void Renewer::free_slot(RenewalEntry& entry) {
   Slot& slot = slots_[entry.slot];
   slot.entry = nullptr;
   ++slot.generation;
-  slot.next_free = free_slot_ & RenewalEntry::no_slot;
+  slot.next_free = free_slot_;
   free_slot_ = entry.slot;
   entry.slot = RenewalEntry::no_slot;
   --entry_count_;
@@ -144,7 +161,9 @@ void Renewer::start() {
   task_.spawn(run());
 }
 
-// The program's threads wake it with post(), because set() would make them run it.
+// The Renewer's main task. It sleeps until something is due, calls step(), and passes the resulting callbacks and
+// events to the Notifier. The program's threads must wake it with Signal::post(). After Signal::set() they would run
+// this task themselves when they unlock the loop.
 Task<void> Renewer::run() {
   Signal wakeup(loop_);
   wakeup_ = &wakeup;
@@ -152,35 +171,39 @@ Task<void> Renewer::run() {
   Deadline until = loop_.now();
   do {
     co_await wakeup.wait(until);
-    // All losses were handed to the Notifier in the last step.
-    if (pending_loss_callbacks_ == 0 && outbox_.losses.empty() && outbox_.stops.empty() &&
-        std::exchange(stands_by_, false))
-      notifier_.stand_by(false);
-    if (const auto late = loop_.now() - until; late > stall && config_.is_observed)
+    release_unneeded_thread();
+    if (const auto late = loop_.now() - until; late > renewer_stall_threshold && config_.is_observed)
       outbox_.events.add({.kind = Event::Kind::stalled, .elapsed = late});
     wake_at_ = step();
 
     EventQueue unobserved;
     loop_.take_events(config_.is_observed ? outbox_.events : unobserved);
-    const bool served = notifier_.post(outbox_);
+    const bool notifier_has_thread = notifier_.post(outbox_);
     const Deadline now = loop_.now();
-    if (!served) busy_until_ = now;
-    until = real_clock_ ? std::min<Deadline>(wake_at_, now + (served ? longest_wait : until_next_thread))
-                        : now + fake_clock_step;
-    until = std::max(now, until);
+    if (notifier_has_thread) {
+      until = next_wakeup(now, max_renewer_sleep);
+    } else {
+      busy_until_ = now;
+      until = next_wakeup(now, notifier_retry_interval);
+    }
   } while (!is_idle());
   wakeup_ = nullptr;
+}
+
+Deadline Renewer::next_wakeup(Deadline now, Millis max_sleep) const noexcept {
+  if (!real_clock_) return now + fake_clock_step;
+  return std::clamp<Deadline>(wake_at_, now, now + max_sleep);
 }
 
 bool Renewer::is_idle() noexcept {
   const Deadline now = loop_.cached_now();
   if (entry_count_ > 0) busy_until_ = now;
-  return now - busy_until_ >= linger;
+  return now - busy_until_ >= renewer_idle_timeout;
 }
 
 void Renewer::report(const RenewalEntry& entry, Event event) noexcept {
   if (!config_.is_observed) return;
-  event.key = name_under(config_.prefix, entry.key());
+  event.key = name_under(config_.prefix, entry.key);
   if (entry.fence != FencingToken{0}) event.fence = entry.fence;
   event.holder = config_.holder;
   if (entry.label != nullptr) event.label = *entry.label;

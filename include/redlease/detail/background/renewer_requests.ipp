@@ -1,4 +1,5 @@
-// The Renewer's requests, and what follows from their results.
+// The part of the Renewer that sends renewals, handles their replies and timeouts, and withdraws the owner tokens of
+// lost leases.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -18,15 +19,19 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// How many renewals may be in flight, so that the urgent ones among very many can still go first. Those that have had
-// no reply for `window_time` no longer count: a hung node must not delay the others.
+// At most window_size renewals are in flight at a time. The others wait in Renewer::due_, where an urgent one can still
+// overtake the rest. The count starts again from zero after window_time, so that unanswered renewals at one hung server
+// do not hold up those for other servers.
 constexpr std::size_t window_size = 128;
 constexpr Millis window_time{2};
-// A request's own timeout comes first, since it has the better error.
+// The Renewer gives up on a renewal this long after the request's own timeout. That lets the backend report the timeout
+// first, with a more informative error.
 constexpr Millis timeout_grace{1};
+// A reply that arrives this close to the lease's deadline is judged by a fresh reading of the clock.
 constexpr Millis near_the_end{50};
 
-// A renewal on the call loop. It copies the key and the token, since the lease may end before it.
+// Sends one renewal over the connection of the program's calls. It copies the key and the owner token, because the
+// guard may be destroyed before the operation ends.
 class RenewOperation final : public Dispatcher::Operation {
  public:
   RenewOperation(Backend& backend, const RenewRequest& request, Cancellation cancellation,
@@ -59,12 +64,16 @@ class RenewOperation final : public Dispatcher::Operation {
   const std::shared_ptr<Future<Renewal>> result_;
 };
 
+// Passes the owner token of a lost lease to Withdrawals, which runs on the call loop.
 class WithdrawOperation final : public Dispatcher::Operation {
  public:
   WithdrawOperation(Withdrawals& withdrawals, PendingWithdrawal withdrawal)
       : withdrawals_(withdrawals), withdrawal_(std::move(withdrawal)) {}
 
-  Task<void> run(Dispatcher&) override { co_return withdrawals_.add_locked(std::move(withdrawal_)); }
+  Task<void> run(Dispatcher&) override {
+    withdrawals_.add_locked(std::move(withdrawal_));
+    co_return;
+  }
   void finish() noexcept override {}
 
  private:
@@ -74,7 +83,8 @@ class WithdrawOperation final : public Dispatcher::Operation {
 
 }  // namespace
 
-// A renewal that is not overdue. Its lease has no timer meanwhile, since nearly all get their reply in time.
+// Tracks a renewal from when it is sent until it has a result or times out. Nearly all renewals get their reply in
+// time, so they have no timers of their own. They share in_flight_alarm_, at which expire_in_flight() checks them all.
 struct Renewer::InFlight : ListHook<> {
   InFlight(Renewer& by, RenewalEntry& of, std::uint32_t sent, Deadline now, Deadline limit) noexcept
       : renewer(by),
@@ -97,11 +107,15 @@ struct Renewer::InFlight : ListHook<> {
   Renewer& renewer;
   RenewalEntry& entry;
   const std::uint32_t number;
-  const Deadline sent_at;  // by the lease's clock, while the next two are by the loop's
-  const Deadline overdue_at, window;
+  // sent_at is measured by the Client's Clock, which a test may replace. overdue_at is measured by the loop's clock.
+  const Deadline sent_at;
+  const Deadline overdue_at;
+  // The value of window_began_ when the renewal was sent. It counts in window_used_ only while that value is unchanged.
+  const Deadline window;
 };
 
-bool Renewer::has_room() noexcept {
+// Whether another renewal may be sent now. It first restarts the count of renewals in flight if window_time has passed.
+bool Renewer::window_has_capacity() noexcept {
   if (window_used_ == 0 || loop_.cached_now() >= window_ends()) {
     window_began_ = loop_.cached_now();
     window_used_ = 0;
@@ -111,51 +125,59 @@ bool Renewer::has_room() noexcept {
 
 Deadline Renewer::window_ends() const noexcept { return window_began_ + window_time; }
 
-// Without room, the lease waits in due_.
+// Starts a renewal of the lease, or queues the lease in due_ if too many renewals are in flight.
 void Renewer::send(RenewalEntry& entry, Deadline now) {
   Slot& slot = slots_[entry.slot];
   slot.alarm = entry.plan.signal().at;
-  if (has_room()) {
-    slot.where = Where::in_flight;
+  if (window_has_capacity()) {
+    slot.waits_for = WaitsFor::reply;
     entry.renewals.spawn(renew(entry, now));
-    if (slot.where != Where::in_flight) ++work_done_;  // it did not have to wait
+    // A renewal that ends at once, as with the in-memory backend, does not fill the window. It counts as work instead,
+    // so that the length of the step is still bounded.
+    if (slot.waits_for != WaitsFor::reply) ++work_done_;
     return;
   }
-  slot.where = Where::due;
+  slot.waits_for = WaitsFor::capacity;
   due_.push({slot.alarm, entry.slot, slot.generation});
 }
 
-// A late reply still counts if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
+// Sends one renewal and handles its result. The task keeps waiting after the request's timeout, because a late reply
+// still extends the lease if it arrives before the lease's deadline. Meanwhile the next renewal may be sent.
 Task<void> Renewer::renew(RenewalEntry& entry, Deadline now) {
   const auto left = entry.plan.deadline() - now;
   const Cancellation cancellation{loop_.cached_now() + std::min<LeaseClock::duration>(entry.plan.op_timeout(), left),
                                   {}};
   InFlight in_flight(*this, entry, entry.plan.sent(now), now, cancellation.deadline);
   const auto on_result = [&](const Renewal& renewal) { on_renewal(in_flight, renewal); };
-  // With a min_hold the key outlives its release, and this renewal may arrive after that: see RenewRequest::adopt.
-  RenewRequest request{entry.key(), entry.token(), entry.plan.ttl(), entry.has_min_hold, loop_.cached_now() + left,
-                       on_result};
+  // A lease with a min_hold keeps its key after it is released, and this renewal may reach the server after the
+  // release. A plain renewal would then extend the key, whereas one with `adopt` recognises the release.
+  const bool adopt = entry.has_min_hold();
+  RenewRequest request{entry.key, entry.token, entry.plan.ttl(), adopt, loop_.cached_now() + left, on_result};
   request.set_age(entry.fence, entry.acquired, entry.plan.deadline(), now);
   const bool on_call_loop = std::exchange(entry.use_call_loop, false);
   const Task<Renewal> renewing =
       on_call_loop ? renew_on_call_loop(request, cancellation) : backend_.renew(request, cancellation);
   const Renewal& renewal = co_await renewing.in_place();
-  // A server that accepts no more connections still answers on the one that the calls have.
+  // A server that accepts no new connections still replies on existing ones. So if the server was unavailable, the next
+  // renewal tries the connection of the program's calls.
   if (!on_call_loop && renewal.outcome == RenewOutcome::unavailable) entry.use_call_loop = true;
   on_result(renewal);
 }
 
-// The plan ignores a result that it has had before.
+// Applies the result of a renewal to its lease, and schedules the lease's next step. It may be called several times for
+// one renewal, for example for a timeout and then for the late reply. The RenewalPlan ignores repeated results.
 void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
   request.end();
   RenewalEntry& entry = request.entry;
   const std::uint32_t number = request.number;
   const Deadline before = entry.plan.deadline();
-  // Close to the deadline the clock is read again: the holder may have seen it pass since the loop's turn began.
-  const Deadline now =
-      real_clock_ && before - loop_.cached_now() >= near_the_end ? loop_.cached_now() : config_.clock.now();
+  // Close to the deadline, the loop's cached time is not good enough. The holder may have seen the deadline pass since
+  // that time was read, and a lease that it has seen as lost must not be extended.
+  const bool can_use_cached_time = real_clock_ && before - loop_.cached_now() >= near_the_end;
+  const Deadline now = can_use_cached_time ? loop_.cached_now() : config_.clock.now();
   if (renewal.outcome == RenewOutcome::renewed) {
-    if (entry.plan.on_renewed(number, renewal.counted_from, now)) {
+    const bool was_extended = entry.plan.on_renewed(number, renewal.counted_from, now);
+    if (was_extended) {
       entry.deadline = entry.plan.deadline();
       entry.failure.reset();
       report(entry, {.kind = Event::Kind::renewed, .elapsed = now - renewal.counted_from, .slack = before - now});
@@ -163,12 +185,16 @@ void Renewer::on_renewal(InFlight& request, const Renewal& renewal) noexcept {
     if (renewal.partial) entry.plan.repair(now);
   } else if (renewal.outcome == RenewOutcome::lost) {
     const LossCause cause = renewal.cause.value_or(LossCause::gone);
-    if (entry.plan.on_not_ours(number, cause, now)) lose(entry, cause);
-  } else if (entry.plan.on_failed(number, now)) {
-    on_failure(entry, renewal.error, request.sent_at, now);
-  } else if (entry.failure) {
-    // This renewal was already reported as overdue. The backend's own error says more, such as which servers failed.
-    remember_failure(entry, renewal.error, now);
+    const bool is_new_loss = entry.plan.on_not_ours(number, cause, now);
+    if (is_new_loss) lose(entry, cause);
+  } else {
+    const bool is_new_failure = entry.plan.on_failed(number, now);
+    if (is_new_failure) {
+      on_failure(entry, renewal.error, request.sent_at, now);
+    } else if (entry.failure) {
+      // This renewal was already reported as overdue. The backend's own error says more, such as which servers failed.
+      remember_failure(entry, renewal.error, now);
+    }
   }
   schedule(entry);
   if (!stepping_) wakeup_->set();
@@ -186,14 +212,17 @@ void Renewer::remember_failure(RenewalEntry& entry, const Error& error, Deadline
   const bool was_cut_short = now >= entry.plan.deadline();
   if (was_cut_short && entry.failure) return;
 
-  // The text is kept without the key that named() has put before it, so that a million leases can share it.
+  // The backend's error text begins by naming the key. That part is removed, so that all leases that fail for the same
+  // reason can share one string.
   std::string_view text = error.detail;
-  const std::string key = in_quotes(entry.key()) + ": ";
+  const std::string key = in_quotes(entry.key) + ": ";
   if (const std::size_t at = text.find(key); at != text.npos) text.remove_prefix(at + key.size());
   if (!latest_failure_ || *latest_failure_ != text) latest_failure_ = std::make_shared<const std::string>(text);
   entry.failure = latest_failure_;
 }
 
+// Treats overdue renewals as failed. If a lease has to be stopped or declared lost while its renewal is in flight, it
+// gets a timer again, so that fire_timers() deals with it.
 void Renewer::expire_in_flight(Deadline now) noexcept {
   if (real_clock_ && now < in_flight_alarm_ && !in_flight_.empty()) return;
   in_flight_alarm_ = Deadline::max();
@@ -216,10 +245,11 @@ Renewal Renewer::unanswered() const {
 }
 
 Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Cancellation& cancellation) {
+  // Releasing the lease destroys this task. The operation on the call loop must then be cancelled too.
   struct StopAtExit {
     ~StopAtExit() { source.request_stop(); }
     std::stop_source source;
-  } stop;  // the end of the guard destroys this task, and must end the operation too
+  } stop;
   const auto result = std::make_shared<Future<Renewal>>();
   std::unique_ptr<Dispatcher::Operation> operation = std::make_unique<RenewOperation>(
       call_loop_.backend, request, Cancellation{cancellation.deadline, stop.source.get_token()}, result);
@@ -234,23 +264,24 @@ Task<Renewal> Renewer::renew_on_call_loop(const RenewRequest& request, const Can
   co_return *std::move(renewal);
 }
 
-// The server drops the key one margin after the deadline, unless a renewal was on its way. Until then the work has time
-// to stop. If the holder releases the lease first, this task ends with its entry.
+// Removes the key of a lease that was lost by its deadline, since a renewal in doubt may have extended it. The task
+// first waits for the clock drift margin, after which the key would normally have expired, to give the holder's work
+// time to stop. If the holder releases the lease meanwhile, the task is cancelled.
 Task<void> Renewer::withdraw_lost(const RenewalEntry& entry) {
   const Deadline lost_at = loop_.cached_now();
   co_await loop_.sleep_until(deadline_after(lost_at, entry.plan.margin()));
   PendingWithdrawal withdrawal{
-      .key = std::string(entry.key()),
-      .token = std::string(entry.token()),
+      .key = std::string(entry.key),
+      .token = std::string(entry.token),
       .op_timeout = entry.plan.op_timeout(),
       .expires_by = deadline_after(lost_at, std::max<Millis>(entry.plan.ttl(), entry.min_hold)),
-      .min_hold = entry.has_min_hold ? std::optional<Millis>(entry.min_hold) : std::nullopt};
+      .min_hold = entry.has_min_hold() ? std::optional<Millis>(entry.min_hold) : std::nullopt};
   std::unique_ptr<Dispatcher::Operation> operation =
       std::make_unique<WithdrawOperation>(call_loop_.withdrawals, std::move(withdrawal));
   try {
     call_loop_.dispatcher.submit(operation);
   } catch (const std::system_error&) {
-    // Without a thread, the key ends with its ttl or with the holder's release.
+    // The dispatcher's thread could not be started. The key remains until it expires or the holder releases it.
   }
 }
 

@@ -1,4 +1,5 @@
-// The Renewer's timers and signals.
+// The part of the Renewer that acts on its timers. It finds the leases that have to be renewed, those whose work must
+// be asked to stop, and those whose deadline has passed.
 #include <algorithm>
 #include <cstddef>
 #include <optional>
@@ -9,53 +10,57 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Signals and finished renewals in one step. Other threads must not wait for the lock while very many are due.
+// One step() handles at most this many stop requests, losses and renewals that end at once. It holds the loop's lock,
+// so without a limit, guards on other threads would be blocked for long when very many leases are due together.
 constexpr std::size_t max_work_per_step = 256;
 
 }  // namespace
 
-// Returns when the next step is due.
+// Does the work that is due now, and returns the time at which it should be called again.
 Deadline Renewer::step() noexcept {
   const Deadline now = real_clock_ ? loop_.cached_now() : config_.clock.now();
   stepping_ = true;
   work_done_ = 0;
   expire_in_flight(now);
-  fire(now);
-  // The remaining signals come first: a lease past its deadline must not be renewed.
-  while (work_done_ < max_work_per_step && !due_.empty() && has_room()) {
-    RenewalEntry* const entry = awake(due_.top(), Where::due);
+  fire_timers(now);
+  // Send the renewals that were waiting for capacity. None is sent if fire_timers() has reached the work limit, because
+  // due_ may then still contain leases whose deadline has passed, and those must not be renewed.
+  while (work_done_ < max_work_per_step && !due_.empty() && window_has_capacity()) {
+    RenewalEntry* const entry = entry_of(due_.top(), WaitsFor::capacity);
     due_.pop();
     if (entry != nullptr) send(*entry, now);
   }
   stepping_ = false;
 
   if (work_done_ >= max_work_per_step) return Deadline::min();
-  const Deadline room = due_.empty() ? Deadline::max() : window_ends();
-  return std::min({timers_.next(), due_.next(), room, in_flight_alarm_});
+  const Deadline capacity_at = due_.empty() ? Deadline::max() : window_ends();
+  return std::min({timers_.next(), due_.next(), capacity_at, in_flight_alarm_});
 }
 
-void Renewer::fire(Deadline now) {
+// Handles the timers that are due, and sends renewals that are almost due along with those that are.
+void Renewer::fire_timers(Deadline now) {
+  // A lease must be stopped or declared lost on time even while its renewal is waiting to be sent.
   while (due_.next() <= now && work_done_ < max_work_per_step) {
-    RenewalEntry* entry = awake(due_.top(), Where::due);
+    RenewalEntry* entry = entry_of(due_.top(), WaitsFor::capacity);
     due_.pop();
-    if (entry != nullptr) signal(*entry);
+    if (entry != nullptr) signal_holder(*entry);
   }
   while (work_done_ < max_work_per_step) {
-    const Deadline until = has_room() ? deadline_after(now, early_) : now;
+    const Deadline until = window_has_capacity() ? deadline_after(now, batch_ahead_) : now;
     if (timers_.next() > until) break;
     const RenewalTimer timer = timers_.top();
     timers_.pop();
-    RenewalEntry* const entry = awake(timer, Where::timers);
+    RenewalEntry* const entry = entry_of(timer, WaitsFor::timer);
     if (entry == nullptr) continue;
     slots_[entry->slot].alarm = Deadline::max();
 
     if (entry->plan.signal().at <= now) {
-      signal(*entry);
+      signal_holder(*entry);
       continue;
     }
     const RenewalPlan::Next next = entry->plan.next();
-    if (next.step == RenewalPlan::Step::renew && next.at - std::min(early_, entry->plan.early()) <= now) {
-      early_ = entry->plan.early();
+    if (next.step == RenewalPlan::Step::renew && next.at - std::min(batch_ahead_, entry->plan.early()) <= now) {
+      batch_ahead_ = entry->plan.early();
       send(*entry, now);
       continue;
     }
@@ -69,13 +74,19 @@ void Renewer::fire(Deadline now) {
     // may be back at the top of the queue, and this loop would otherwise take it again forever.
     if (timer.at > now) break;
   }
-  if (has_room()) early_ = {};  // otherwise the batch goes on when replies have made room
+  // The batch of renewals is complete, unless it was cut short because too many are in flight. In that case it
+  // continues when replies have arrived.
+  if (window_has_capacity()) batch_ahead_ = {};
 }
 
-void Renewer::signal(RenewalEntry& entry) {
+// Handles a lease that has not been renewed in time. Depending on its plan, this either asks the holder's work to stop
+// or declares the lease lost.
+void Renewer::signal_holder(RenewalEntry& entry) {
   ++work_done_;
   if (entry.plan.signal().step == RenewalPlan::Step::lose) {
-    entry.renewals.cancel();  // one that is still queued must not be sent
+    // A renewal that is still queued for the connection must not be sent, since it would extend the key of a lost
+    // lease.
+    entry.renewals.cancel();
     entry.plan.lost();
     lose(entry, entry.plan.loss().value_or(LossCause::deadline));
     return;
@@ -99,32 +110,33 @@ void Renewer::lose(RenewalEntry& entry, LossCause cause) {
   }
   entry.loss.store(cause);
   if (config_.is_observed && entry.is_announced) report_loss(entry, cause);
+  // Unless the server has said that the key is gone or taken, the key may still hold our owner token.
   if (cause != LossCause::gone && cause != LossCause::taken) entry.renewals.spawn(withdraw_lost(entry));
 }
 
 void Renewer::report_loss(const RenewalEntry& entry, LossCause cause) {
-  const Error error = no_longer_held(name_under(config_.prefix, entry.key()), backend_.server(),
+  const Error error = no_longer_held(name_under(config_.prefix, entry.key), backend_.server(),
                                      loss_reason(cause, entry.plan.ttl(), entry.failure ? *entry.failure : ""));
   const auto held = std::min(config_.clock.now(), entry.plan.deadline()) - entry.acquired;
   report(entry, {.kind = Event::Kind::lost, .held = held, .error = &error, .loss = cause});
 }
 
-// Adds a timer for the next step. If there is an earlier timer, that one stays, and the lease is scheduled again at its
-// time.
+// Sets a timer for the next step of the lease's plan. If the lease already has an earlier timer, that one is kept, and
+// fire_timers() schedules the lease again when it fires.
 void Renewer::schedule(const RenewalEntry& entry) {
   const Deadline at = entry.plan.next().at;
   if (entry.slot == RenewalEntry::no_slot) return;
   Slot& slot = slots_[entry.slot];
-  if (at >= slot.alarm && slot.where == Where::timers) return;
+  if (at >= slot.alarm && slot.waits_for == WaitsFor::timer) return;
   slot.alarm = at;
-  slot.where = Where::timers;
+  slot.waits_for = WaitsFor::timer;
   if (at < Deadline::max()) timers_.push({at, entry.slot, slot.generation});
 }
 
-RenewalEntry* Renewer::awake(const RenewalTimer& timer, Where where) {
+RenewalEntry* Renewer::entry_of(const RenewalTimer& timer, WaitsFor waits_for) {
   const Slot& slot = slots_[timer.slot];
-  const bool counts = slot.generation == timer.generation && slot.alarm == timer.at && slot.where == where;
-  return counts ? slot.entry : nullptr;
+  const bool is_current = slot.generation == timer.generation && slot.alarm == timer.at && slot.waits_for == waits_for;
+  return is_current ? slot.entry : nullptr;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,4 +1,7 @@
 #pragma once
+// Services bundles the parts of a Client that work in the background, and shuts them down in the right order. The
+// Client's Core creates it on first use, and again in a forked child. Any thread may use the parts, and they start
+// their threads only when they have work.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -11,9 +14,9 @@
 
 namespace redlease::inline v0::detail {
 
-// All that one Client does in the background, in one process. Each part starts its thread when it has work.
 struct Services {
-  // `owner` keeps this object alive while the Dispatcher's thread runs. `observer` may be null.
+  // `owner` is the Core that owns these services, which the Dispatcher keeps alive while its thread runs. `observer`
+  // may be null.
   Services(Engine& engine, std::weak_ptr<void> owner, const std::shared_ptr<Observer>& observer,
            const Renewer::Config& config)
       : notifier(observer, engine.calls->server()),
@@ -21,7 +24,8 @@ struct Services {
         dispatcher(engine.call_loop, std::move(owner)),
         renewer(*engine.renewals, {*engine.calls, dispatcher, withdrawals}, notifier, config) {}
 
-  // No lease is left by now. Each part ends before those that it gives work to.
+  // All leases have ended by now, because each of them keeps the Client alive. A part is closed before the parts that
+  // it passes work to, so that they can still finish that work.
   ~Services() {
     const Deadline events_until = renewer.close();
     dispatcher.close();

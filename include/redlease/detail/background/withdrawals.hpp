@@ -1,4 +1,7 @@
 #pragma once
+// Withdrawals removes, in the background, the owner tokens that a Client may have left on its servers: after an acquire
+// that got no reply, in a queue of waiters, or after a failed release. Other clients would otherwise have to wait for
+// them to expire. The program's calls and the Renewer add withdrawals, from any thread.
 #include <map>
 #include <string>
 #include <utility>
@@ -8,24 +11,26 @@
 
 namespace redlease::inline v0::detail {
 
-// Takes back what a Client's calls may have left on its servers: grants whose reply never came, queue entries, and
-// leases whose release failed. It runs on the call loop, where a withdrawal can follow its request on the same
-// connection, and where it never delays a renewal. Each server has a queue of its own, so one that hangs does not hold
-// up the others. Thread-safe: the loop's lock guards it.
+// Withdrawals run on the call loop, whose lock guards this class. There a withdrawal can be sent on the same connection
+// as the request that it undoes, and never delays a renewal. Each server has a queue of its own, so a server that hangs
+// does not hold up the others.
 class Withdrawals final : private WithdrawalQueue::Handler {
  public:
-  // `notifier`: null if there is no observer. `prefix`: see name_under().
+  // `notifier` is null if the Client has no observer. `prefix` is the Client's key prefix, which is removed from the
+  // keys in events.
   Withdrawals(Backend& backend, Notifier* notifier, std::string prefix)
       : backend_(backend), notifier_(notifier), prefix_(std::move(prefix)) {}
   ~Withdrawals() override;
 
-  // Call it without the lock.
+  // Queues a withdrawal. This takes the call loop's lock, so the caller must not hold it.
   void add(PendingWithdrawal);
-  // The same for a task of the loop.
+  // Queues a withdrawal from a task of the call loop, which already holds the loop's lock.
   void add_locked(PendingWithdrawal);
-  // Makes all withdrawals due, and waits for them for up to one op_timeout. Returns the end of that time.
+  // Tries the pending withdrawals without waiting for their backoff, waits for them for up to one op_timeout, and drops
+  // those that remain. Returns the deadline of that wait, even if it ended sooner.
   Deadline close() noexcept;
-  // Gives the coming close() less time than that.
+  // Makes a later close() stop waiting at this deadline. When the last guard's destructor also destroys the Client,
+  // this lets its release and close() share one op_timeout.
   void close_by(Deadline) noexcept;
 
  private:
@@ -39,7 +44,8 @@ class Withdrawals final : private WithdrawalQueue::Handler {
   std::map<ServerId, WithdrawalQueue> queues_;
   Millis max_op_timeout_{0};
   Deadline close_by_{Deadline::max()};
-  Signal* on_progress_{nullptr};  // of drain()
+  // While drain() is waiting, this points to the signal that wakes it each time a withdrawal ends.
+  Signal* on_progress_{nullptr};
 };
 
 }  // namespace redlease::inline v0::detail

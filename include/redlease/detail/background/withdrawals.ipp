@@ -22,7 +22,8 @@ void Withdrawals::add(PendingWithdrawal withdrawal) {
 
 void Withdrawals::add_locked(PendingWithdrawal withdrawal) {
   max_op_timeout_ = std::max(max_op_timeout_, withdrawal.op_timeout);
-  // The caller's own withdrawal has got no reply, so this one has to follow the requests too.
+  // The call may already have sent a withdrawal of its own, without getting a reply. Clearing the flag makes the
+  // backend treat this one as the first, and send it behind the requests in doubt on their connection.
   withdrawal.in_doubt_requests.withdrawn = false;
   WithdrawalQueue::Handler& handler = *this;
   WithdrawalQueue& queue =
