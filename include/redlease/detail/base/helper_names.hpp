@@ -1,5 +1,7 @@
 #pragma once
 // Names that leases may not have, and how to show a name to people.
+#include <fmt/format.h>
+
 #include <string>
 #include <string_view>
 
@@ -24,7 +26,6 @@ constexpr std::string_view name_under(std::string_view prefix, std::string_view 
 // Quotes a name for logs. Control characters appear as \xHH. Not called `quoted`: for a std::string, the compiler would
 // find std::quoted too.
 inline std::string in_quotes(std::string_view name) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string out = "\"";
   for (const char c : name) {
     const auto byte = static_cast<unsigned char>(c);
@@ -34,9 +35,7 @@ inline std::string in_quotes(std::string_view name) {
     } else if (byte >= 0x20 && byte != 0x7f) {
       out += c;  // UTF-8 included
     } else {
-      out += "\\x";
-      out += digits[byte >> 4];
-      out += digits[byte & 15];
+      out += fmt::format("\\x{:02x}", byte);
     }
   }
   return out += '"';

@@ -1,7 +1,7 @@
 #include "redlease/types.hpp"
 
-#include <algorithm>
 #include <array>
+#include <charconv>
 #include <cstdint>
 #include <span>
 #include <stdexcept>
@@ -24,25 +24,26 @@ void randomize(std::span<unsigned char> bytes) {
     throw std::system_error(error, "no owner token could be made: getentropy");
 }
 
-char* put_hex(char* to, std::span<const unsigned char> bytes) noexcept {
-  static constexpr auto pairs = [] {
-    constexpr std::string_view digits = "0123456789abcdef";
-    std::array<std::array<char, 2>, 256> all{};
-    for (std::size_t byte = 0; byte < all.size(); ++byte) all[byte] = {digits[byte >> 4], digits[byte & 15]};
-    return all;
-  }();
-  for (const unsigned char byte : bytes) to = std::copy_n(pairs[byte].data(), 2, to);
-  return to;
+// Appends eight bytes to the text, as exactly 16 hexadecimal digits.
+void append_as_hex(std::string& text, std::span<const unsigned char, 8> bytes) {
+  std::uint64_t number = 0;
+  for (const unsigned char byte : bytes) number = (number << 8) | byte;
+  std::array<char, 16> digits{};
+  const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr;
+  const auto count = static_cast<std::size_t>(end - digits.data());
+  text.append(digits.size() - count, '0');  // to_chars writes no leading zeros
+  text.append(digits.data(), count);
 }
 
-// The part of a token that stands for the process, with the dot behind it.
+// The text with which all owner tokens of this process begin: 16 random hexadecimal digits and a dot.
 struct ProcessId {
   ProcessId() {
     std::array<unsigned char, 8> bytes;
     randomize(bytes);
-    *put_hex(text.data(), bytes) = '.';
+    append_as_hex(text, bytes);
+    text += '.';
   }
-  std::array<char, 17> text{};
+  std::string text;
 };
 
 }  // namespace
@@ -74,10 +75,13 @@ OwnerToken OwnerToken::generate() {
   // the clones of a virtual machine's snapshot. Two copies would then get the same token, and both hold the lease.
   std::array<unsigned char, 16> nonce;
   randomize(nonce);
-  const auto& process = process_wide<ProcessId>().text;
-  std::array<char, sizeof process + 2 * sizeof nonce> text;
-  put_hex(std::ranges::copy(process, text.begin()).out, nonce);
-  return OwnerToken(std::string(text.data(), text.size()));
+  const std::string& process = process_wide<ProcessId>().text;
+  std::string text;
+  text.reserve(process.size() + 2 * nonce.size());
+  text += process;
+  append_as_hex(text, std::span(nonce).first<8>());
+  append_as_hex(text, std::span(nonce).last<8>());
+  return OwnerToken(std::move(text));
 }
 
 std::string_view to_string(AcquireOutcome outcome) noexcept {

@@ -5,7 +5,6 @@
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <string_view>
 #include <system_error>
 
@@ -14,32 +13,20 @@
 
 namespace redlease::inline v0::detail {
 
-// Converts a number to text without allocating. It writes from the end, and so need not count the digits first, as
-// std::to_chars does.
+// A number as decimal text, to be passed as an argument of a command. Unlike std::to_string, it never allocates.
 class Decimal {
  public:
   explicit Decimal(std::int64_t value) noexcept {
-    static constexpr auto triples = [] {
-      std::array<std::array<char, 4>, 1'000> all{};  // after a spare byte, so that one instruction copies them
-      const auto digit = [](std::size_t n) { return static_cast<char>('0' + n % 10); };
-      for (std::size_t n = 0; n < all.size(); ++n) all[n] = {' ', digit(n / 100), digit(n / 10), digit(n)};
-      return all;
-    }();
-    std::uint64_t rest = value < 0 ? 0 - static_cast<std::uint64_t>(value) : static_cast<std::uint64_t>(value);
-    char* end = text_.data() + text_.size();
-    for (; rest >= 1'000; rest /= 1'000, end -= 3) std::memcpy(end - 4, &triples[rest % 1'000], 4);
-    std::memcpy(end - 4, &triples[rest], 4);
-    end -= rest < 10 ? 1 : rest < 100 ? 2 : 3;
-    if (value < 0) *--end = '-';
-    first_ = static_cast<std::size_t>(end - text_.data());
+    const char* const end = std::to_chars(text_.data(), text_.data() + text_.size(), value).ptr;
+    size_ = static_cast<std::size_t>(end - text_.data());
   }
   explicit Decimal(Millis time) noexcept : Decimal(time.count()) {}
   explicit Decimal(FencingToken fence) noexcept : Decimal(static_cast<std::int64_t>(fence)) {}
-  operator std::string_view() const noexcept { return {text_.data() + first_, text_.size() - first_}; }
+  operator std::string_view() const noexcept { return {text_.data(), size_}; }
 
  private:
-  std::array<char, 24> text_;  // not initialized, since a request has several
-  std::size_t first_;
+  std::array<char, 20> text_{};  // an int64_t has at most 19 digits and a sign
+  std::size_t size_{0};
 };
 
 // Up to here, Lua counts exactly. A server may send any number, and calculations with it must not overflow.

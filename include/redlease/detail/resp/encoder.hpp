@@ -30,7 +30,8 @@ struct ConnectionState {
 // Writes the commands of one request straight into a connection's output buffer.
 struct REDLEASE_EXPORT Encoder {
   void command(std::initializer_list<std::string_view> words);
-  // EVALSHA, or EVAL if the server may lack the script. The first `keys` words, at most nine, are keys.
+  // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the
+  // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
   void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
   // Returns the server's time, in microseconds, after which a script must refuse this request. Returns nothing if the
   // server's clock is unknown. Sets `refused_after`.

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "redlease/detail/resp/decimal.hpp"
+
 namespace redlease::inline v0::detail {
 
 void Encoder::command(std::initializer_list<std::string_view> words) {
@@ -11,7 +13,7 @@ void Encoder::command(std::initializer_list<std::string_view> words) {
 
 void Encoder::script(const Script& which, std::size_t keys, std::initializer_list<std::string_view> words) {
   if (asking) command({"ASKING"});
-  const std::string_view count = std::string_view("0123456789").substr(keys, 1);
+  const Decimal count(static_cast<std::int64_t>(keys));
   std::array<std::string_view, 3> head{"EVALSHA", which.sha(), count};
   const std::uint32_t missing = must_run ? ~connection.cached_scripts : connection.missing_scripts;
   if (by_text || (missing & which.bit()) != 0) {

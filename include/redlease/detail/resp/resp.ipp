@@ -4,9 +4,7 @@
 #include <hiredis/hiredis.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cstring>
 #include <new>
 #include <stdexcept>
 
@@ -14,37 +12,23 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// A line end, then the line that announces a word of this size.
-struct WordHeader {
-  std::array<char, 7> text;
-  std::uint8_t size;
-};
+// Ten digits are enough for any size, since a server accepts no word of more than 512 MiB.
+constexpr std::size_t max_digits = 10;
+// The most bytes that RESP adds to a word: a type character, the size, and two line ends.
+constexpr std::size_t max_framing_size = 1 + max_digits + 2 + 2;
 
-// Nearly all words are short, and copying their header takes a third of the time of writing it.
-constexpr auto short_word_headers = [] {
-  std::array<WordHeader, 100> all{};
-  for (std::size_t n = 0; n < all.size(); ++n) {
-    const char tens = static_cast<char>('0' + n / 10), ones = static_cast<char>('0' + n % 10);
-    all[n] = n < 10 ? WordHeader{{'\r', '\n', '$', ones, '\r', '\n'}, 6}
-                    : WordHeader{{'\r', '\n', '$', tens, ones, '\r', '\n'}, 7};
-  }
-  return all;
-}();
+// Writes the line that announces an array ("*3\r\n") or a word ("$5\r\n"), and returns the position after it.
+char* put_resp_header(char* to, char type, std::size_t size) noexcept {
+  *to++ = type;
+  to = std::to_chars(to, to + max_digits, size).ptr;
+  return std::copy_n("\r\n", 2, to);
+}
 
-constexpr std::size_t max_digits = 10;  // of a size; a server takes at most 512 MiB
-constexpr std::size_t max_header_size = max_digits + 5;
-
-// Returns the position behind the word.
+// Writes one word of a command ("$4\r\nPING\r\n"), and returns the position after it.
 char* put_word(char* to, std::string_view word) noexcept {
-  if (word.size() < short_word_headers.size()) {
-    std::memcpy(to, &short_word_headers[word.size()], sizeof(WordHeader));
-    to += short_word_headers[word.size()].size;
-  } else {
-    to = std::copy_n("\r\n$", 3, to);
-    to = std::copy_n("\r\n", 2, std::to_chars(to, to + max_digits, word.size()).ptr);
-  }
-  std::char_traits<char>::copy(to, word.data(), word.size());
-  return to + word.size();
+  to = put_resp_header(to, '$', word.size());
+  to = std::copy(word.begin(), word.end(), to);
+  return std::copy_n("\r\n", 2, to);
 }
 
 }  // namespace
@@ -55,15 +39,13 @@ void append_command_parts(std::string& frame, std::initializer_list<std::span<co
     count += part.size();
     for (const std::string_view word : part) bytes += word.size();
   }
+  // The buffer grows once, by the most that the command can need. What remains unused is cut off at the end.
   const std::size_t before = frame.size();
-  frame.resize(before + bytes + (count + 1) * max_header_size);
-  char* to = frame.data() + before;
-  *to++ = '*';
-  to = std::to_chars(to, to + max_digits, count).ptr;
+  frame.resize(before + bytes + (count + 1) * max_framing_size);
+  char* to = put_resp_header(frame.data() + before, '*', count);
   for (const auto part : parts) {
     for (const std::string_view word : part) to = put_word(to, word);
   }
-  to = std::copy_n("\r\n", 2, to);
   frame.erase(static_cast<std::size_t>(to - frame.data()));
 }
 
