@@ -1,4 +1,6 @@
 #pragma once
+// Writes the address of a server as a URL without user and password. That text, Endpoint::display, names the server in
+// errors, events and metrics. The functions have no state, so any thread may call them.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,15 +10,18 @@
 
 namespace redlease::inline v0::detail {
 
-// "redis://10.0.0.5:6379", "rediss://[fe80::1%25eth0]:6379". Not for unix sockets.
+// Returns the scheme, host and port of a TCP or TLS server, such as "redis://10.0.0.5:6379" or
+// "rediss://[fe80::1%25eth0]:6379".
 inline std::string address_text(const ServerConfig& endpoint) {
   std::string host = endpoint.host;
-  if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");  // as URLs write it
+  // In a URL, the '%' before an IPv6 zone is written as "%25".
+  if (const auto zone = host.find('%'); zone != host.npos) host.insert(zone + 1, "25");
   if (host.find(':') != host.npos) host = fmt::format("[{}]", host);
   return fmt::format("{}://{}:{}", endpoint.kind == ServerConfig::Kind::tls ? "rediss" : "redis", host, endpoint.port);
 }
 
-// The `display` of a server: "redis://10.0.0.5:6379/0", "redis+sentinel://10.0.0.5:26379,10.0.0.6:26379/main/0".
+// Returns the name of a server or a group of servers for messages, such as "redis://10.0.0.5:6379/0" or
+// "redis+sentinel://10.0.0.5:26379,10.0.0.6:26379/main/0".
 inline std::string display_of(const ServerConfig& endpoint) {
   if (endpoint.kind == ServerConfig::Kind::unix_socket)
     return fmt::format("unix://{}?db={}", endpoint.path, endpoint.db);
@@ -34,7 +39,7 @@ inline std::string display_of(const ServerConfig& endpoint) {
                     : fmt::format("{}+sentinel://{}/{}/{}", scheme, hosts, endpoint.primary, endpoint.db);
 }
 
-// Fills in each `display` that is missing.
+// Fills in the `display` name of the server, and of its sentinels or cluster nodes, wherever it is still empty.
 inline ServerConfig with_display(ServerConfig endpoint) {
   for (std::vector<ServerConfig>* servers : {&endpoint.sentinels, &endpoint.cluster}) {
     for (ServerConfig& server : *servers) {

@@ -1,4 +1,6 @@
 #pragma once
+// Helpers for code that retries or waits: an exponential backoff, and the time until a deadline. They read no clock and
+// take no lock, so a Backoff needs the same protection from other threads as its owner.
 #include <algorithm>
 #include <utility>
 
@@ -6,7 +8,7 @@
 
 namespace redlease::inline v0::detail {
 
-// Delays that double from `min` to `max`.
+// Produces delays that start at `min`, and double each time until they reach `max`.
 class Backoff {
  public:
   constexpr Backoff(LeaseClock::duration min, LeaseClock::duration max) noexcept : min_(min), max_(max), next_(min) {}
@@ -19,7 +21,8 @@ class Backoff {
   LeaseClock::duration min_, max_, next_;
 };
 
-// Zero if the deadline has passed. Unlike a subtraction, this is defined for Deadline::min().
+// Returns the time until the deadline, or zero if it has passed. Unlike a subtraction, this does not overflow for
+// Deadline::min().
 constexpr LeaseClock::duration time_left(Deadline deadline, Deadline now) noexcept {
   return std::max(deadline, now) - now;
 }

@@ -1,13 +1,16 @@
 #pragma once
+// Internal operations that may have to wait take a Cancellation from their caller, and pass it on to the operations
+// that they call. Any thread may request the stop.
 #include <stop_token>
 
 #include "redlease/clock.hpp"
 
 namespace redlease::inline v0::detail {
 
-// How long one call may go on: until an absolute time, or until somebody asks it to stop.
+// Says when an operation must give up: when the deadline has passed, or when a stop is requested.
 struct Cancellation {
-  Deadline deadline{Deadline::max()};  // of LeaseClock, whatever clock the Client has; max(): no limit
+  // This is a time of the real LeaseClock, even if the Client has another clock. Deadline::max() means no timeout.
+  Deadline deadline{Deadline::max()};
   std::stop_token stop{};
 };
 

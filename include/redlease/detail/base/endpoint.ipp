@@ -1,3 +1,5 @@
+// This file parses a server's URL into a ServerConfig, for parse_endpoint() and parse_server(). Url (url.hpp) splits
+// the text, and the functions here check and interpret its parts.
 #include "redlease/detail/base/server_config.hpp"
 
 #include <arpa/inet.h>
@@ -24,7 +26,7 @@ namespace {
   throw std::invalid_argument(fmt::format("redlease: not a server URL: {}", what));
 }
 
-// For a URL that a Client takes, where one server must be named.
+// Throws for a URL such as "quorum:…" or "memory:", which a Client accepts but which does not name a single server.
 [[noreturn]] void refuse_here(const std::string& what) {
   throw std::invalid_argument(fmt::format("redlease: {}. Name one server, for example redis://127.0.0.1:6379/0", what));
 }
@@ -55,7 +57,7 @@ void use_tls(ServerConfig& endpoint) {
   endpoint.kind = ServerConfig::Kind::tls;
 }
 
-// Reads how to log in to the sentinels. Returns false for an unknown key.
+// Applies a URL parameter such as sentinel_password to all sentinels. Returns false for an unknown parameter.
 bool read_sentinel_option(std::string_view key, std::string_view value, std::vector<ServerConfig>& sentinels) {
   for (ServerConfig& sentinel : sentinels) {
     if (key == "sentinel_user") {
@@ -77,17 +79,22 @@ bool has_at_sign(const Url::Parameter& parameter) {
   return (parameter.key + parameter.value.value_or("")).find('@') != std::string::npos;
 }
 
-// What looks like a parameter may be the rest of a password with a raw '?' or '&' in it.
+// Returns whether an unknown parameter may really be the rest of a password with an unescaped '?' or '&' in it. An
+// error message must not show it then.
 bool may_be_password(const Url& url, const Url::Parameter& parameter) {
   const auto in_names = [](char c) { return is_letter(c) || c == '_' || c == '-' || c == '.'; };
   const auto is_password = [](const Url::Parameter& other) { return other.key == "sentinel_password"; };
-  const bool port_may_begin_it = !url.has_login() && url.hosts.find(':') != std::string::npos;  // user:123?abc
-  return parameter.key.size() > 40 || !std::ranges::all_of(parameter.key, in_names) ||
-         (port_may_begin_it && !parameter.value) || std::any_of(url.query.data(), &parameter, is_password) ||
-         std::ranges::any_of(url.query, has_at_sign);
+  const bool looks_like_name = parameter.key.size() <= 40 && std::ranges::all_of(parameter.key, in_names);
+  if (!looks_like_name) return true;
+  // In "redis://user:123?abc", where the host was forgotten, the password looks like a port and a parameter.
+  const bool port_may_begin_password = !url.has_login() && url.hosts.find(':') != std::string::npos;
+  if (port_may_begin_password && !parameter.value) return true;
+  const bool follows_password = std::any_of(url.query.data(), &parameter, is_password);
+  return follows_password || std::ranges::any_of(url.query, has_at_sign);
 }
 
-// `db_path`: "/2", "/" or nothing.
+// Reads the database number and the URL's parameters. `db_path` is the part of the path that may name the database,
+// such as "/2". It may also be "/" or empty.
 void read_db_and_query(const Url& url, std::string_view db_path, ServerConfig& endpoint) {
   const bool db_in_path = db_path.size() > 1;
   if (db_in_path) endpoint.db = db_number(db_path.substr(1));
@@ -166,7 +173,8 @@ void read_tcp(const Url& url, ServerConfig& endpoint) {
   read_db_and_query(url, url.path, endpoint);
 }
 
-// Reads host[:port],host[:port] into `servers`, which use TLS if `of` does.
+// Reads a list of the form host[:port],host[:port] into `servers`. `port` is the default port, and the servers use TLS
+// if the endpoint `of` does.
 void read_hosts(std::string_view list, std::uint16_t port, const ServerConfig& of, std::vector<ServerConfig>& servers) {
   while (!list.empty()) {
     const auto comma = std::min(list.find(','), list.size());
@@ -178,7 +186,7 @@ void read_hosts(std::string_view list, std::uint16_t port, const ServerConfig& o
   }
 }
 
-// host[:port],host[:port]/name[/db]
+// Reads a Sentinel URL, whose hosts and path have the form host[:port],host[:port]/name[/db].
 void read_sentinels(const Url& url, ServerConfig& endpoint) {
   read_hosts(url.hosts, 26379, endpoint, endpoint.sentinels);
   if (endpoint.sentinels.empty()) refuse("the hosts of the sentinels are missing");
@@ -191,11 +199,12 @@ void read_sentinels(const Url& url, ServerConfig& endpoint) {
   }
   read_db_and_query(url, path.substr(slash), endpoint);
   endpoint.primary = name;
-  endpoint.display = display_of(endpoint);  // with the name as written, so that an escaped line end stays escaped
+  // The display name is made before the primary's name is decoded, so that an escaped line end cannot get into a log.
+  endpoint.display = display_of(endpoint);
   endpoint.primary = decode_part(name, "name of the primary");
 }
 
-// host[:port],host[:port]
+// Reads a cluster's URL, whose hosts have the form host[:port],host[:port].
 void read_cluster(const Url& url, ServerConfig& endpoint) {
   read_hosts(url.hosts, endpoint.port, endpoint, endpoint.cluster);
   if (endpoint.cluster.empty()) refuse("the hosts of the cluster's nodes are missing");
@@ -212,7 +221,8 @@ void read_unix(const Url& url, ServerConfig& endpoint) {
   }
   read_db_and_query(url, "", endpoint);
   endpoint.path = url.path;
-  endpoint.display = display_of(endpoint);  // as in read_sentinels
+  // The display name is made before the path is decoded, so that an escaped line end cannot get into a log.
+  endpoint.display = display_of(endpoint);
   endpoint.path = decode_part(url.path, "path");
   if (endpoint.path == "/") refuse("the path of the socket is missing, as in unix:///run/redis.sock");
   if (constexpr std::size_t max_length = sizeof(sockaddr_un{}.sun_path) - 1; endpoint.path.size() > max_length) {

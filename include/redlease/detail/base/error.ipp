@@ -55,7 +55,7 @@ constexpr auto error_rows = [] {
   });
 }();
 
-// Null for a number that is no Errc.
+// Returns the table's row for an error code, or null if the number is no Errc.
 const ErrorRow* row_of(int code) noexcept {
   const auto* const row = std::ranges::find(error_rows, static_cast<Errc>(code), &ErrorRow::code);
   return row != error_rows.end() ? row : nullptr;
@@ -63,7 +63,7 @@ const ErrorRow* row_of(int code) noexcept {
 
 const std::error_category& category() noexcept;
 
-// An error of the system, such as a lack of memory, may pass.
+// Errors of other categories, such as the system's lack of memory, count as transient.
 ErrorKind kind_of(const std::error_code& code) noexcept {
   const ErrorRow* const row = code.category() == category() ? row_of(code.value()) : nullptr;
   return row != nullptr ? row->kind : ErrorKind::transient;

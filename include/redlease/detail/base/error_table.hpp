@@ -1,5 +1,6 @@
 #pragma once
-// What each error code means for those who may try again. Every retry in the library decides by this.
+// Tells code that retries whether another try can help after an error. The answers come from the constant table of
+// error codes in error.ipp, so any thread may ask.
 #include <system_error>
 
 namespace redlease::inline v0::detail {
@@ -7,7 +8,8 @@ namespace redlease::inline v0::detail {
 // Whether trying again cannot help until somebody changes the configuration or the data.
 bool is_final(const std::error_code&) noexcept;
 
-// Whether no server was reached, or the server went silent. Another one may have taken its place.
+// Whether the error means that no server was reached, or that the server went silent. After a failover, another server
+// may have taken its place.
 bool is_unreachable(const std::error_code&) noexcept;
 
 }  // namespace redlease::inline v0::detail

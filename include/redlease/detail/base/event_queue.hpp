@@ -1,4 +1,7 @@
 #pragma once
+// An Observer is the program's code and may be slow, so it must not be called from inside an event loop. The loops and
+// the Notifier therefore collect events in an EventQueue, and deliver them later. The queue is not thread-safe: its
+// owner protects it.
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
@@ -13,11 +16,13 @@
 namespace redlease::inline v0::detail {
 
 // Holds copies of events in order, until a thread can report them to an Observer. It reuses its memory, so adding an
-// event without an error normally allocates nothing. Events that find no room are counted, and reported as `dropped`.
+// event without an error normally allocates nothing. If the queue is full, further events are only counted, and
+// reported as one `dropped` event.
 class EventQueue {
  public:
-  // Renewals and connections are dropped first: they are frequent, and each matters little. Code that counts leases
-  // needs every loss, and 100,000 leases may be lost at once.
+  // Events about renewals and connections are dropped once the queue holds max_frequent events, since there are many
+  // and each matters little. Other events have a much higher limit: an observer that counts leases needs every loss,
+  // and 100,000 leases may be lost at once.
   static constexpr std::size_t max_frequent = std::size_t{1} << 16;
   static constexpr std::size_t max_events = std::size_t{1} << 20;
 
@@ -25,16 +30,18 @@ class EventQueue {
   void add(const Event&) noexcept;
   // Moves all events of the other queue to the end of this one.
   void take(EventQueue& other) noexcept;
-  // Reports the events until `until` has passed, then the number of the others, and empties the queue. `server` is for
-  // events that name none. An `until` of Deadline::min() reports nothing more, since nobody waits for the queue.
+  // Passes the events to the observer, and empties the queue. Events that name no server get `server`. Once the time
+  // `until` has passed, the remaining events are only reported as a count, in one `dropped` event. If `until` is
+  // Deadline::min(), even that event is left out.
   void deliver(Observer&, std::string_view server, const std::atomic<Deadline>& until) noexcept;
 
  private:
   struct Item {
-    Event event;  // its views have the right sizes, but point nowhere
+    Event event;  // its string views keep their sizes, but dangle until restore() is called
     std::optional<Error> error;
   };
-  // Points the event at its error, and at the next texts of `texts`, which it removes from there.
+  // Makes a stored event valid again, by pointing it at the copies of its error and its strings. The strings are taken
+  // from the front of `texts`.
   static void restore(Item&, std::string_view& texts) noexcept;
   void clear() noexcept;
 

@@ -19,7 +19,8 @@ bool is_frequent(Event::Kind kind) noexcept {
 }  // namespace
 
 void EventQueue::add(const Event& event) noexcept {
-  if (events_.size() >= (is_frequent(event.kind) ? max_frequent : max_events)) {
+  const std::size_t capacity = is_frequent(event.kind) ? max_frequent : max_events;
+  if (events_.size() >= capacity) {
     ++dropped_;
     return;
   }

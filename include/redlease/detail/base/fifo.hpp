@@ -1,4 +1,6 @@
 #pragma once
+// A first-in, first-out queue for code that runs for every request, such as a Connection's list of requests in flight.
+// It is not thread-safe.
 #include <cstddef>
 #include <span>
 #include <type_traits>
@@ -20,7 +22,7 @@ class Fifo {
   std::span<const T> all() const noexcept { return std::span(items_).subspan(first_); }
 
   void push_back(const T& item) {
-    // If most items have been removed, reuse the room at the front.
+    // If the vector is full but most of its items have been removed, move the rest to the front instead of growing it.
     if (items_.size() == items_.capacity() && first_ > items_.size() / 2) {
       items_.erase(items_.begin(), items_.begin() + static_cast<std::ptrdiff_t>(first_));
       first_ = 0;
@@ -28,7 +30,8 @@ class Fifo {
     items_.push_back(item);
   }
   void pop_front() noexcept {
-    if (++first_ == items_.size()) clear();
+    ++first_;
+    if (empty()) clear();
   }
   void clear() noexcept {
     items_.clear();

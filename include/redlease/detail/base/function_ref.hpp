@@ -1,4 +1,6 @@
 #pragma once
+// FunctionRef passes a callback where a std::function might allocate, for example the encode function of each request.
+// It has no state of its own that changes, so it is as thread-safe as the callback.
 #include <type_traits>
 #include <utility>
 
@@ -7,8 +9,8 @@ namespace redlease::inline v0::detail {
 template <class Signature>
 class FunctionRef;
 
-// Refers to a callable without owning it, so it never allocates. It binds only to lvalues: a coroutine would outlive a
-// temporary.
+// Refers to a callable without owning it, so the callable must outlive it. It does not accept temporaries, because a
+// coroutine that got the reference would outlive them.
 template <class Result, class... Args>
 class FunctionRef<Result(Args...)> {
  public:

@@ -1,5 +1,7 @@
 #pragma once
-// Names that leases may not have, and how to show a name to people.
+// Beside the key of a lease, the server has helper keys for its last grant, its waiters and the record of its job. This
+// file has the suffixes of those keys, with which no lease's name may end, and functions for putting names into
+// messages. The library and the tool use them on any thread.
 #include <fmt/format.h>
 
 #include <string>
@@ -18,13 +20,13 @@ constexpr bool is_helper_name(std::string_view name) noexcept {
          name.ends_with(once_suffix);
 }
 
-// The name that a Client with this prefix uses for the lease at `key`.
+// Returns a lease's name as the program knows it, which is its key without the Client's key prefix.
 constexpr std::string_view name_under(std::string_view prefix, std::string_view key) noexcept {
   return key.substr(key.starts_with(prefix) ? prefix.size() : 0);
 }
 
-// Quotes a name for logs. Control characters appear as \xHH. Not called `quoted`: for a std::string, the compiler would
-// find std::quoted too.
+// Puts a name in quotes for a message or a log. Control characters appear as \xHH. The function is not called `quoted`,
+// because for a std::string the compiler would find std::quoted too.
 inline std::string in_quotes(std::string_view name) {
   std::string out = "\"";
   for (const char c : name) {
@@ -33,18 +35,20 @@ inline std::string in_quotes(std::string_view name) {
       out += '\\';
       out += c;
     } else if (byte >= 0x20 && byte != 0x7f) {
-      out += c;  // UTF-8 included
+      out += c;  // the bytes of UTF-8 characters are copied unchanged too
     } else {
       out += fmt::format("\\x{:02x}", byte);
     }
   }
-  return out += '"';
+  out += '"';
+  return out;
 }
 
 // Appends a sentence to a message. Messages end without a full stop, but they may end with a question.
 inline std::string with_sentence(std::string message, std::string_view sentence) {
   message += message.ends_with('?') ? " " : ". ";
-  return message += sentence;
+  message += sentence;
+  return message;
 }
 
 }  // namespace redlease::inline v0::detail

@@ -1,16 +1,18 @@
 #pragma once
+// Provides constant objects that must stay valid while the process exits, such as the error categories and the real
+// clock. Any thread may ask for them.
 #include <array>
 #include <cstddef>
 #include <new>
 
 namespace redlease::inline v0::detail {
 
-// The program's only T. It is created on first use without the heap, so that noexcept functions can return it. It is
-// never destroyed, since errors and leases in static objects still refer to it at exit.
+// Returns the program's only T. It is created on first use without the heap, so that noexcept functions can return it.
+// It is never destroyed, since errors and leases in static objects still refer to it at exit.
 template <class T>
 const T& immortal() noexcept {
-  alignas(T) static std::array<std::byte, sizeof(T)> room;
-  static const T& made = *new (room.data()) T;
+  alignas(T) static std::array<std::byte, sizeof(T)> storage;
+  static const T& made = *new (storage.data()) T;
   return made;
 }
 

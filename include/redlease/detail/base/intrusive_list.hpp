@@ -1,9 +1,10 @@
 #pragma once
-#include <utility>
+// A doubly linked list whose links are stored in its items. It holds things that wait, such as the requests in a Link's
+// backlog, and an item leaves the list by itself when it is destroyed. It is not thread-safe.
 
 namespace redlease::inline v0::detail {
 
-// Lets an object be in one IntrusiveList per Tag. The destructor removes it.
+// The base class of a list's items. An object that must be in several lists at once derives from it with several Tags.
 template <class Tag = void>
 class ListHook {
  public:
@@ -32,7 +33,7 @@ class IntrusiveList {
  public:
   bool empty() const noexcept { return !head_.is_linked(); }
   bool has_several() const noexcept { return head_.next_ != head_.previous_; }
-  // Null if the list is empty.
+  // front(), back() and pop_front() return null if the list is empty.
   T* front() const noexcept { return empty() ? nullptr : static_cast<T*>(head_.next_); }
   T* back() const noexcept { return empty() ? nullptr : static_cast<T*>(head_.previous_); }
   T* pop_front() noexcept {
@@ -41,7 +42,7 @@ class IntrusiveList {
     return first;
   }
 
-  // Removes the item from its former list.
+  // Appends the item. If it is in a list already, it is removed from there first.
   void push_back(T& item) noexcept {
     ListHook<Tag>& hook = item;
     hook.unlink();
@@ -51,10 +52,15 @@ class IntrusiveList {
     head_.previous_ = &hook;
   }
 
-  // `visit` may remove the item that it is called with, but no other.
+  // Calls `visit` for each item in order. `visit` may remove the item that it is called with, but no other.
   template <class Visit>
   void for_each(Visit visit) const {
-    for (ListHook<Tag>* hook = head_.next_; hook != &head_;) visit(static_cast<T&>(*std::exchange(hook, hook->next_)));
+    ListHook<Tag>* hook = head_.next_;
+    while (hook != &head_) {
+      ListHook<Tag>* const next = hook->next_;
+      visit(static_cast<T&>(*hook));
+      hook = next;
+    }
   }
 
  private:

@@ -1,4 +1,7 @@
 #pragma once
+// Builds the names of the helper keys, which the server stores beside the key of a lease. For example, the waiters for
+// the lease `job` are in `job:{job}lease:queue`. The backends pass these names to their scripts, and the tool uses them
+// too. There is no shared state, so any thread may call these functions.
 #include <array>
 #include <cstddef>
 #include <cstring>
@@ -24,9 +27,9 @@ inline char* put(char* to, std::string_view text) noexcept {
   return to + text.size();
 }
 
-// Writes the common beginning of a lease's helper keys to `to`, and returns its end. They are in the same cluster slot
-// as the lease. There are two forms, which differ in the byte before the suffix: with one form, the leases `x` and
-// `x:{x}` would share their helper keys.
+// Writes the common beginning of a lease's helper keys to `to`, and returns its end. That is `KEY:{KEY}`, or only
+// `KEY:` if the key has a hash tag, so that the helper keys are in the same cluster slot as the lease. The two forms
+// end in different characters on purpose: otherwise the leases `x` and `x:{x}` would share their helper keys.
 inline char* put_helper_stem(char* to, std::string_view key) noexcept {
   to = put(to, key);
   *to++ = ':';
@@ -37,30 +40,38 @@ inline char* put_helper_stem(char* to, std::string_view key) noexcept {
   return to;
 }
 
-constexpr std::size_t helper_name_room(std::size_t key_size) noexcept { return 2 * key_size + 3 + queue_suffix.size(); }
+// Returns the most bytes that the name of a helper key can have: the key twice, ":{}", and the longest suffix.
+constexpr std::size_t max_helper_name_size(std::size_t key_size) noexcept {
+  return 2 * key_size + 3 + queue_suffix.size();
+}
 
 inline std::string helper_name(std::string_view key, std::string_view suffix) {
-  std::string name(helper_name_room(key.size()), '\0');
-  name.resize(static_cast<std::size_t>(put(put_helper_stem(name.data(), key), suffix) - name.data()));
+  std::string name(max_helper_name_size(key.size()), '\0');
+  char* const stem_end = put_helper_stem(name.data(), key);
+  const char* const end = put(stem_end, suffix);
+  name.resize(static_cast<std::size_t>(end - name.data()));
   return name;
 }
 
-// The names of all helper keys. Allocates only if the key is longer than a LeaseKey can be.
+// Holds the names of a lease's helper keys `meta`, `queue` and `seen`. It allocates only if the key is longer than a
+// LeaseKey can be.
 class HelperNames {
  public:
   explicit HelperNames(std::string_view key) {
     char* to = text_.data();
-    if (3 * helper_name_room(key.size()) > text_.size()) {
-      more_.resize(3 * helper_name_room(key.size()));
+    if (3 * max_helper_name_size(key.size()) > text_.size()) {
+      more_.resize(3 * max_helper_name_size(key.size()));
       to = more_.data();
     }
     const std::string_view stem(to, put_helper_stem(to, key));
+    to = put(to + stem.size(), meta_suffix);
+    meta_ = std::string_view(stem.data(), stem.size() + meta_suffix.size());
     const auto name = [&](std::string_view suffix) {
       char* const from = to;
-      to = put(from == stem.data() ? from + stem.size() : put(from, stem), suffix);
+      to = put(to, stem);
+      to = put(to, suffix);
       return std::string_view(from, to);
     };
-    meta_ = name(meta_suffix);
     queue_ = name(queue_suffix);
     seen_ = name(seen_suffix);
   }
@@ -72,8 +83,9 @@ class HelperNames {
   std::string_view seen() const noexcept { return seen_; }
 
  private:
-  std::array<char, 3 * helper_name_room(LeaseKey::max_size)> text_;  // not initialized, to save time at every release
-  std::string more_;
+  // This buffer is not initialized, because clearing some kilobytes would slow down every request.
+  std::array<char, 3 * max_helper_name_size(LeaseKey::max_size)> text_;
+  std::string more_;  // used instead of text_ if the names do not fit there
   std::string_view meta_, queue_, seen_;
 };
 

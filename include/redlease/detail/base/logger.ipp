@@ -1,3 +1,4 @@
+// This file implements the Logger of observer.hpp: the level of each event, and the format of its line.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -64,7 +65,8 @@ EventRow event_row(Event::Kind kind) noexcept {
 }
 
 Logger::Level level_of(const Event& event) noexcept {
-  // If a release is the first to find a loss, there is no event `lost` for it.
+  // If a release is the first to find that the lease was lost, no `lost` event follows. So the release's own event is
+  // logged as an error.
   const bool found_loss = event.loss == LossCause::gone || event.loss == LossCause::taken;
   if (found_loss) return Logger::Level::error;
   // A program that stops its own wait needs no warning.
@@ -94,7 +96,7 @@ void watch_for_exit() noexcept {
   std::atexit([] { process_is_exiting = true; });
 }
 
-// Builds one line. A pair without a value is left out.
+// Builds one line of name=value pairs. Empty texts and zero durations are left out.
 class LogLine {
  public:
   explicit LogLine(std::string_view kind) : text_(kind) {}
@@ -106,11 +108,15 @@ class LogLine {
   void add_quoted(std::string_view name, std::string_view text) {
     if (!text.empty()) add(name, detail::in_quotes(text));
   }
-  // The holder's name may come from another client, and a socket's path may have spaces.
+  // Adds a value that is put in quotes only if it needs them. That can happen because a holder's name may come from
+  // another client, and a socket's path may have spaces.
   void add_word(std::string_view name, std::string_view word) {
     const auto needs_quotes = [](char c) { return c <= ' ' || c > '~' || c == '"' || c == '='; };
-    if (word.empty() || std::ranges::any_of(word, needs_quotes)) return add_quoted(name, word);
-    add(name, word);
+    if (word.empty() || std::ranges::any_of(word, needs_quotes)) {
+      add_quoted(name, word);
+    } else {
+      add(name, word);
+    }
   }
   void add_duration(std::string_view name, std::chrono::nanoseconds time) {
     if (time.count() != 0) add(name, fmt::format("{:.3f}ms", std::chrono::duration<double, std::milli>(time).count()));
@@ -179,13 +185,17 @@ class Logger::State {
 
   void log(const Event& event) {
     detail::RepeatedFailures& failures = failures_.get();
-    const bool is_back = event.kind == Event::Kind::connected && failures.end_outage(event.server);
+    bool is_back = false;
+    if (event.kind == Event::Kind::connected) is_back = failures.end_outage(event.server);
     if (!failures.empty()) write_summaries(LeaseClock::now());
 
     const Level level = is_back ? Level::info : level_of(event);
     if (level < threshold_) return;
     const bool counts_repeats = is_failed_request(event);
-    if (counts_repeats && failures.count_if_repeated(event, LeaseClock::now())) return;
+    if (counts_repeats) {
+      const bool is_repeat = failures.count_if_repeated(event, LeaseClock::now());
+      if (is_repeat) return;
+    }
     write(level, line_of(event));
     if (counts_repeats) watch_for_exit();
   }

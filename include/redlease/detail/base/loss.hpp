@@ -1,5 +1,6 @@
 #pragma once
-// Why a lease was lost, in words. Exceptions, events and last_error() all use this text.
+// Puts into words why a lease was lost. Leases, guards and the Renewer call these functions on their own threads, so
+// that exceptions, events and last_error() all have the same text.
 #include <fmt/format.h>
 
 #include <string>
@@ -10,7 +11,7 @@
 
 namespace redlease::inline v0::detail {
 
-// `last_failure`: the error of the latest renewal, or empty if that one succeeded.
+// Describes the cause of a loss. `last_failure` is the error of the latest renewal, or empty if that one succeeded.
 inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view last_failure) {
   std::string reason;
   switch (cause) {
@@ -22,7 +23,8 @@ inline std::string loss_reason(LossCause cause, Millis ttl, std::string_view las
   reason += fmt::format(" (ttl {} ms)", ttl.count());
   if (last_failure.empty()) return reason;
   if (cause == LossCause::deadline) return fmt::format("{}. The last renewal failed: {}", reason, last_failure);
-  // The server has answered again, so the failure is over. It may still explain where the key went.
+  // The server has reported the loss, so it is reachable again. The earlier failure may still explain where the key
+  // went.
   return fmt::format("{}. The server may have lost its data in an outage, because an earlier renewal failed: {}",
                      reason, last_failure);
 }

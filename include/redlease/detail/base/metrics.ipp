@@ -16,7 +16,7 @@ namespace detail {
 using std::chrono::nanoseconds;
 using namespace std::chrono_literals;
 
-// From a call on the same machine to a job of several hours.
+// The upper bounds of the histogram buckets. They range from a call on the same machine to a job of several hours.
 constexpr std::array<nanoseconds, 21> bounds{100us, 250us, 500us,  1ms, 2500us, 5ms, 10ms, 25ms, 50ms,  100ms, 250ms,
                                              500ms, 1s,    2500ms, 5s,  10s,    30s, 60s,  5min, 30min, 2h};
 static_assert(std::is_sorted(bounds.begin(), bounds.end()));
@@ -30,14 +30,16 @@ class Counter {
   std::atomic<std::uint64_t> n_{0};
 };
 
-// A single number that goes up and down, so that no reader can see an end before its beginning.
+// Counts things that are in progress, such as held leases. It is one number rather than two counters of starts and
+// ends, because a reader of two counters could see an end without its start.
 class Gauge {
  public:
   void up() noexcept { n_.fetch_add(1, std::memory_order_relaxed); }
-  // Never goes below zero: an end without a beginning must not cancel a later beginning.
+  // The gauge never goes below zero. Otherwise an end whose start was not counted would hide a later start.
   void down() noexcept {
     auto n = n_.load(std::memory_order_relaxed);
-    while (n > 0 && !n_.compare_exchange_weak(n, n - 1, std::memory_order_relaxed)) {
+    while (n > 0) {
+      if (n_.compare_exchange_weak(n, n - 1, std::memory_order_relaxed)) return;
     }
   }
   std::uint64_t read() const noexcept { return n_.load(std::memory_order_relaxed); }
@@ -51,7 +53,8 @@ class Histogram {
   void add(nanoseconds d) noexcept {
     d = std::max(d, nanoseconds(0));
     const auto bin = static_cast<std::size_t>(std::lower_bound(bounds.begin(), bounds.end(), d) - bounds.begin());
-    // Written in this order and read in the opposite one, so the sum may be ahead of the bins but never behind.
+    // The sum is written before the bin and read after it, so a snapshot's sum includes every duration that its bins
+    // count.
     sum_.fetch_add(d.count(), std::memory_order_relaxed);
     bins_[bin].fetch_add(1, std::memory_order_release);
   }
@@ -69,7 +72,8 @@ class Histogram {
   }
 
  private:
-  std::array<std::atomic<std::uint64_t>, bounds.size() + 1> bins_{};  // not cumulative; last: above all bounds
+  // Each duration is counted in exactly one bin. The last bin is for durations above all bounds.
+  std::array<std::atomic<std::uint64_t>, bounds.size() + 1> bins_{};
   std::atomic<nanoseconds::rep> sum_{0};
 };
 
@@ -164,7 +168,8 @@ class LeaseTally {
   void add_renewal(const Event& event) noexcept {
     renewed_.add();
     if (event.slack == 0ns) {
-      held_.up();  // an adopted lease is held from its first renewal on
+      // Only the first renewal of an adopted lease has no slack. Such a lease counts as held from that renewal on.
+      held_.up();
     } else {
       renew_slack_.add(event.slack);
     }
@@ -184,10 +189,10 @@ class LeaseTally {
 
   void add_release(Counter& outcome, const Event& event) noexcept {
     outcome.add();
-    if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold)
-      return;  // the event `lost` has counted it
-    // An adopted lease that was never renewed was not counted as held. But if a test's clock stands still, all
-    // durations are 0.
+    // For these two causes, a `lost` event has already counted the loss and the end of the hold.
+    if (event.loss == LossCause::deadline || event.loss == LossCause::max_hold) return;
+    // An adopted lease that was never renewed was not counted as held, and its `held` is 0. The check of `elapsed`
+    // tells it from an ordinary lease in a test whose clock stands still, where all durations are 0.
     if (event.held == 0ns && event.elapsed != 0ns) return;
     if (event.loss) add_loss(*event.loss);  // nobody noticed the loss before the release
     end_hold(event);
@@ -206,7 +211,7 @@ class LeaseTally {
   Histogram hold_time_;
   Counter renewed_, renew_failed_;
   Histogram renew_slack_;
-  std::array<Counter, 4> lost_;  // by LossCause
+  std::array<Counter, 4> lost_;  // indexed by LossCause
   std::array<std::atomic<std::chrono::sys_seconds>, 4> last_lost_{};
   Counter released_, release_failed_;
   Counter unknown_outcomes_;
@@ -222,7 +227,8 @@ class GroupTallies {
 
   LeaseTally& other() noexcept { return other_; }
 
-  // Returns the tally of "other" if the group is new, and there are `max_groups` besides "other" already.
+  // Returns the counters of a group, and adds the group if it is new. Once there are `max_groups` groups, new ones are
+  // counted under "other".
   LeaseTally& find_or_add(const std::string& group, std::size_t max_groups) {
     if (group.empty()) return other_;
     const MutexLock lock(mutex_);
@@ -254,7 +260,7 @@ struct Tally {
   Counter polling;
   Counter eviction_risks;
   Counter stalls;
-  Counter stalled_time;  // ns
+  Counter stalled_time;  // in nanoseconds
   Counter dropped_events;
 };
 
@@ -277,7 +283,7 @@ struct Metrics::State {
 };
 
 Metrics::Metrics() : state_(std::make_unique<State>()) {
-  (void)state_->tally.get();  // so that no event has to allocate it
+  (void)state_->tally.get();  // allocates the counters now, so that on_event() does not have to
 }
 
 Metrics::~Metrics() = default;
@@ -301,7 +307,7 @@ void Metrics::on_event(const Event& event) noexcept {
       break;
     case polling: tally.polling.add(); break;
     case eviction_risk: tally.eviction_risks.add(); break;
-    case tls_reload_failed: break;  // its reason matters, and only a log can show that
+    case tls_reload_failed: break;  // not counted: what matters is the reason, which only a log can show
     case stalled:
       tally.stalls.add();
       tally.stalled_time.add(static_cast<std::uint64_t>(std::max(event.elapsed, nanoseconds(0)).count()));

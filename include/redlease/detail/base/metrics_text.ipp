@@ -80,7 +80,7 @@ class Exposition {
 
   static std::uint64_t number(std::uint64_t n) { return n; }
   static std::int64_t number(std::chrono::sys_seconds time) { return time.time_since_epoch().count(); }
-  // Seconds in the shortest fixed notation, which fmt does not offer.
+  // Writes a duration as seconds, with as few digits as possible and without an exponent. fmt has no such format.
   static std::string number(std::chrono::nanoseconds d) {
     std::array<char, 40> digits{};
     const double seconds = std::chrono::duration<double>(d).count();

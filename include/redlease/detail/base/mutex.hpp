@@ -1,5 +1,6 @@
 #pragma once
-// A std::mutex that clang's -Wthread-safety understands.
+// Wraps std::mutex with the annotations of clang's -Wthread-safety. A class that threads share marks its members with
+// REDLEASE_GUARDED_BY, and clang then checks that they are used only while the mutex is locked.
 #include <mutex>
 
 #if defined(__clang__)

@@ -1,4 +1,6 @@
 #pragma once
+// Small parsers for the numbers and words in URLs, owner tokens and the server's replies. They never allocate and have
+// no state, so any thread may call them.
 #include <algorithm>
 #include <charconv>
 #include <cstddef>
@@ -39,7 +41,7 @@ inline bool take_char(std::string_view& text, char wanted) noexcept {
   return true;
 }
 
-// Removes the text up to the next space, and that space. Returns the text.
+// Removes the first word and the space after it from the text, and returns the word.
 inline std::string_view take_word(std::string_view& text) noexcept {
   const std::string_view word = text.substr(0, text.find(' '));
   text.remove_prefix(std::min(text.size(), word.size() + 1));

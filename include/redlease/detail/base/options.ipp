@@ -43,12 +43,13 @@ bool asks_for_tls(const TlsOptions& o) noexcept {
 }  // namespace
 
 std::optional<std::string_view> validate(const ClientOptions& o) noexcept {
-  // The characters are the rule of CLIENT SETNAME; the size limit is ours.
+  // CLIENT SETNAME accepts only these characters. The limit on the size is our own.
   if (!std::ranges::all_of(o.name, [](char c) { return c > ' ' && c <= '~'; }) || o.name.size() > 256) {
     return "name must be printable ASCII without spaces, at most 256 bytes";
   }
   if (o.key_prefix.size() > 511) return "key_prefix must have at most 511 bytes";
-  if (!(o.drift >= 0 && o.drift < 0.5)) return "drift must be at least 0 and below 0.5";  // false for NaN too
+  // The condition is negated as a whole so that NaN is refused too.
+  if (!(o.drift >= 0 && o.drift < 0.5)) return "drift must be at least 0 and below 0.5";
   if (o.quarantine < 0ms) return "quarantine must not be negative (0 switches it off)";
   if (o.fence_retention < 1s || o.fence_retention > 365 * 24h)
     return "fence_retention must be between 1 s and 365 days";

@@ -1,4 +1,6 @@
 #pragma once
+// Provides the objects that all Clients of a process share, such as the cache of TLS contexts. Any thread may ask for
+// one, but the object must do its own locking.
 #include <atomic>
 #include <cstdint>
 
@@ -6,13 +8,16 @@
 
 namespace redlease::inline v0::detail {
 
-// The only T of this process. Leaked on purpose: at exit a thread may outlive every static, and in a forked child the
-// parent's mutexes may be locked. Not a static with an initialiser, since a fork could leave its guard locked as well.
+// Returns the only T of this process, and creates it on first use. A forked child gets a new one, because the mutexes
+// in its parent's may be locked.
+//
+// The object is never destroyed, since threads may still use it during exit(). It is not an ordinary static variable,
+// because the compiler initializes those under a lock, which a fork could leave locked.
 template <class T>
 T& process_wide() {
   struct Instance {
     std::uint64_t generation;
-    const Instance* inherited;  // stays reachable, so that leak checkers do not report it
+    const Instance* inherited;  // keeps the parent process's instance reachable, so that leak checkers do not report it
     T value{};
   };
   static constinit std::atomic<Instance*> current{nullptr};

@@ -1,3 +1,5 @@
+// This file implements parse_quorum() of server_config.hpp, which reads a URL such as
+// quorum:redis://a,redis://b,redis://c.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,7 +18,7 @@ namespace {
   throw std::invalid_argument(fmt::format("redlease: a quorum {}", what));
 }
 
-// `number`: the server's position in the URL, from 1.
+// Parses the URL of one server of a quorum. `number` is its position in the list, counted from 1, for error messages.
 ServerConfig parse_member(std::string_view url, std::size_t number) try {
   ServerConfig server = parse_server(url);
   if (!server.sentinels.empty()) {

@@ -29,10 +29,10 @@ class RepeatedFailures {
     std::string server{};
     std::uint64_t repeats{0};
     Deadline last_at{};        // when the last repeat was reported
-    std::string last_error{};  // its text, which usually names its lease
+    std::string last_error{};  // the error text of the last repeat, which usually names a lease
   };
 
-  // Whether no failure is remembered. This takes no lock, since a Logger asks for every event.
+  // Whether no failure is remembered. This takes no lock, since a Logger calls it for every event.
   bool empty() const noexcept { return next_due_.load() == Deadline::max(); }
 
   // Returns true if the event repeats a recent failure, and was counted. Otherwise the failure is remembered, and the
@@ -54,7 +54,7 @@ class RepeatedFailures {
   };
 
   Mutex mutex_;
-  // The key is a text that is equal for equal failures.
+  // The key comes from failure_identity(), and is the same for all repeats of a failure.
   std::map<std::string, Entry> entries_ REDLEASE_GUARDED_BY(mutex_);
   std::atomic<Deadline> next_due_{Deadline::max()};  // the earliest `due`; it is changed only under the mutex
 };

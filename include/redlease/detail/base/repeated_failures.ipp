@@ -27,8 +27,8 @@ std::string without_names_and_numbers(std::string_view text) {
   return rest;
 }
 
-// The error's code alone would hide news. For example, a server that is loading and one that is out of memory both
-// give Errc::not_ready.
+// Returns a text that is the same for all repeats of a failure. It includes the error's message, because different
+// problems can have the same code: a server that is loading and one that is out of memory both give Errc::not_ready.
 std::string failure_identity(const Event& event) {
   return fmt::format("{} {} {} {}", to_string(event.kind), event.server, event.error->code.value(),
                      without_names_and_numbers(event.error->detail));
@@ -63,7 +63,8 @@ bool RepeatedFailures::end_outage(std::string_view server) {
     had_failed = true;
   }
   if (!had_failed) return false;
-  // The failures of leases name the whole cluster or quorum as their server, so the counts of all servers become due.
+  // Make all summaries due, not only this server's. A failed request for a lease names the whole cluster or quorum as
+  // its server, so it cannot be matched to the server that is back.
   for (auto& [identity, entry] : entries_) entry.due = Deadline::min();
   next_due_ = Deadline::min();
   return true;

@@ -1,4 +1,6 @@
 #pragma once
+// A ServerConfig is the parsed form of a URL. It is made when a Client is constructed, and each Dialer keeps a copy.
+// The copies share only the TLS objects and the credential cache, which are thread-safe.
 #include <cstddef>
 #include <memory>
 #include <string>
@@ -21,22 +23,23 @@ struct ServerConfig : Endpoint {
   // used, and the other members are for the primary or for every node.
   std::vector<ServerConfig> sentinels{}, cluster{};
 
-  std::string client_name{};    // for CLIENT SETNAME; empty: none
-  bool checks_eviction{false};  // whether to ask the server for its eviction policy, for an observer
+  std::string client_name{};    // the name for CLIENT SETNAME, which is not sent if this is empty
+  bool checks_eviction{false};  // whether to ask for the server's eviction policy, in order to warn the observers
   TlsOptions tls{};
   std::shared_ptr<TlsLoader> tls_loader{};              // loads the files of `tls`: see set_up_tls()
   std::shared_ptr<const TlsContext> tls_context{};      // the Dialer sets it for each connection with TLS
   std::shared_ptr<CredentialCache> credential_cache{};  // if set, provides the login instead of `user` and `password`
 };
 
-// Reads a URL and throws as parse_endpoint does.
+// Parses the URL of a server, of sentinels or of a cluster. Throws std::invalid_argument if it is not valid.
 REDLEASE_EXPORT ServerConfig parse_server(std::string_view url);
 
 inline constexpr std::size_t max_quorum_size = 15;
 
 constexpr bool is_quorum(std::string_view url) noexcept { return url.starts_with("quorum:"); }
 
-// Reads the servers of a quorum's URL, in its order. Also throws std::invalid_argument if they make no sound quorum.
+// Returns the servers of a quorum's URL, in the order given. Throws std::invalid_argument if a URL is not valid, or
+// unless there is an odd number of 3 to 15 different standalone servers.
 REDLEASE_EXPORT std::vector<ServerConfig> parse_quorum(std::string_view url);
 
 }  // namespace redlease::inline v0::detail

@@ -1,5 +1,6 @@
 #pragma once
-// Counts by server, without a lock or an allocation.
+// Counts the successful and failed attempts to connect to each server, for Metrics. Any thread that reports an event
+// may add to the counts, which takes no lock and allocates nothing.
 #include <algorithm>
 #include <array>
 #include <atomic>
@@ -14,14 +15,14 @@
 
 namespace redlease::inline v0::detail {
 
-// The attempts to connect to each of the first 32 servers. Thread-safe.
+// The table has a fixed size, so only the first 32 servers are counted.
 class ServerCounts {
  public:
   void add(std::string_view server, bool connected) noexcept {
     if (server.empty() || server.size() > max_name_size) return;
-    // A place belongs to a server from the moment that it has the hash of its name, so nobody waits for the name
-    // itself.
-    const std::uint64_t id = std::hash<std::string_view>{}(server) | 1;  // 0: free
+    // A thread claims a place in the table by storing the hash of the server's name, and copies the name afterwards.
+    // Other threads compare only the hash, so they need not wait for the copy.
+    const std::uint64_t id = std::hash<std::string_view>{}(server) | 1;  // never 0, which marks a free place
     for (Place& place : places_) {
       std::uint64_t owner = place.id.load(std::memory_order_relaxed);
       if (owner == 0 && place.id.compare_exchange_strong(owner, id, std::memory_order_relaxed)) {
@@ -30,7 +31,8 @@ class ServerCounts {
         owner = id;
       }
       if (owner != id) continue;
-      (connected ? place.connected : place.failed).fetch_add(1, std::memory_order_relaxed);
+      std::atomic<std::uint64_t>& counter = connected ? place.connected : place.failed;
+      counter.fetch_add(1, std::memory_order_relaxed);
       return;
     }
   }
@@ -39,7 +41,7 @@ class ServerCounts {
     std::vector<MetricsSnapshot::ServerConnects> all;
     for (const Place& place : places_) {
       const std::size_t size = place.name_size.load(std::memory_order_acquire);
-      if (size == 0) continue;  // free, or its name is being written
+      if (size == 0) continue;  // the place is free, or its name is still being written
       all.push_back({std::string(place.name.data(), size), place.connected.load(std::memory_order_relaxed),
                      place.failed.load(std::memory_order_relaxed)});
     }
@@ -48,7 +50,8 @@ class ServerCounts {
 
  private:
   static constexpr std::size_t max_servers = 32;
-  static constexpr std::size_t max_name_size = 352;  // the path of a unix socket, with each byte written as %XX
+  // This is enough for the URL of a unix socket, even if each byte of its path is written as %XX.
+  static constexpr std::size_t max_name_size = 352;
 
   struct Place {
     std::atomic<std::uint64_t> id{0};

@@ -1,5 +1,7 @@
 #pragma once
-// A share is the suffix of its owner token: "+2/8" for 2 permits of 8, "+r" for a reader. An exclusive token has none.
+// A Share says what a holder has of a lease: all of it, some permits of a semaphore, or a read lock. It is encoded as a
+// suffix of the owner token: "+2/8" for 2 permits of 8, "+r" for a reader, and none for an exclusive lease. Guards and
+// backends write and read that suffix with these functions, on any thread.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -20,10 +22,10 @@ inline OwnerToken generate_token(const Share& share) {
   return OwnerToken(fmt::format("{}+{}/{}", token.str(), share.permits, share.limit));
 }
 
-// Only a token with the form that generate_token gives it has a share, so no other library's token passes for one.
-// src/lua/lib/totals.lua has the same rules.
+// Returns the share that an owner token asks for. A token that does not have the form of generate_token() counts as
+// exclusive, so that another library's token is not mistaken for a share. src/lua/lib/totals.lua has the same rules.
 inline Share share_of(std::string_view token) noexcept {
-  constexpr std::size_t dot = 16, plus = 49;
+  constexpr std::size_t dot = 16, plus = 49;  // a token has 16 digits, a dot and 32 digits before its suffix
   if (token.size() <= plus || token[plus] != '+' || token.find('.') != dot) return {};
   const std::string_view suffix = token.substr(plus + 1);
   if (suffix == "r") return {Share::Kind::reader, 1, Share::max_limit};
@@ -35,11 +37,12 @@ inline Share share_of(std::string_view token) noexcept {
   return {Share::Kind::semaphore, permits, limit};
 }
 
+// Returns whether the holder gets a slot number. Only holders of exactly one permit of a semaphore do.
 constexpr bool has_slot(const Share& share) noexcept {
   return share.kind == Share::Kind::semaphore && share.permits == 1;
 }
 
-// Sets the members that describe the name as a whole from `holders`.
+// Computes `info.held` and `info.remaining` from the list of holders.
 inline void summarize_holders(LeaseInfo& info) {
   info.held = !info.holders.empty();
   info.remaining.reset();

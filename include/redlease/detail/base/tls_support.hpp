@@ -1,8 +1,8 @@
 #pragma once
+// Decides at compile time whether redlease supports TLS. It does, unless OpenSSL's headers are missing or
+// REDLEASE_NO_TLS is defined. Every file that tests that macro must include this header first.
 #include <string_view>
 
-// Decides for all sources whether redlease has TLS: not without OpenSSL's headers, and not if REDLEASE_NO_TLS is
-// defined.
 #if !defined(REDLEASE_NO_TLS) && !__has_include(<openssl/ssl.h>)
 #define REDLEASE_NO_TLS
 #endif
@@ -15,7 +15,8 @@ inline constexpr bool has_tls = false;
 inline constexpr bool has_tls = true;
 #endif
 
-// What to say where `has_tls` is false. It begins with the name of the member of ClientOptions that it is about.
+// The error message for a program that asks for TLS in a build without it. Like all messages of validate(), it begins
+// with the name of the option.
 inline constexpr std::string_view tls_missing =
     "tls needs OpenSSL, and this redlease was built without it. Install its headers (libssl-dev on Debian and Ubuntu) "
     "and build redlease again, without REDLEASE_NO_TLS and with REDLEASE_TLS=ON in CMake";
