@@ -386,7 +386,7 @@ mutant 'a late reply is not matched to a later request' resp/connection.ipp \
   's/^  entry_of(request).request = nullptr;/  in_flight_.pop_front(), ++completed_;/' \
   protocol_test ConnectionTest.LateReplyIsNeverMatchedToLaterRequest
 mutant 'a late reply completes its abandoned request' resp/connection.ipp \
-  's/if (--entry.replies > 0)/if (request == nullptr || --entry.replies > 0)/' \
+  's/if (entry.replies > 0)/if (request == nullptr || entry.replies > 0)/' \
   protocol_test ConnectionTest.ConnectionSettlesWhenPendingRepliesArrive
 mutant 'an unsolicited reply closes the connection' resp/connection.ipp 's/if (is_idle() && !subscriber_)/if (false)/' \
   protocol_test ConnectionTest.UnsolicitedReplyMatchesNoRequest
@@ -408,7 +408,7 @@ mutant 'an abandoned request keeps its connection open' resp/connection.ipp \
   faults_test InDoubtAcquireRules.InDoubtAcquireLeavesConnectionOpen
 mutant 'unsent output is bounded' resp/connection.ipp 's/ || output_.size() - output_sent_ >= max_output//' \
   protocol_test LinkTest.UnsentOutputFillsTheWindow
-mutant 'a pushed message is not a reply' resp/connection.ipp 's/(subscriber_ && is_pushed(reply)) || //' \
+mutant 'a pushed message is not a reply' resp/connection.ipp 's/if (subscriber_)/if (false)/' \
   protocol_test LinkTest.PushedMessageIsNotTakenForAReply
 
 # --- Links ---
@@ -418,7 +418,7 @@ mutant 'a connection that gets replies is not stalled' resp/connection.ipp 's/pr
   protocol_test LinkTest.SlowConnectionIsKeptWhileRepliesCome
 mutant 'a replaced connection stays open until its replies have come' resp/link.ipp 's/return each->is_idle();/return true;/' \
   protocol_test LinkTest.StalledConnectionIsReplacedAndDrains
-mutant 'the number of draining connections is bounded' resp/link_connect.ipp 's/draining_.size() > room/false/' \
+mutant 'the number of draining connections is bounded' resp/link_connect.ipp 's/draining_.size() > capacity/false/' \
   protocol_test LinkTest.DrainingConnectionsAreBounded
 mutant 'a draining connection that a caller waits for is not dropped' resp/link_connect.ipp 's/unused != draining_.end() ? unused : //' \
   protocol_test LinkTest.AwaitedConnectionOutlastsManyReplacements
@@ -561,7 +561,7 @@ mutant 'a call tries each address of a name once' backend/redis/execute.ipp 's/+
 # --- Overload and sick connections ---
 mutant 'the queueing delay is held to a part of the timeout' resp/admission.hpp '/in_flight >= min_window && delay/d' \
   protocol_test SlowServer.WindowFollowsTheTimeout
-mutant 'distance is not load' resp/admission.hpp 's/may_hope(in_flight, left) ?/false ?/' \
+mutant 'distance is not load' resp/admission.hpp 's/trusts_optimistic(in_flight, left) ?/false ?/' \
   topology_test Topology/DistantServers.BurstIsGranted/quorum
 mutant 'a fast reply does not undo what slow ones have shown' resp/admission.hpp '/if (depth > min_window) remember_work/d' \
   topology_test Topology/OverloadFromTheStart.NewClientSoonGetsMostOfTheCapacity/quorum

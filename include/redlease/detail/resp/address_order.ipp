@@ -13,7 +13,7 @@ constexpr std::size_t max_known_replicas = 256;
 
 struct KnownReplicas {
   Mutex mutex;
-  std::vector<SocketAddress> addresses REDLEASE_GUARDED_BY(mutex);  // the one that was noted last is at the end
+  std::vector<SocketAddress> addresses REDLEASE_GUARDED_BY(mutex);  // the most recently noted address is last
 };
 
 bool is_same_address(const SocketAddress& one, const SocketAddress& other) noexcept {

@@ -1,7 +1,10 @@
 #pragma once
-// Admission control: which requests a connection takes while its server is slow. A request that is sent too late is
-// executed, ends as unknown and needs a withdrawal, so an overloaded server would spend all its time on work that
-// nobody gets. No I/O, no clock.
+// Admission control decides which acquires a connection sends while its server is slow. If a request is sent too late,
+// the server executes it after its caller has timed out, and the client must then withdraw its token. An overloaded
+// server would spend all its time on such useless work.
+//
+// Each Connection has a LatencyModel, and uses it under the lock of its event loop. Nothing here does I/O or reads a
+// clock.
 #include <algorithm>
 #include <cstddef>
 
@@ -25,17 +28,19 @@ struct RequestTime {
 // - The cautious one takes the whole latency for work. By Little's law, a request then costs that latency divided
 //   by the requests that were in flight. This never overloads a server, but alone it would refuse bursts on a long
 //   path.
-// - The hopeful one takes the shortest latency that the connection has seen for the distance, and only the rest for
+// - The optimistic one takes the shortest latency that the connection has seen for the distance, and only the rest for
 //   work. It is wrong if the server has been slow ever since the connection was opened. So it is trusted only step by
 //   step, as in TCP's slow start, and it remembers what full pipelines have cost.
 //
 // With a server that is near, the two are the same.
 class LatencyModel {
  public:
-  // Below so many requests in flight, only one that would come too late is refused: the model needs replies.
+  // With fewer requests in flight than this, a request is refused only if its reply would miss its deadline. The limit
+  // on the queueing delay does not apply, because the model needs replies to learn from.
   static constexpr std::size_t min_window = 32;
 
-  // `depth`: the requests that were in flight once this one was sent.
+  // Records how long a reply took. `depth` is the number of requests that were in flight just after its request was
+  // sent.
   void on_reply(LeaseClock::duration latency, std::size_t depth) noexcept {
     const bool is_first = round_trip_.known() == LeaseClock::duration::zero();
     if (is_first || latency < distance_) distance_ = latency;
@@ -48,8 +53,8 @@ class LatencyModel {
     if (depth > min_window) remember_work();
   }
 
-  // The connection has had nothing to do for a while, so what it knows about the server's load is out of date. One
-  // stall would otherwise make it refuse the next burst, however much later that comes.
+  // Forgets the server's load. The Connection calls this after it has been idle for a while. Otherwise one stall of the
+  // server would make the model refuse the next burst of requests, however much later that comes.
   void on_long_idle() noexcept {
     work_per_request_ = remembered_work_ = {};
     max_depth_ = min_window;
@@ -57,41 +62,46 @@ class LatencyModel {
 
   LeaseClock::duration distance() const noexcept { return distance_; }
 
-  // In the following, `silence` is how long the requests in flight have had no reply.
+  // Predicts the latency of a request that is sent now. `silence` is how long the requests in flight have gone without
+  // any reply.
   LeaseClock::duration latency(std::size_t in_flight, LeaseClock::duration silence) const noexcept {
-    return std::max({hopeful_latency(in_flight), silence, round_trip_.known()});
+    return std::max({optimistic_latency(in_flight), silence, round_trip_.known()});
   }
 
-  // The queueing delay is held to a quarter of the request's timeout, so that a release behind it still gets its reply.
-  // The time that is left must allow for twice the delay.
+  // Returns whether a request should be sent now. Its predicted wait behind other requests, the queueing delay, may be
+  // at most a quarter of its timeout, so that a release sent after it is still answered in time. In addition, the time
+  // until its deadline must be enough for a round trip and twice that delay.
   bool admits(const RequestTime& request, Deadline now, std::size_t in_flight,
               LeaseClock::duration silence) const noexcept {
     const LeaseClock::duration left = time_left(request.deadline, now);
     const LeaseClock::duration round_trip = round_trip_.known();
     const LeaseClock::duration predicted =
-        may_hope(in_flight, left) ? hopeful_latency(in_flight) : cautious_latency(in_flight);
+        trusts_optimistic(in_flight, left) ? optimistic_latency(in_flight) : cautious_latency(in_flight);
     const LeaseClock::duration delay = std::max({predicted, silence, round_trip}) - round_trip;
     if (in_flight >= min_window && delay > time_left(request.deadline, request.begun) / 4) return false;
     return round_trip + 2 * delay < left;
   }
 
  private:
-  // The hopeful prediction is trusted for up to so many times the requests that were in flight before.
+  // The optimistic prediction is trusted until the pipeline is this many times as deep as the deepest one that the
+  // server has answered.
   static constexpr std::size_t max_growth = 4;
-  // About so many fast replies make the model forget a slow one.
+  // It takes about this many fast replies to make the model forget a slow one.
   static constexpr LeaseClock::rep replies_to_forget = 256;
 
   LeaseClock::duration cautious_latency(std::size_t in_flight) const noexcept {
     return latency_per_request_ * static_cast<LeaseClock::rep>(in_flight);
   }
 
-  LeaseClock::duration hopeful_latency(std::size_t in_flight) const noexcept {
+  LeaseClock::duration optimistic_latency(std::size_t in_flight) const noexcept {
     const LeaseClock::duration work = std::max(work_per_request_, remembered_work_);
     return std::min(distance_ + work * static_cast<LeaseClock::rep>(in_flight), cautious_latency(in_flight));
   }
 
-  // A request that cannot wait one more round trip for the next step has nothing to lose.
-  bool may_hope(std::size_t in_flight, LeaseClock::duration left) const noexcept {
+  // Returns whether to use the optimistic prediction. Beyond max_growth, a request normally waits until more replies
+  // have confirmed that prediction. A request that has no time for this extra round trip would fail anyway if it
+  // waited, so it gets the optimistic prediction too.
+  bool trusts_optimistic(std::size_t in_flight, LeaseClock::duration left) const noexcept {
     return in_flight < max_growth * max_depth_ || left < 2 * distance_;
   }
 
@@ -102,24 +112,26 @@ class LatencyModel {
     remembered_work_ = std::max(work_per_request_, faded);
   }
 
-  LeaseClock::duration distance_{};
+  LeaseClock::duration distance_{};  // the shortest latency so far, which is taken for the time on the network
   // The latency with few requests in flight. Unlike the distance, it grows when other clients load the server.
   RoundTrip round_trip_;
-  LeaseClock::duration latency_per_request_{}, work_per_request_{};  // by the latest reply
-  LeaseClock::duration remembered_work_{};  // for each request, by the replies of full pipelines
+  LeaseClock::duration latency_per_request_{}, work_per_request_{};  // computed from the latest reply
+  // The server's work per request, as measured with more than min_window requests in flight. It falls only slowly.
+  LeaseClock::duration remembered_work_{};
   std::size_t max_depth_{min_window};
 };
 
-// Returns the waiting request that goes next, or null. That is the oldest while it can still be answered in time, and
-// otherwise the newest (adaptive LIFO): under overload the oldest is always about to time out.
+// Returns the waiting request that should be sent next, or null if none should. That is the oldest while it can still
+// be answered in time, and otherwise the newest (adaptive LIFO), because under overload the oldest is always about to
+// time out.
 //
-// `admits(request, may_probe)` decides. With `may_probe`, an idle connection takes any request, since only a reply can
-// correct a prediction that is out of date.
+// The function `admits(request, may_probe)` says whether a request can be answered in time. If `may_probe` is true, it
+// should accept any request while the connection is idle, since only a reply can correct an outdated prediction.
 template <class T, class Tag, class Admits>
 T* next_admitted(const IntrusiveList<T, Tag>& waiting, const Admits& admits) {
   if (waiting.empty()) return nullptr;
-  if (admits(*waiting.front(), false)) return waiting.front();
-  return admits(*waiting.back(), true) ? waiting.back() : nullptr;
+  if (admits(*waiting.front(), /*may_probe=*/false)) return waiting.front();
+  return admits(*waiting.back(), /*may_probe=*/true) ? waiting.back() : nullptr;
 }
 
 }  // namespace redlease::inline v0::detail

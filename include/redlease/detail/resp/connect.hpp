@@ -1,4 +1,6 @@
 #pragma once
+// Opens the socket of a new Connection, with TLS if needed, but sends no command yet. The Dialer runs this as a task on
+// its event loop, and logs in afterwards.
 #include <memory>
 #include <string_view>
 
@@ -8,9 +10,10 @@
 namespace redlease::inline v0::detail {
 
 // Resolves the host, connects to the first address that accepts, and starts TLS if the endpoint uses it. Addresses that
-// are known to be replicas are tried last, and each address gets an equal share of the time that is left. Errors:
-// resolve_failed, connect_failed, timed_out, cancelled, and those of start_tls(). If `step` is given, it is kept up to
-// date as Dialer::step() is.
+// are known to be replicas are tried last, and each address gets an equal share of the time that is left. If `step` is
+// given, it always holds a text that says what the function is waiting for, to be used in error messages.
+//
+// Fails with resolve_failed, connect_failed, timed_out, cancelled, or an error of start_tls().
 Task<Result<std::unique_ptr<Connection>>> connect(Loop&, const ServerConfig&, const Cancellation&,
                                                   std::string_view* step = nullptr);
 

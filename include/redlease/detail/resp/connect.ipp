@@ -26,7 +26,8 @@ std::string hint(const std::error_code& error) {
   return "";
 }
 
-// Null without an error: the limits were reached.
+// Connects to one address, and returns null if that fails. If `error` is not set then, the deadline has passed or a
+// stop was requested.
 Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& address, const Cancellation& cancellation,
                                          std::error_code& error) {
   error.clear();
@@ -38,7 +39,8 @@ Task<std::unique_ptr<Stream>> connect_to(Loop& loop, const SocketAddress& addres
       if (ready && !error) co_return std::move(stream);
     }
     if (error != std::errc::resource_unavailable_try_again) break;
-    error.clear();  // the backlog of a unix socket is full, and poll cannot wait for room
+    // The listen queue of a unix socket is full. poll() cannot wait for that to change, so sleep and try again.
+    error.clear();
     co_await loop.sleep_until(loop.now() + Millis(5), cancellation);
   }
   co_return nullptr;

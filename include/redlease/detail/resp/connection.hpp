@@ -1,4 +1,8 @@
 #pragma once
+// A Connection pipelines requests over one socket and matches the server's replies to them. A Request is the caller's
+// handle on one such exchange. Most connections belong to a Link, which opens and replaces them.
+//
+// Both classes belong to one event loop. Any thread may use them, but only while it holds the lock of that loop.
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -21,33 +25,35 @@ namespace redlease::inline v0::detail {
 
 class Connection;
 
-// Why there is no reply on an open connection.
+// Returns the error for a caller that has given up waiting for a reply: `cancelled` if a stop was requested, and
+// otherwise `timed_out`.
 Error no_reply(std::string_view server, bool stopped = false);
 
-// Commands that are written together, and the place for their response. Destroying it abandons them: if they were not
-// encoded yet they never are, and otherwise their replies are discarded.
+// One or more commands that are sent together. The outcome is written to the caller's Response. Destroying a Request
+// abandons it: if no connection has taken it yet, it is never sent, and otherwise its replies are discarded.
 class Request : public ListHook<Request> {
  public:
   using Encode = FunctionRef<void(Encoder&)>;
 
-  // `encode` is called when a connection takes the request.
+  // `encode` writes the commands. It is called only when a connection takes the request, because the bytes depend on
+  // the state of that connection.
   Request(Loop& loop, Encode encode, RequestTime time, Response& response)
       : encode_(encode), time_(time), response_(response), done_(loop) {}
   Request(Loop& loop, Encode encode, Deadline deadline, Response& response)
       : Request(loop, encode, {loop.cached_now(), deadline}, response) {}
   ~Request();
 
-  // co_await returns true when the response is there. Otherwise wait again, or call give_up() of the Link or
-  // Connection.
+  // Awaiting the result gives true once the Response has been filled in, and false if the wait ended before that. After
+  // false, either wait again or call give_up() on the Link or Connection.
   [[nodiscard]] Signal::Awaiter wait(const Cancellation& cancellation) noexcept { return done_.wait(cancellation); }
   [[nodiscard]] Signal::Awaiter wait(Deadline until) noexcept { return done_.wait(until); }
   bool in_flight() const noexcept { return connection_ != nullptr; }
-  // Its deadline has passed in flight.
+  // Tells the connection that this request, which must be in flight, has passed its deadline.
   void on_overdue() const noexcept;
 
-  // If set, gets each reply as it arrives. Otherwise only the last one counts.
+  // If this function is set, it gets the reply to each command. The Response keeps only the reply to the last one.
   FunctionRef<void(const Reply&)> on_reply;
-  bool is_idempotent{false};  // see Connection::catch_up
+  bool is_idempotent{false};  // whether the caller may safely send the request again if the connection breaks
 
  private:
   friend class Connection;
@@ -59,25 +65,27 @@ class Request : public ListHook<Request> {
   const RequestTime time_;
   Response& response_;
   Signal done_;
-  std::size_t* backlog_size_{nullptr};
-  Connection* connection_{nullptr};
-  std::uint64_t sequence_{0};
+  std::size_t* backlog_size_{nullptr};  // points to the size of the Link's backlog while the request is in it
+  Connection* connection_{nullptr};     // set while the request is in flight
+  std::uint64_t sequence_{0};           // how many requests the connection had taken before this one
 };
 
-// One non-blocking connection that many requests share. Replies come in the order of the requests. It never resends:
-// a request could land behind its own withdrawal.
+// One non-blocking connection that many requests share. Replies come in the order of the requests.
+//
+// A Connection never sends a request a second time on its own. The caller may have given up and withdrawn its owner
+// token meanwhile, and an acquire that arrived after that withdrawal would take a lease that nobody releases.
 class Connection final : public Pollable {
  public:
   class Handler {
    public:
     virtual ~Handler() = default;
-    // Replies have arrived, output was written, or the connection has closed. May destroy it.
+    // Called after the connection has read, written or closed. The handler may destroy the connection.
     virtual void on_progress() noexcept = 0;
-    // An empty message: the subscription to a shard channel has ended.
+    // Called for each published message. An empty message means that the subscription to a shard channel has ended.
     virtual void on_message(const Connection&, std::string_view channel, std::string_view message) = 0;
   };
 
-  // `server`: for messages.
+  // `server` is the name of the server in error messages.
   Connection(Loop&, std::unique_ptr<Stream>, std::string server);
   ~Connection() override;
 
@@ -85,66 +93,80 @@ class Connection final : public Pollable {
   ConnectionState& state() noexcept { return state_; }
   ReplyReader& reader() noexcept { return reader_; }
   RoundTrip round_trip() const noexcept { return round_trip_; }
-  // `subscriber`: the server may push messages.
-  void set_handler(Handler& handler, bool subscriber) noexcept { handler_ = &handler, subscriber_ = subscriber; }
+  // Sets the handler. Pass true for `subscriber` if the connection will subscribe to channels, so that it expects
+  // messages which answer no request.
+  void set_handler(Handler& handler, bool subscriber) noexcept {
+    handler_ = &handler;
+    subscriber_ = subscriber;
+  }
 
-  // Encodes the request. It is written, with all others of this turn, before the loop polls again.
+  // Encodes the request into the output buffer. The buffer is written before the event loop polls again, so requests
+  // that are made together share one system call.
   void send(Request&) noexcept;
-  // The same for a request whose reply nobody needs. False: it will not be sent.
+  // Sends a request whose reply nobody needs. Returns false if it cannot be sent, as on a closed connection.
   [[nodiscard]] bool post(Request::Encode, Deadline);
-  // Ends a request in flight whose limits were reached. Other requests are not affected.
+  // Ends a request in flight whose deadline has passed, or whose caller was `stopped`. The server may still execute it,
+  // so it is in doubt. Its reply will be discarded, and other requests are not affected.
   void give_up(Request&, bool stopped);
   // Sends commands and waits for all their replies.
   Task<Result<std::vector<Reply>>> call(Request::Encode, const Cancellation&);
 
-  // Reads what has arrived while nobody polled. A request to a server that has closed the connection would be in doubt.
-  // `is_idempotent`: the request would be sent again then, so only a longer pause is worth a system call.
+  // Reads what has arrived while no thread was polling the socket. Call this before sending: if the server has closed
+  // the connection meanwhile, a request sent on it would needlessly end in doubt. An idempotent request could simply be
+  // sent again, so for it the read is worth its system call only after a longer pause.
   void catch_up(bool is_idempotent = false) noexcept;
 
   bool is_open() const noexcept { return stream_ != nullptr; }
   bool is_idle() const noexcept { return in_flight_.empty(); }
-  // Some request in flight is neither abandoned nor overdue.
+  // Returns whether a caller still waits for a request in flight whose deadline has not passed.
   bool is_awaited() const noexcept;
-  // The window is used up. It bounds how many requests one broken connection leaves in doubt.
+  // Returns whether the connection has reached its limit of requests in flight or of unsent bytes. The limit bounds how
+  // many requests one broken connection can leave in doubt.
   bool is_full() const noexcept;
-  // Whether a request that is sent now is likely to be answered in time. `may_probe`: see next_admitted().
+  // Returns whether a request that is sent now is likely to be answered in time. With `may_probe`, an idle connection
+  // admits any request, so that the reply can correct an outdated prediction.
   bool admits(const RequestTime&, bool may_probe) const noexcept;
   // The error for a request that admits() has refused.
   Error overload() const;
-  // A request in flight has passed this deadline, or one that waited for them.
+  // Records that a request has missed this deadline, either in flight or while it waited to be sent. is_stalled() takes
+  // that into account.
   void on_overdue(Deadline deadline) noexcept;
-  // A request is overdue and no reply has come for a while: the connection may be dead without a sign.
+  // Returns true if a request has missed its deadline and no reply has come for a while. The connection may then be
+  // dead although the socket reports no error.
   bool is_stalled() const noexcept;
-  // It must get no new requests. Those in flight may still get replies.
+  // Returns whether the connection must get no new requests. Requests in flight may still get their replies.
   bool is_retired() const noexcept { return retired_ || !is_open() || primary_.stop_requested(); }
   Deadline replied_at() const noexcept { return replied_at_; }
-  // Why it is closed.
+  // Returns why the connection was closed.
   const Error& error() const noexcept { return error_; }
   void close(Error) noexcept;
 
-  // Closes the connection when the token stops, on any thread.
+  // Arranges that a stop request on this token shuts the socket down. Any thread may request the stop.
   void close_on(const std::stop_token&);
-  // The same for the source that all connections to this primary share.
+  // Sets the stop source that all connections to the same primary share. Stopping it, after a failover, closes them
+  // all.
   void set_primary(std::stop_source);
-  // The server has become a replica. Retires this connection, and closes all that share its source. New connections
-  // prefer the other addresses of its host name.
+  // Call this when the server has answered as a replica. It retires this connection, and closes all that share its
+  // source from set_primary(). New connections will prefer the other addresses of the host name.
   void on_demoted() noexcept;
   const ChosenAddress& address() const noexcept { return address_; }
   void set_address(const ChosenAddress& address) noexcept { address_ = address; }
 
-  // Of a login from ClientOptions::credentials.
+  // Says which login from ClientOptions::credentials the connection has used. Without that option, the ticket is empty.
   const LoginTicket& login() const noexcept { return login_; }
   void set_login(const LoginTicket& ticket) noexcept { login_ = ticket; }
 
  private:
   friend class Request;
   struct InFlight {
-    Request* request;   // null: abandoned
-    std::uint64_t end;  // the stream's offset after its last byte
+    Request* request;   // null if the caller has abandoned the request
+    std::uint64_t end;  // the request has been sent completely once bytes_sent_ reaches this value
     Deadline sent_at, deadline;
-    std::uint32_t depth;                    // see LatencyModel
-    std::uint32_t replies, scripts, texts;  // see Encoder
-    bool ends_shard_channel;                // the same
+    std::uint32_t depth;      // how many requests were in flight when this one was sent, including itself
+    std::uint32_t replies;    // how many replies to the request are still to come
+    std::uint32_t scripts;    // the Script::bit() of each script that the request calls
+    std::uint32_t texts;      // the Script::bit() of each script whose text the request carries
+    bool ends_shard_channel;  // whether the command is SUNSUBSCRIBE
   };
   struct Shutdown {
     const Stream* stream;
@@ -157,7 +179,7 @@ class Connection final : public Pollable {
   void read() noexcept;
   void parse(std::string_view bytes);
   void on_reply(Reply&);
-  bool is_pushed(const Reply&);
+  bool deliver_push(const Reply&);
   bool verify(Reply&) noexcept;
   void on_error_reply(const InFlight&, std::string_view text);
   LeaseClock::duration silence() const noexcept;
@@ -173,20 +195,22 @@ class Connection final : public Pollable {
   LoginTicket login_;
   ChosenAddress address_;
   ReplyReader reader_;
-  RoundTrip round_trip_;  // unlike the model's, it grows under load, so a slow server does not count as stalled
+  // This estimate includes the replies to deep pipelines, unlike the one in LatencyModel. So it grows under load, and
+  // is_stalled() does not mistake a slow server for a dead one.
+  RoundTrip round_trip_;
   LatencyModel latency_;
   Error error_;
 
   std::string output_;
-  std::size_t output_sent_{0};  // of the bytes in output_
+  std::size_t output_sent_{0};  // how many bytes at the start of output_ the socket has already taken
   std::uint64_t bytes_sent_{0};
   Fifo<InFlight> in_flight_;
-  std::uint64_t completed_{0};        // requests that have left in_flight_
-  std::uint64_t next_reply_;          // the number of the command that it answers
-  std::uint32_t texts_in_flight_{0};  // see Encoder::texts
+  std::uint64_t completed_{0};        // how many requests have got all their replies
+  std::uint64_t next_reply_;          // the number of the command that the next reply answers
+  std::uint32_t texts_in_flight_{0};  // the Script::bit() of each script whose text is in a request in flight
   Deadline read_at_{}, replied_at_{};
-  Deadline progress_at_{};                // the latest reply, or the first request after being idle
-  Deadline overdue_at_{Deadline::max()};  // the deadline of a request in flight
+  Deadline progress_at_{};                // when the latest reply came, or when a request ended an idle period
+  Deadline overdue_at_{Deadline::max()};  // from this time on, the connection has an overdue request
   bool subscriber_{false}, retired_{false};
 };
 

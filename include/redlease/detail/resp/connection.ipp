@@ -17,15 +17,18 @@ namespace {
 
 constexpr std::size_t max_in_flight = 512;
 constexpr std::size_t max_output = std::size_t{256} * 1024;
-// Enough for the replies of a full window, which must not time out after a pause of this process. The rest waits for
-// the loop's next turn, so that a fast server does not delay timers.
+// The most reads from one socket before the event loop attends to its timers again. It must be enough for the replies
+// to max_in_flight requests. Otherwise, after this process was paused, requests would time out although their replies
+// have arrived.
 constexpr int max_reads_per_turn = 32;
-// A shorter silence says more about a caller's timeout than about the connection.
+// A connection must be silent for at least this long to count as stalled. If a request times out sooner, its timeout
+// was probably just too short.
 constexpr Millis min_stall{50};
-constexpr Millis long_idle{1'000};  // see LatencyModel::on_long_idle
-// What happens to a connection in so short a time may as well happen while the request is on its way.
-constexpr std::chrono::microseconds just_read{15};
-constexpr std::chrono::microseconds lately_read{1'000};
+constexpr Millis long_idle{1'000};  // after being idle for this long, a connection forgets how loaded its server was
+// catch_up() does not read if the last read was this recent. The server could just as well close the connection while
+// the request is on its way, so the read would hardly lower the risk.
+constexpr std::chrono::microseconds catch_up_after{15};
+constexpr std::chrono::microseconds idempotent_catch_up_after{1'000};
 
 std::uint64_t next_connection_id() noexcept {
   static constinit std::atomic<std::uint64_t> last{0};
@@ -34,7 +37,8 @@ std::uint64_t next_connection_id() noexcept {
 
 }  // namespace
 
-// Commands are numbered from a random start, so that a proxy which mixes up two connections is noticed too.
+// Commands are numbered from a random start. The numbers serve as request IDs, so a reply that a proxy delivers to the
+// wrong connection has the wrong ID and is noticed.
 Connection::Connection(Loop& loop, std::unique_ptr<Stream> stream, std::string server)
     : Pollable(loop),
       server_(std::move(server)),
@@ -71,7 +75,7 @@ bool Connection::admits(const RequestTime& request, bool may_probe) const noexce
 Error Connection::overload() const {
   const auto latency = std::chrono::ceil<Millis>(latency_.latency(in_flight_.size(), silence()));
   const auto distance = std::chrono::floor<Millis>(latency_.distance());
-  // If most of the time is spent on the network, the operator would search the server's logs in vain.
+  // If most of the latency is network time, do not blame the server: the operator would search its logs in vain.
   if (latency < 2 * distance) {
     return {
         Errc::overloaded,
@@ -112,11 +116,17 @@ void Connection::on_demoted() noexcept {
 
 void Connection::send(Request& request) noexcept {
   request.leave_backlog();
-  if (!is_open()) return request.fail(Delivery::not_executed, error_);
+  if (!is_open()) {
+    request.fail(Delivery::not_executed, error_);
+    return;
+  }
   const bool was_idle = is_idle();
   Encoder encoder{output_, state_};
   request.encode_(encoder);
-  if (encoder.replies == 0) return request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
+  if (encoder.replies == 0) {
+    request.fail(Delivery::not_executed, encoder.refusal.value_or(Error{}));
+    return;
+  }
   in_flight_.push_back({.request = &request,
                         .end = bytes_sent_ + output_.size() - output_sent_,
                         .sent_at = loop().cached_now(),
@@ -137,7 +147,7 @@ void Connection::send(Request& request) noexcept {
   if (was_idle && loop().cached_now() - progress_at_ >= long_idle) latency_.on_long_idle();
   if (was_idle) progress_at_ = loop().cached_now();
   overdue_at_ = std::min(overdue_at_, request.time_.deadline);
-  schedule_flush(was_idle);
+  schedule_flush(/*at_once=*/was_idle);
 }
 
 bool Connection::post(Request::Encode encode, Deadline deadline) {
@@ -167,8 +177,9 @@ Task<Result<std::vector<Reply>>> Connection::call(Request::Encode encode, const 
 }
 
 void Connection::catch_up(bool is_idempotent) noexcept {
-  if ((is_idle() || !loop().is_driven()) && loop().cached_now() - read_at_ > (is_idempotent ? lately_read : just_read))
-    read();
+  if (!is_idle() && loop().is_driven()) return;  // the thread that drives the loop is reading the replies anyway
+  const auto min_pause = is_idempotent ? idempotent_catch_up_after : catch_up_after;
+  if (loop().cached_now() - read_at_ > min_pause) read();
 }
 
 void Connection::on_ready(short events) noexcept {
@@ -183,12 +194,16 @@ void Connection::write() noexcept {
     if (sent.status == Transfer::Status::would_block) break;
     if (sent.status != Transfer::Status::ok) {
       read();  // the server may have said why it closed the connection
-      return on_broken(sent);
+      on_broken(sent);
+      return;
     }
     output_sent_ += sent.bytes;
     bytes_sent_ += sent.bytes;
   }
-  if (output_sent_ >= output_.size() / 2) output_.erase(0, std::exchange(output_sent_, 0));
+  if (output_sent_ >= output_.size() / 2) {
+    output_.erase(0, output_sent_);
+    output_sent_ = 0;
+  }
   if (output_.empty() && output_.capacity() > 4 * max_output) std::string().swap(output_);
   watch(stream_->descriptor(), output_.empty() ? POLLIN : POLLIN | POLLOUT);
 }
@@ -196,37 +211,48 @@ void Connection::write() noexcept {
 void Connection::read() noexcept {
   std::array<char, 16'384> buffer;
   for (int reads = 1; is_open(); ++reads) {
-    // Abandoned replies may hide the end of the stream, and the loop may have no next turn before the next request.
+    // The server may have answered abandoned requests and then closed the connection. If no thread drives the loop,
+    // nobody else would notice the close before the next request is sent, so keep reading after such replies.
     const bool abandoned = !is_idle() && in_flight_.all().back().request == nullptr && !loop().is_driven();
-    const bool buffered = stream_->has_buffered_input();  // then this read says nothing about the socket
+    // If TLS has buffered input, receive() does not look at the socket, so a further read is needed for that.
+    const bool buffered = stream_->has_buffered_input();
     const Transfer received = stream_->receive(buffer);
     read_at_ = loop().now();
     if (received.status == Transfer::Status::would_block) {
       if (buffered && reads < max_reads_per_turn) continue;
       return;
     }
-    if (received.status != Transfer::Status::ok) return on_broken(received);
+    if (received.status != Transfer::Status::ok) {
+      on_broken(received);
+      return;
+    }
     parse({buffer.data(), received.bytes});
-    const bool more = (abandoned || buffered || received.bytes == buffer.size()) && reads < max_reads_per_turn;
-    if (is_open() && !more && !stream_->has_buffered_input()) return;
+    const bool may_have_more = abandoned || buffered || received.bytes == buffer.size();
+    if (may_have_more && reads < max_reads_per_turn) continue;
+    if (is_open() && !stream_->has_buffered_input()) return;
   }
 }
 
 void Connection::parse(std::string_view bytes) {
   reader_.feed(bytes);
   while (is_open() && !reader_.empty()) {
-    if (is_idle() && !subscriber_) return close({Errc::bad_reply, fmt::format("{} sent an unexpected reply", server_)});
+    if (is_idle() && !subscriber_) {
+      close({Errc::bad_reply, fmt::format("{} sent an unexpected reply", server_)});
+      return;
+    }
     switch (reader_.next()) {
       case ReplyReader::State::needs_more: return;
       case ReplyReader::State::ready: on_reply(reader_.reply()); break;
       case ReplyReader::State::broken:
-        return close({Errc::bad_reply, fmt::format("{} sent an invalid reply ({}). Is it a Redis or Valkey server?",
-                                                   server_, reader_.last_error())});
+        close({Errc::bad_reply, fmt::format("{} sent an invalid reply ({}). Is it a Redis or Valkey server?", server_,
+                                            reader_.last_error())});
+        return;
     }
   }
 }
 
-// False: the reply is not the one that is due.
+// Checks the request ID in a script's reply, and removes it. Returns false if the reply belongs to another request. The
+// replies to other commands have no ID, and always pass.
 bool Connection::verify(Reply& reply) noexcept {
   const std::uint64_t command = next_reply_++;
   if (state_.script_ids.empty() || state_.script_ids.front() != command) return true;
@@ -238,35 +264,47 @@ bool Connection::verify(Reply& reply) noexcept {
 void Connection::on_error_reply(const InFlight& entry, std::string_view text) {
   if (login_ && is_logged_out(text)) {
     login_.refuse();
-    bytes_sent_ = 0;  // the server refuses all later requests too, so none is in doubt
-    return close({Errc::connection_closed,
-                  fmt::format("the login of a connection to {} has expired ({})", server_, quotable(text))});
+    // The server refuses all later requests too. Counting them as unsent makes close() report them as not executed
+    // rather than in doubt.
+    bytes_sent_ = 0;
+    close({Errc::connection_closed,
+           fmt::format("the login of a connection to {} has expired ({})", server_, quotable(text))});
+    return;
   }
   if (classify(text).proof != Proof::needs_eval) return;
-  // A whole window of requests may get NOSCRIPT, and one text serves them all.
+  // Many pipelined requests may get NOSCRIPT for the same script. If its text is already on its way to the server, the
+  // script is not marked as missing again, so that the text is sent only once.
   const std::uint32_t missing = entry.scripts & ~texts_in_flight_;
   state_.missing_scripts |= missing;
   state_.cached_scripts &= ~missing;
 }
 
-// Passes what a server sends to its subscribers on to the handler. False: it is, or may be, the reply to a request.
-bool Connection::is_pushed(const Reply& reply) {
+// If this is a published message or the end of a shard subscription, passes it to the handler. Returns true if that was
+// all there is to do, and false if it must be treated as the reply to a request.
+bool Connection::deliver_push(const Reply& reply) {
   if (reply.kind != Reply::Kind::array || reply.elements != 3) return false;
   const std::string& type = reply.items[0].text;
   const bool ends_channel = type == "sunsubscribe";
   if (!ends_channel && type != "message" && type != "smessage") return false;
   handler_->on_message(*this, reply.items[1].text, reply.items[2].text);
-  // An unasked one may be taken for the reply. The subscriber notices that by its next subscription.
+  // The server sends "sunsubscribe" both as the reply to SUNSUBSCRIBE and on its own, when a slot moves. It counts as
+  // the reply if that command is the next to be answered. If this guess is wrong, the subscriber notices at its next
+  // subscription.
   return !ends_channel || is_idle() || !in_flight_.front().ends_shard_channel;
 }
 
 void Connection::on_reply(Reply& reply) {
-  if ((subscriber_ && is_pushed(reply)) || is_idle()) return;
+  if (subscriber_) {
+    const bool was_message = deliver_push(reply);
+    if (was_message) return;
+  }
+  if (is_idle()) return;
   if (!verify(reply)) {
-    return close({Errc::bad_reply,
-                  fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "
-                              "closed. Does a proxy mix up replies, or does other code write to the socket?",
-                              server_)});
+    close({Errc::bad_reply,
+           fmt::format("{} sent a reply that does not answer the request that was due, so the connection was "
+                       "closed. Does a proxy mix up replies, or does other code write to the socket?",
+                       server_)});
+    return;
   }
   InFlight& entry = in_flight_.all().front();
   Request* const request = entry.request;
@@ -274,7 +312,8 @@ void Connection::on_reply(Reply& reply) {
   if (!is_open()) return;
   progress_at_ = replied_at_ = read_at_;
   if (request != nullptr && request->on_reply) request->on_reply(reply);
-  if (--entry.replies > 0) return;
+  --entry.replies;
+  if (entry.replies > 0) return;
 
   latency_.on_reply(read_at_ - entry.sent_at, entry.depth);
   texts_in_flight_ &= ~entry.texts;
@@ -293,9 +332,11 @@ void Connection::on_reply(Reply& reply) {
 
 void Connection::on_broken(const Transfer& transfer) noexcept {
   const Errc code = is_tls_error(transfer.error) ? Errc::tls_failed : Errc::connection_closed;
-  if (transfer.status == Transfer::Status::closed)
-    return close({code, fmt::format("{} closed the connection", server_)});
-  close({code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())});
+  if (transfer.status == Transfer::Status::closed) {
+    close({code, fmt::format("{} closed the connection", server_)});
+  } else {
+    close({code, fmt::format("the connection to {} broke ({})", server_, transfer.error.message())});
+  }
 }
 
 void Connection::close(Error error) noexcept {
@@ -304,6 +345,7 @@ void Connection::close(Error error) noexcept {
   unwatch();
   shutdowns_.clear();
   stream_.reset();
+  // A server never runs part of a command, so only a request that was sent completely is in doubt.
   for (const InFlight& entry : in_flight_.all()) {
     if (entry.request != nullptr)
       entry.request->fail(entry.end <= bytes_sent_ ? Delivery::in_doubt : Delivery::not_executed, error_);

@@ -1,4 +1,7 @@
 #pragma once
+// Caches the logins that come from the program's credentials provider, the function in ClientOptions::credentials. The
+// Dialers of a Client ask the cache before each new connection. The provider may block, so it is called on helper
+// threads and never on an event loop.
 #include <functional>
 
 #include "redlease/detail/base/server_config.hpp"
@@ -10,8 +13,8 @@
 
 namespace redlease::inline v0::detail {
 
-/// Keeps the credentials of each server, and calls the program's provider on helper threads. Thread-safe. A forked
-/// child starts with an empty cache.
+// Keeps the credentials of each server, and refreshes them before they expire. Thread-safe. A forked child starts with
+// an empty cache.
 class REDLEASE_EXPORT CredentialCache {
  public:
   using Provider = std::function<Credentials(const Endpoint&)>;
@@ -21,17 +24,17 @@ class REDLEASE_EXPORT CredentialCache {
   };
 
   explicit CredentialCache(Provider);
-  /// Waits for calls of the provider until they are one second old, and leaves them running after that.
+  // Waits for each running call of the provider until that call is one second old. A slower call is left running.
   ~CredentialCache();
 
-  /// The login to try. If the cached one has expired or was refused, waits for the provider. If that fails or is slow,
-  /// returns the cached one anyway, unless this is a `retry` after its refusal. Errors: not_ready if the provider
-  /// threw; timed_out; cancelled.
+  // Returns the login to try. If the cached one has expired or was refused, this waits for the provider. If the
+  // provider fails or is slow, the cached login is returned anyway, unless `retry` says that the server has just
+  // refused it. Fails with not_ready if the provider threw, or with timed_out or cancelled.
   Task<Result<Login>> get(Loop&, const ServerConfig& server, const Cancellation&, bool retry);
 
   void on_accepted(const ServerConfig& server, const LoginTicket&);
-  /// Returns true if the refusal may be part of a rotation: the provider's logins have worked before, and this server
-  /// has refused them for less than a minute.
+  // Records that the server has refused a login. Returns true if a password rotation may be in progress, which is
+  // assumed if the provider's logins have worked before and this server has refused them for less than a minute.
   bool on_refused(const ServerConfig& server, const LoginTicket&);
 
  private:

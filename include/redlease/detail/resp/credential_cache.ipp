@@ -20,23 +20,24 @@
 
 namespace redlease::inline v0::detail {
 
-// Shared with the jobs that call the provider, because a hung one outlives the cache.
+// The cache shares its state with the jobs that call the provider, because a job that hangs outlives the cache.
 struct CredentialCache::State : std::enable_shared_from_this<State> {
   static constexpr std::chrono::minutes max_rotation{1};
-  static constexpr std::chrono::hours max_unused{1};  // addresses change, so servers must be forgotten
+  // A server that was not used for this long is forgotten. Addresses change, so the cache would otherwise keep growing.
+  static constexpr std::chrono::hours max_unused{1};
   static constexpr std::chrono::seconds shutdown_timeout{1};
 
   struct Server {
     explicit Server(ServerConfig at) : endpoint(std::move(at)) { endpoint.credential_cache.reset(); }
     bool known() const noexcept { return login.ticket.version != 0; }
     bool refused() const noexcept { return known() && login.ticket.status->last_refused == login.ticket.version; }
-    bool in_use() const noexcept { return login.ticket.status.use_count() > 1; }
+    bool in_use() const noexcept { return login.ticket.status->tickets > 1; }  // the cache itself has one ticket
 
     ServerConfig endpoint;  // never changes, so the provider reads it without the mutex
-    Login login{{}, {std::make_shared<LoginStatus>()}};
+    Login login{{}, {LoginStatusRef(std::make_shared<LoginStatus>())}};
     CredentialSchedule schedule;
-    std::optional<Error> failure;  // of the last call
-    bool urgent{false};
+    std::optional<Error> failure;  // why the last call of the provider failed, if it did
+    bool urgent{false};            // whether a connection is waiting for new credentials
     Deadline used_at{};
     std::optional<Deadline> refused_since;
   };
@@ -54,9 +55,10 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
     return server;
   }
 
-  // Starts the calls that are due. Returns when to look again.
+  // Forgets unused servers, and starts the calls of the provider that are due. Returns when it should run again.
   Deadline step(Deadline now) noexcept REDLEASE_REQUIRES(mutex) {
-    Deadline next = deadline_after(now, std::chrono::minutes(1));  // the wait does not count a suspend
+    // Wake up at least once a minute, because a timed wait does not count the time for which the machine is suspended.
+    Deadline next = deadline_after(now, std::chrono::minutes(1));
     std::erase_if(servers, [&](const auto& entry) {
       const Server& server = entry.second;
       return !server.in_use() && server.schedule.idle() && now - server.used_at > max_unused;
@@ -118,12 +120,13 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
                                          server.endpoint.display, why)};
   }
 
-  // Starts each call when it is due, until close().
+  // Runs on a helper thread until close(), and starts each call of the provider when it is due.
   void run_schedule() noexcept {
     const MutexLock lock(mutex);
     while (!closed) {
       const Deadline now = LeaseClock::now();
-      // A job is destroyed shortly after its call is done, and close() waits for that too.
+      // A finished call stays in the list for a while. Its job is destroyed a little later, and close() must be able to
+      // wait for that.
       std::erase_if(calls, [&](const Call& call) { return call.done && now - call.started > shutdown_timeout; });
       const Deadline next = step(now);
       changed.wait_for(mutex, next - now);
@@ -137,8 +140,10 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
       closed = true;
       changed.notify_all();
       if (schedule_job) jobs.emplace_back(*schedule_job, Deadline::max());
-      for (const Call& call : calls)
-        jobs.emplace_back(call.job, deadline_after(call.done ? LeaseClock::now() : call.started, shutdown_timeout));
+      for (const Call& call : calls) {
+        const Deadline wait_from = call.done ? LeaseClock::now() : call.started;
+        jobs.emplace_back(call.job, deadline_after(wait_from, shutdown_timeout));
+      }
     }
     for (const auto& [job, until] : jobs) HelperPool::get().wait(job, until);
   }
@@ -148,8 +153,8 @@ struct CredentialCache::State : std::enable_shared_from_this<State> {
   std::condition_variable_any changed;
   std::map<std::tuple<std::string, std::uint16_t, std::string>, Server> servers REDLEASE_GUARDED_BY(mutex);
   std::list<Call> calls REDLEASE_GUARDED_BY(mutex);
-  // The ServerConfig::primary of each server that has accepted a login. A sentinel's consent says nothing about its
-  // primary.
+  // The ServerConfig::primary of each server that has accepted a login. That name tells a primary from its sentinels,
+  // for which it is empty: a login that works at a sentinel need not work at the primary.
   std::set<std::string> accepted_by REDLEASE_GUARDED_BY(mutex);
   std::optional<HelperPool::JobId> schedule_job REDLEASE_GUARDED_BY(mutex);
   bool closed REDLEASE_GUARDED_BY(mutex){false};
@@ -170,7 +175,7 @@ CredentialCache::~CredentialCache() = default;
 Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const ServerConfig& at,
                                                           const Cancellation& cancellation, bool retry) {
   State& state = *scheduler_.get().state;
-  LoginTicket before;  // also keeps the server from being forgotten
+  LoginTicket before;  // the cached login before the wait; holding its ticket keeps step() from forgetting the server
   std::optional<Broadcast::Listener> returned;
   Deadline until{};
   bool fall_back = false;
@@ -187,14 +192,15 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
     server.urgent = true;
     state.changed.notify_all();
 
-    // Half of the time is kept for trying the old login. Without one, a little is kept, so that this error reaches a
-    // caller that began to wait a moment earlier with the same timeout.
+    // If there is an old login to fall back on, wait for half of the time and keep the rest for trying it. Otherwise
+    // stop a little before the deadline. A caller that began to wait a moment earlier with the same timeout then gets
+    // an error that names the provider, instead of a bare timeout.
     fall_back = server.known() && !retry;
     const auto left = time_left(cancellation.deadline, now);
     until = fall_back ? deadline_after(server.schedule.pending_since().value_or(now), left / 2)
                       : deadline_after(now, left - left / 8);
     before = server.login.ticket;
-    const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(true) > until;
+    const bool backing_off = !server.schedule.pending_since() && server.schedule.next_call(/*urgent=*/true) > until;
     if (!backing_off) returned.emplace(loop, before.status->changed);
   }
   if (returned) co_await returned->wait(until, cancellation.stop);
@@ -207,7 +213,8 @@ Task<Result<CredentialCache::Login>> CredentialCache::get(Loop& loop, const Serv
   const State::Server& server = state.server_at(at);
   if (fall_back || server.login.ticket.version != before.version) co_return Login(server.login);
   if (server.failure) co_return *server.failure;
-  if (server.known() && !server.schedule.pending_since()) co_return Login(server.login);  // backing off
+  // If the provider was not called because of its backoff, the old login is the only one to try.
+  if (server.known() && !server.schedule.pending_since()) co_return Login(server.login);
   co_return Error{Errc::timed_out,
                   fmt::format("ClientOptions::credentials gave no login for {} in time; nothing was executed. "
                               "It hangs, or the timeout is too short",
@@ -222,7 +229,8 @@ void CredentialCache::on_accepted(const ServerConfig& at, const LoginTicket& tic
   server.refused_since.reset();
   if (!server.failure) server.schedule.on_login();
   std::uint64_t version = ticket.version;
-  ticket.status->last_refused.compare_exchange_strong(version, 0);  // the server has caught up with the provider
+  // If the server refused this very login earlier, it has learned the new password since, so forget the refusal.
+  ticket.status->last_refused.compare_exchange_strong(version, 0);
 }
 
 bool CredentialCache::on_refused(const ServerConfig& at, const LoginTicket& ticket) {

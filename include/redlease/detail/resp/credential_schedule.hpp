@@ -1,4 +1,6 @@
 #pragma once
+// Decides when the program's credentials provider is called for one server: before the credentials expire, and with a
+// backoff after failures. The CredentialCache uses it under its mutex. It does no I/O and reads no clock.
 #include <algorithm>
 #include <optional>
 
@@ -7,33 +9,38 @@
 
 namespace redlease::inline v0::detail {
 
-// Decides when the provider is called for one server. No I/O, no threads, no clock.
 class CredentialSchedule {
  public:
   static constexpr Millis min_backoff{50};
-  static constexpr Millis max_urgent_backoff{1'000};  // while a connection waits for credentials
+  static constexpr Millis max_urgent_backoff{1'000};  // the maximum while a connection waits for credentials
   static constexpr Millis max_backoff{30'000};
-  static constexpr Millis hung_after{10'000};  // one call that never returns must not block all later ones
-  static constexpr int max_calls{4};           // at once, hung ones included
+  // After a call has run for this long, another may start, so that a call which never returns does not block all later
+  // ones.
+  static constexpr Millis hung_after{10'000};
+  static constexpr int max_calls{4};  // the most calls that may run at once, including those that hang
 
-  // When the next call is due. `urgent`: a connection waits for it.
+  // Returns when the provider should be called next. `urgent` says that a connection is waiting for credentials.
   Deadline next_call(bool urgent) const noexcept {
     if (calls_ == max_calls) return Deadline::max();
-    const Deadline due =
-        urgent ? deadline_after(ended_, std::min<LeaseClock::duration>(backoff_.peek(), max_urgent_backoff))
-               : refresh_at_;
-    return pending_since_ ? std::max(due, deadline_after(*pending_since_, hung_after)) : due;
+    Deadline due = refresh_at_;
+    if (urgent) due = deadline_after(ended_, std::min<LeaseClock::duration>(backoff_.peek(), max_urgent_backoff));
+    if (pending_since_) due = std::max(due, deadline_after(*pending_since_, hung_after));
+    return due;
   }
-  // The start of the latest call, until any call returns.
+  // Returns when the latest call of the provider started, or nothing if any call has returned since then.
   std::optional<Deadline> pending_since() const noexcept { return pending_since_; }
   bool idle() const noexcept { return calls_ == 0; }
   bool expired(Deadline now) const noexcept { return now >= expires_at_; }
 
-  void on_call(Deadline now) noexcept { ++calls_, pending_since_ = now; }
+  void on_call(Deadline now) noexcept {
+    ++calls_;
+    pending_since_ = now;
+  }
 
-  // `after_refusal`: the provider may lag behind the server, and return the refused credentials many more times.
+  // Records that the provider has returned credentials. `after_refusal` says that the server had refused the previous
+  // ones. The backoff then grows, because a provider that lags behind the server may return them many more times.
   void on_credentials(Deadline started, Deadline now, std::optional<Millis> valid_for, bool after_refusal) noexcept {
-    on_return(now, after_refusal);
+    on_return(now, /*back_off=*/after_refusal);
     expires_at_ = valid_for ? deadline_after(started, std::max(*valid_for, Millis(0))) : Deadline::max();
     refresh_at_ = Deadline::max();
     if (valid_for.value_or(Millis(0)) > Millis(0)) {
@@ -42,7 +49,7 @@ class CredentialSchedule {
   }
 
   void on_failure(Deadline now) noexcept {
-    on_return(now, true);
+    on_return(now, /*back_off=*/true);
     refresh_at_ = std::max(refresh_at_, deadline_after(now, backoff_.peek()));
   }
 

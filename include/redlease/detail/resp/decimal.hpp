@@ -1,5 +1,6 @@
 #pragma once
-// Numbers as text, as the protocol sends them.
+// Converts numbers to the text that commands carry, and reads the numbers in replies. The code that encodes commands
+// and decodes replies uses it. Nothing here has shared state, so any thread may call it.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -29,7 +30,8 @@ class Decimal {
   std::size_t size_{0};
 };
 
-// Up to here, Lua counts exactly. A server may send any number, and calculations with it must not overflow.
+// The largest integer up to which Lua's numbers are exact. Numbers from a server are limited to it, because a faulty
+// server may send anything, and calculations with them must not overflow.
 inline constexpr std::int64_t largest_number = std::int64_t{1} << 53;
 
 // Reads a fence, a time or a count. Returns 0 if the text is not a number or below 0, and at most largest_number.
@@ -40,18 +42,19 @@ inline std::int64_t to_number(std::string_view digits) noexcept {
   return std::clamp<std::int64_t>(value, 0, largest_number);
 }
 
-// The same for a time that a script returns as an integer.
+// Limits a time that a script has returned as an integer to the range from 0 to largest_number.
 constexpr std::int64_t to_server_time(std::int64_t micros) noexcept {
   return std::clamp<std::int64_t>(micros, 0, largest_number);
 }
 
-// Returns a fence that a script returns as an integer, or 0 if the number cannot be a fence.
+// Converts an integer from a script's reply to a fencing token. Returns 0 if the number is not a valid one.
 constexpr FencingToken to_fence(std::int64_t number) noexcept {
   return number > 0 && number <= largest_number ? static_cast<FencingToken>(number) : FencingToken{};
 }
 
-// Like to_number, for the whole part of a score, which a server may write with an exponent. from_chars of a double is
-// missing from the libc++ of many systems, and strtod depends on the locale.
+// Reads the integer part of a sorted set's score, which a server may write with an exponent, as in "1.76e+15". The
+// result is between 0 and largest_number. It is parsed by hand because the libc++ of many systems has no from_chars for
+// doubles, and strtod depends on the locale.
 inline std::int64_t score_to_number(std::string_view text) noexcept {
   if (text == "inf") return largest_number;
   std::string_view mantissa = text.substr(0, text.find_first_not_of("0123456789."));
@@ -73,7 +76,7 @@ inline std::int64_t score_to_number(std::string_view text) noexcept {
   return std::min(value, largest_number);
 }
 
-// The two parts of a reply to TIME, in microseconds.
+// Combines the two parts of a reply to TIME into microseconds since the epoch.
 inline std::int64_t to_micros(std::string_view seconds, std::string_view micros) noexcept {
   constexpr std::int64_t per_second = 1'000'000;
   return std::min(to_number(seconds), largest_number / per_second) * per_second + to_number(micros) % per_second;

@@ -1,4 +1,7 @@
 #pragma once
+// A Dialer does all that is needed to get a usable Connection: it obtains the TLS context and the credentials,
+// connects, and logs in. A Link calls it whenever it needs a new connection. It belongs to one event loop, and is used
+// only under the lock of that loop.
 #include <cstddef>
 #include <functional>
 #include <memory>
@@ -13,7 +16,8 @@ namespace redlease::inline v0::detail {
 
 using Opened = Result<std::unique_ptr<Connection>>;
 
-// Opens connections to one server on one loop. A topology overrides open() to find the server, or to verify it.
+// Opens connections to one server. For Sentinel, Cluster and quorums, subclasses override open() to find the server
+// first, or to verify that it is the right one.
 class Dialer {
  public:
   Dialer(Loop&, ServerConfig);
@@ -24,7 +28,8 @@ class Dialer {
   // The server's name for messages, without user and password.
   const std::string& server() const noexcept { return endpoint_.display; }
 
-  // What the latest attempt waits for, in words, for a request that times out before the attempt ends.
+  // Describes what the latest attempt to connect is waiting for. The text goes into the error of a request that times
+  // out before the attempt has ended.
   std::string_view step() const noexcept { return step_; }
 
   virtual Task<Opened> open(const Cancellation& cancellation) { return dial(endpoint_, cancellation); }
@@ -37,10 +42,11 @@ class Dialer {
   void report_tls_warning();
 
  protected:
-  // Resolves, connects, and does the handshake in one round trip. A refused AUTH or SELECT is an error; a refused
-  // SETNAME, TIME or INFO is not. If a proxy closes the connection on one of those, connects again without them.
+  // Resolves the host, connects, and sends the first commands (see Handshake) in one round trip. A refused AUTH or
+  // SELECT is an error, while CLIENT SETNAME, TIME and INFO are optional. If a proxy closes the connection on an
+  // optional command, this connects again without them.
   Task<Opened> dial(const ServerConfig&, const Cancellation&);
-  // `text`: a literal.
+  // Sets what step() returns. The text is not copied, so it should be a string literal.
   void begin_step(std::string_view text) noexcept { step_ = text; }
 
  private:
@@ -52,11 +58,12 @@ class Dialer {
   const ServerConfig endpoint_;
   std::string_view step_;
   std::size_t address_count_{1};
-  std::string checked_server_;               // the latest one that was asked whether it evicts keys
-  Deadline minimal_until_{Deadline::min()};  // until then, handshakes have no optional commands
+  std::string checked_server_;               // the server that was last asked for its eviction policy
+  Deadline minimal_until_{Deadline::min()};  // until this time, handshakes leave out the optional commands
 };
 
-// Cancellation that also end when a server is replaced, so that no attempt goes on waiting for a hung one.
+// Extends a caller's Cancellation, so that it also stops when a failover replaces the primary. Otherwise an attempt to
+// connect would go on waiting for the old primary, which may hang.
 class UntilReplaced {
  public:
   UntilReplaced(const Cancellation& cancellation, const std::stop_source& primary)

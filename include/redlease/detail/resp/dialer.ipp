@@ -16,9 +16,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// How long the optional commands are left out after a connection seemed to be closed because of them. A network that
-// breaks connections at the wrong moment looks the same. Without TIME each new connection costs one more round trip, so
-// this time is short. A proxy then closes at most one connection every ten seconds.
+// For how long handshakes leave out their optional commands after a proxy seems to have closed a connection because of
+// them. The time is short, because a network fault can look the same, and without TIME each new connection costs one
+// more round trip. If it was a proxy, it closes one more connection each time that this period ends.
 constexpr std::chrono::seconds minimal_handshake_for{10};
 
 Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handshake, const Cancellation& cancellation) {
@@ -33,7 +33,8 @@ Task<std::optional<Error>> shake_hands(Connection& connection, Handshake& handsh
     };
     Response response;
     const auto on_reply = [&](const Reply& reply) {
-      if (handshake.on_reply(reply)) connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
+      const bool is_time = handshake.on_reply(reply);
+      if (is_time) connection.state().clock.on_time_reply(response.sent_at, loop.cached_now(), reply);
     };
     Request request(loop, encode, cancellation.deadline, response);
     request.on_reply = on_reply;
@@ -59,7 +60,8 @@ Task<Opened> Dialer::dial(const ServerConfig& endpoint, const Cancellation& canc
   return dial_with_credentials(endpoint, cancellation);
 }
 
-// With TLS 1.3 the server refuses a certificate only after the handshake, so the outcome is judged after the login.
+// With TLS 1.3, a server refuses a client certificate only after the TLS handshake. So this function waits for the
+// login too before it decides whether the TLS files have worked.
 Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Cancellation& cancellation) {
   ServerConfig target = endpoint;
   if (!target.tls_loader) target.tls_loader = std::make_shared<TlsLoader>(target.tls);
@@ -75,7 +77,8 @@ Task<Opened> Dialer::dial_with_tls(const ServerConfig& endpoint, const Cancellat
   }
   const std::string& rotation = choice.value().rotation;
   if (opened.error().code != Errc::tls_failed || rotation.empty()) co_return std::move(opened);
-  // Several files never change at the same instant, and tls_failed would end every wait in between.
+  // The certificate files may be in the middle of a rotation, since they never all change at the same instant. Report
+  // not_ready, which waiting callers retry, because tls_failed would end their waits.
   co_return Error{Errc::not_ready, fmt::format("{}. {}", opened.error().detail, rotation)};
 }
 
@@ -98,7 +101,8 @@ Task<Opened> Dialer::dial_with_credentials(const ServerConfig& endpoint, const C
       opened.value()->set_login(ticket);
     }
     if (opened.has_value() || opened.error().code != Errc::denied) co_return std::move(opened);
-    // Server and provider never change at the same instant. `denied` would end every wait in between.
+    // When a password is rotated, the server and the provider never change at the same instant. In between, report
+    // not_ready, which waiting callers retry, because `denied` would end their waits.
     const bool rotating = cache.on_refused(endpoint, ticket);
     if (retry) co_return Error{rotating ? Errc::not_ready : Errc::denied, opened.error().detail};
   }

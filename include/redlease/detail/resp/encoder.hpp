@@ -1,4 +1,6 @@
 #pragma once
+// The Encoder turns the commands of a request into bytes, and chooses between EVALSHA and EVAL for each script.
+// Connection::send creates one and passes it to the request's encode function, under the lock of the event loop.
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -15,16 +17,20 @@
 
 namespace redlease::inline v0::detail {
 
-// What the bytes of a request may depend on.
+// The facts about a connection that are needed to encode a request for it.
 struct ConnectionState {
-  std::uint64_t id{0};  // unique in the process. Requests are executed in order only if they have the same
+  // Identifies the connection within the process. Only requests on the same connection are sure to be executed in
+  // order.
+  std::uint64_t id{0};
   Deadline opened_at{};
   ServerClock clock{};
-  // Script::bit() of those that the server has asked for, and of those that it has run or been sent.
-  std::uint32_t missing_scripts{0}, cached_scripts{0};
+  // The Script::bit() of each script that got NOSCRIPT, and whose text has not been sent since.
+  std::uint32_t missing_scripts{0};
+  // The Script::bit() of each script that the server has run, or whose text was sent on this connection.
+  std::uint32_t cached_scripts{0};
   // Commands are numbered as they are sent, and a script's number is its request ID: see request_id.hpp.
   std::uint64_t next_command{0};
-  Fifo<std::uint64_t> script_ids{};  // of those that have no reply yet
+  Fifo<std::uint64_t> script_ids{};  // the request IDs of the scripts that have not been answered yet
 };
 
 // Writes the commands of one request straight into a connection's output buffer.
@@ -33,24 +39,35 @@ struct REDLEASE_EXPORT Encoder {
   // Appends a call of the script: EVALSHA, or EVAL if the server may lack the script. The first `keys` words are the
   // script's keys, and the others its arguments. A request ID is added as the last argument (see request_id.hpp).
   void script(const Script&, std::size_t keys, std::initializer_list<std::string_view> words);
-  // Returns the server's time, in microseconds, after which a script must refuse this request. Returns nothing if the
-  // server's clock is unknown. Sets `refused_after`.
+  // Converts the caller's deadline to the server's clock, in microseconds, so that a script can refuse a request that
+  // arrives too late. Returns nothing if the server's clock is unknown. Also sets `refused_after`.
   std::optional<std::int64_t> not_after(Deadline deadline) noexcept;
 
   std::string& output;
   ConnectionState& connection;
 
-  bool by_text{false};     // use EVAL in any case
-  bool must_run{false};    // NOSCRIPT would do harm, so use EVAL unless this connection has sent the script before
-  bool asking{false};      // put ASKING before each script, for a slot that is moving to this node
-  bool single_key{false};  // a moving slot's nodes refuse scripts with several keys
+  // Set this to send scripts with EVAL even if the server has them.
+  bool by_text{false};
+  // Set this if the request cannot afford a NOSCRIPT reply. A script is then sent with EVAL unless the connection knows
+  // that the server has it.
+  bool must_run{false};
+  // Set this to put ASKING before each script, which a cluster node requires for a slot that is moving to it.
+  bool asking{false};
+  // Tells the encode function to choose a script with only one key. While a cluster slot is moving, its nodes may
+  // refuse scripts with several.
+  bool single_key{false};
 
-  std::uint32_t replies{0};
-  bool ends_shard_channel{false};           // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
-  std::uint32_t scripts{0}, texts{0};       // the bits of all scripts, and of those that were sent with EVAL
-  std::string_view script_source{};         // of the last script
-  Deadline refused_after{Deadline::min()};  // see InDoubtRequests
-  std::optional<Error> refusal{};           // set it instead of writing, if the request must not use this connection
+  // The remaining members describe what was encoded. The Connection reads them afterwards.
+
+  std::uint32_t replies{0};          // how many commands were written, and so how many replies will come
+  bool ends_shard_channel{false};    // the command is SUNSUBSCRIBE, whose reply the server may also send unasked
+  std::uint32_t scripts{0};          // the Script::bit() of each script that is called
+  std::uint32_t texts{0};            // the Script::bit() of each script that is sent with EVAL
+  std::string_view script_source{};  // the Lua text of the last script
+  // The local time after which the server is sure to refuse the request as too late.
+  Deadline refused_after{Deadline::min()};
+  // If the request must not use this connection, the encode function writes nothing and sets this error instead.
+  std::optional<Error> refusal{};
 };
 
 }  // namespace redlease::inline v0::detail

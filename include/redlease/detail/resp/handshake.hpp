@@ -1,4 +1,6 @@
 #pragma once
+// Chooses the first commands on a new connection (AUTH, SELECT, CLIENT SETNAME, TIME, INFO), and interprets their
+// replies. It does no I/O: the Dialer sends the commands from its event loop, and passes the replies in.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -11,8 +13,6 @@
 
 namespace redlease::inline v0::detail {
 
-// The first commands on a connection (AUTH, SELECT, CLIENT SETNAME, TIME, INFO) and the meaning of their replies. No
-// I/O: the caller writes, reads and passes the replies in.
 class Handshake {
  public:
   enum class Pace : std::uint8_t {
@@ -20,25 +20,25 @@ class Handshake {
     one_by_one,  // each command waits for the reply to the one before
   };
 
-  // `plain`: leaves out the optional commands. The endpoint must outlive this object.
-  explicit Handshake(const ServerConfig&, bool plain = false, Pace = Pace::together);
+  // A `minimal` handshake leaves out the optional commands. The ServerConfig must outlive this object.
+  explicit Handshake(const ServerConfig&, bool minimal = false, Pace = Pace::together);
 
-  // Adds INFO memory to the optional commands, for eviction_risk(). Call it first.
+  // Adds INFO memory to the optional commands, so that eviction_risk() can be answered. Call it before append_next().
   void ask_for_eviction_policy() noexcept { add(Step::info); }
 
-  // Appends the next commands to send. Returns the number of replies to expect. 0: the handshake is over, see
-  // refusal().
+  // Appends the next commands to send, and returns the number of replies to expect. If that is 0, the handshake is
+  // over, and refusal() says whether it has failed.
   std::size_t append_next(std::string& frame);
   // Takes the next reply. Returns true if it holds the server's time.
   bool on_reply(const Reply&);
-  // No further reply will come, because of `error`. Returns the error of the whole handshake.
+  // Call this if no further reply will come because of `error`. Returns the error to report for the whole handshake.
   Error on_closed(Error error);
 
-  // Why the connection cannot be used. Empty if it can.
+  // Returns why the server has refused the connection, or nothing if it has not.
   const std::optional<Error>& refusal() const noexcept { return refusal_; }
-  // Set if the server has said that it evicts keys.
+  // Returns a warning if the server has said that it evicts keys when its memory is full.
   const std::optional<Error>& eviction_risk() const noexcept { return eviction_risk_; }
-  // The server had replied before, and then closed the connection on an optional command.
+  // Returns true if the server answered at first, and then closed the connection on an optional command.
   bool closed_on_optional() const noexcept { return closed_on_optional_; }
 
  private:
@@ -53,11 +53,11 @@ class Handshake {
   const Pace pace_;
   std::array<Step, 6> steps_{};
   std::size_t count_{0}, sent_{0}, answered_{0};
-  std::optional<Error> refusal_{};  // the error that the first error reply means
-  std::string reply_text_{};        // the text of that reply
+  std::optional<Error> refusal_{};  // set by the first error reply that makes the connection unusable
+  std::string reply_text_{};        // the text of the first error reply, for messages
   std::optional<Error> eviction_risk_{};
-  // The server has sent a reply other than an unknown bare ERR, which a proxy may send to every client before it
-  // closes.
+  // Whether the server has really answered a command. A generic "ERR" does not count, because a proxy may send one to
+  // every client before it closes the connection.
   bool has_replied_{false};
   bool closed_on_optional_{false};
 };

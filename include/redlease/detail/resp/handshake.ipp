@@ -21,7 +21,8 @@ std::string_view hint(const ServerConfig& to) noexcept {
   return ". If it wants a client certificate, TlsOptions::cert_file and TlsOptions::key_file give one";
 }
 
-// Some managed servers report their policy but no limit, although they have one.
+// Returns a warning if the reply to INFO shows that the server may evict keys. A missing maxmemory counts as a risk,
+// because some managed servers have a limit but do not report it.
 std::optional<Error> eviction_risk_in(std::string_view info, const ServerConfig& to) {
   const std::string_view policy = info_field(info, "maxmemory_policy");
   if (policy.empty() || policy == "noeviction" || info_field(info, "maxmemory") == "0") return std::nullopt;
@@ -34,68 +35,81 @@ std::optional<Error> eviction_risk_in(std::string_view info, const ServerConfig&
 
 }  // namespace
 
-Handshake::Handshake(const ServerConfig& endpoint, bool plain, Pace pace) : to_(endpoint), pace_(pace) {
-  // A reply must have come before the first real command is sent.
-  if (plain || pace == Pace::one_by_one) add(Step::ping);
+Handshake::Handshake(const ServerConfig& endpoint, bool minimal, Pace pace) : to_(endpoint), pace_(pace) {
+  // A PING shows that the server answers at all. A minimal handshake may have no other command to show that, and one
+  // that goes command by command must know it before it blames a command for a closed connection.
+  if (minimal || pace == Pace::one_by_one) add(Step::ping);
   if (has_login(to_)) add(Step::auth);
   if (to_.db != 0) add(Step::select);
-  if (!plain && !to_.client_name.empty()) add(Step::name);
-  if (!plain) add(Step::time);
+  if (!minimal && !to_.client_name.empty()) add(Step::name);
+  if (!minimal) add(Step::time);
 }
 
-// The name is only for display, INFO only for a warning, and a script can read the time as well.
+// A connection works without these steps. The client's name is only for display, INFO only leads to a warning, and a
+// script can read the server's time as well.
 bool Handshake::is_optional(Step step) noexcept {
   return step == Step::name || step == Step::time || step == Step::info;
 }
 
 std::size_t Handshake::append_next(std::string& frame) {
-  // The server may be turning all clients away and closing the connection. A PING shows whether it is.
-  if (sent_ == count_ && !has_replied_ && steps_.front() != Step::ping && steps_[count_ - 1] != Step::ping)
-    add(Step::ping);
+  // If every command got a generic "ERR", the server may be turning all clients away, and be about to close the
+  // connection. A final PING shows whether it is.
+  const bool got_only_errors = sent_ == count_ && !has_replied_;
+  const bool has_pinged = steps_.front() == Step::ping || steps_[count_ - 1] == Step::ping;
+  if (got_only_errors && !has_pinged) add(Step::ping);
   if (refusal_ || sent_ == count_) return 0;
   const std::size_t first = sent_;
-  do append(frame, steps_[sent_++]);
-  while (pace_ == Pace::together && sent_ < count_);
+  const std::size_t end = pace_ == Pace::together ? count_ : first + 1;
+  for (; sent_ < end; ++sent_) append(frame, steps_[sent_]);
   return sent_ - first;
 }
 
 void Handshake::append(std::string& frame, Step step) const {
   switch (step) {
-    case Step::ping: return append_command(frame, {"PING"});
+    case Step::ping: append_command(frame, {"PING"}); break;
     case Step::auth: {
       const std::string_view password = to_.password ? std::string_view(*to_.password) : "";
-      if (to_.user.empty()) return append_command(frame, {"AUTH", password});
-      return append_command(frame, {"AUTH", to_.user, password});
+      if (to_.user.empty()) {
+        append_command(frame, {"AUTH", password});
+      } else {
+        append_command(frame, {"AUTH", to_.user, password});
+      }
+      break;
     }
-    case Step::select: return append_command(frame, {"SELECT", std::to_string(to_.db)});
-    case Step::name: return append_command(frame, {"CLIENT", "SETNAME", to_.client_name});
-    case Step::time: return append_command(frame, {"TIME"});
-    case Step::info: return append_command(frame, {"INFO", "memory"});
+    case Step::select: append_command(frame, {"SELECT", std::to_string(to_.db)}); break;
+    case Step::name: append_command(frame, {"CLIENT", "SETNAME", to_.client_name}); break;
+    case Step::time: append_command(frame, {"TIME"}); break;
+    case Step::info: append_command(frame, {"INFO", "memory"}); break;
   }
 }
 
 bool Handshake::on_reply(const Reply& reply) {
   const Step step = steps_[answered_++];
-  has_replied_ = has_replied_ || !reply.is_error() || reply.first_word() != "ERR" || is_server_full(reply.text);
-  if (!reply.is_error() && step == Step::info) eviction_risk_ = eviction_risk_in(reply.text, to_);
-  if (!reply.is_error()) return step == Step::time;
+  if (!reply.is_error()) {
+    has_replied_ = true;
+    if (step == Step::info) eviction_risk_ = eviction_risk_in(reply.text, to_);
+    return step == Step::time;
+  }
+  const bool is_generic_error = reply.first_word() == "ERR" && !is_server_full(reply.text);
+  if (!is_generic_error) has_replied_ = true;
   const std::string text(quotable(reply.text));
   if (!refusal_) refusal_ = refusal_of(step, text);
   if (reply_text_.empty()) reply_text_ = text;
   return false;
 }
 
-// The error that an error reply to a step means. Empty if the connection can still be used.
+// Turns an error reply to this step into the error of the handshake. Returns nothing if the connection can still be
+// used.
 std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) const {
   const Errc code = classify(text).code;
   const auto error = [&](Errc as, std::string_view what, std::string_view what_to_do) {
     return Error{as, fmt::format("{} {} ({}); nothing was executed. {}", to_.display, what, text, what_to_do)};
   };
-  // With these codes the server is not ready or does not know the command, whatever its arguments.
-  const bool any = code == Errc::not_ready || code == Errc::unsupported;
+  // If the server is not ready or does not know the command, the password or the database number is not to blame.
+  const bool is_server_problem = code == Errc::not_ready || code == Errc::unsupported;
   if (is_server_full(text)) return error(code, "accepts no more connections", advice(code, text));
   if (step == Step::auth) {
-    if (any) return error(code, "refused AUTH", advice(code, text));
+    if (is_server_problem) return error(code, "refused AUTH", advice(code, text));
     return error(Errc::denied,
                  to_.credential_cache ? "refused the login from ClientOptions::credentials"
                                       : "refused the user or password of the URL",
@@ -103,7 +117,7 @@ std::optional<Error> Handshake::refusal_of(Step step, const std::string& text) c
   }
   if (step == Step::select) {
     const std::string select = fmt::format("refused SELECT {}", to_.db);
-    if (any) return error(code, select, advice(code, text));
+    if (is_server_problem) return error(code, select, advice(code, text));
     return error(code == Errc::denied ? code : Errc::unsupported, select,
                  "Does the server have that database, and may the user select it?");
   }
@@ -121,9 +135,9 @@ Error Handshake::on_closed(Error error) {
     return error;
   }
   // Only with one command at a time is it known which command made the server close.
-  const bool on_this = closed && has_replied_ && pace_ == Pace::one_by_one;
-  closed_on_optional_ = on_this && is_optional(step);
-  if (on_this && !closed_on_optional_) {
+  const bool closed_on_step = closed && has_replied_ && pace_ == Pace::one_by_one;
+  closed_on_optional_ = closed_on_step && is_optional(step);
+  if (closed_on_step && !closed_on_optional_) {
     const bool select = step == Step::select;
     return {Errc::unsupported, fmt::format("{} closes the connection on {}; nothing was executed. Proxies do so with "
                                            "what they do not know: leave the {} out of the URL",

@@ -1,4 +1,7 @@
 #pragma once
+// A Link lets a backend send requests to one server without managing connections. It connects on demand, replaces a
+// connection that fails, and keeps requests in a backlog until they can be sent. It belongs to one event loop, and is
+// used only under the lock of that loop.
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -13,68 +16,81 @@
 
 namespace redlease::inline v0::detail {
 
-// The way to one server for one kind of traffic: a connection that is opened on demand and replaced when it fails, and
-// the backlog of requests that wait for it. A replaced connection stays open until its replies have come, because some
-// servers drop the commands of a closed one.
+// New requests use the current connection. A connection that has been replaced is "draining": it stays open until its
+// replies have come, because some servers drop the commands of a closed connection.
 class Link final : private Connection::Handler {
  public:
-  static constexpr std::size_t max_backlog = 16'384;  // for each priority
+  static constexpr std::size_t max_backlog = 16'384;  // the most requests of each priority that may wait to be sent
 
+  // Requests leave the backlog in this order.
   enum class Priority : std::uint8_t {
     renewal,
-    release,  // and other requests that finish work which has begun
-    acquire,  // and other new work. Only these are held back if their reply would come too late: see admission.hpp
+    // Releases, and other requests that finish work which has begun.
+    release,
+    // Acquires and other new work. Only these are held back if their reply would come too late (see admission.hpp).
+    acquire,
   };
 
   struct Options {
-    std::size_t max_draining{8};   // replaced connections that stay open for their replies
-    bool large_replies{false};     // see ReplyReader::raise_cancellation
-    bool repeats_requests{false};  // its users send a request again whose connection was closed
-    // For a subscriber: a message, and the end of the connection that had the subscriptions.
+    // The most replaced connections that may stay open for their outstanding replies.
+    std::size_t max_draining{8};
+    // Whether replies may exceed the usual size limits of a ReplyReader, as a fenced value may.
+    bool large_replies{false};
+    // Set this if callers send a request again after its connection was closed. The Link may then close a replaced
+    // connection on which a caller still waits, in order to open a new one.
+    bool repeats_requests{false};
+    // Called for each published message. Set it only if the Link is used for subscriptions.
     std::function<void(std::string_view channel, std::string_view message)> on_message{};
+    // Called when the current connection is given up, and with it any subscriptions that it had.
     std::function<void()> on_disconnect{};
-    // What admits() returns may have changed.
+    // Called whenever the result of admits() may have changed.
     std::function<void()> on_progress{};
   };
 
-  // The dialer must outlive it, and it must outlive its requests.
+  // The Dialer must outlive the Link, and the Link must outlive its requests.
   Link(Dialer&, Options);
 
   Loop& loop() const noexcept { return dialer_.loop(); }
   const std::string& server() const noexcept { return dialer_.server(); }
 
-  // Sends the request as soon as there is a connection with room. `behind`: use this connection if it is still open.
+  // Sends the request as soon as a connection can take it. If `behind` is the id of a connection that is still open,
+  // the request is sent on it at once, so that the server executes it after the earlier requests of that connection.
   void submit(Request&, Priority, std::uint64_t behind = 0);
-  // Ends a request whose limits were reached.
+  // Ends a request whose deadline has passed, or whose caller was `stopped`. It is in doubt if it was in flight, and
+  // not executed if it was still in the backlog.
   void give_up(Request&, bool stopped);
   // Submits a request and waits for it.
   Task<Response> call(Request::Encode, Priority, const Cancellation&, FunctionRef<void(const Reply&)> on_reply = {});
 
-  // Whether it has a connection for new requests.
+  // Returns whether the Link has a working connection for new requests.
   bool is_usable() const noexcept { return current_ && !current_->is_retired() && !current_->is_stalled(); }
   // Whether new requests would use another connection than the one with this id.
   bool is_replaced(std::uint64_t id) const noexcept { return is_usable() && current_->state().id != id; }
-  // See Connection::admits and Connection::overload. Both require is_usable().
+  // Returns whether a request that is sent now is likely to be answered in time. Requires is_usable().
   bool admits(const RequestTime& time, bool may_probe) const noexcept { return current_->admits(time, may_probe); }
+  // Returns the error for a request that admits() has refused. Requires is_usable().
   Error overload() const { return current_->overload(); }
-  // A request has waited in vain for admission. If that was because the connection is silent, it is replaced.
+  // Call this when a request has given up before it could be sent. If the connection has been silent meanwhile, it then
+  // counts as stalled, and is replaced.
   void on_not_admitted(Deadline deadline) noexcept {
     if (current_) current_->on_overdue(deadline);
   }
 
-  // The connection that a request would use now, or null. Reads the replies that have arrived.
+  // Reads the replies that have arrived, and returns the connection that a request would use now, or null.
   Connection* connection(bool for_idempotent_request = false) noexcept;
   // The open connection with this id, or null.
   Connection* find(std::uint64_t id) const noexcept;
-  // Connects for a request with this deadline, unless an attempt is running that may still succeed in that time.
+  // Starts to connect for a request with this deadline. If an attempt is running already, a second one starts only if
+  // the first has taken longer than the request has left.
   void reconnect(Deadline) noexcept;
-  // Opens another connection in place of this one, which is used until then. Behind a load balancer or a host name, a
-  // new connection may reach a server that works.
+  // Opens a new connection to replace the one with this id, which stays in use until the new one is ready. Behind a
+  // load balancer or a host name, a new connection may reach a server that works.
   void replace(std::uint64_t id) noexcept;
   void disconnect() noexcept;
-  // Whether it works, and has got a reply since then.
+  // Returns whether the Link has a usable connection that has received a reply after this time.
   bool has_replied_since(Deadline time) noexcept { return connection() != nullptr && current_->replied_at() > time; }
-  // Why the latest attempt failed, or the connection has stalled. No code: nothing is known to be wrong.
+  // Returns why the Link is not usable: connecting has failed, or the connection has stalled. The error has no code if
+  // nothing is known to be wrong.
   const Error& last_error() const noexcept { return last_error_; }
   // When the latest attempt to connect starts. That is in the future during a backoff.
   Deadline attempt_starts_at() const noexcept { return attempt_starts_at_; }
@@ -86,7 +102,7 @@ class Link final : private Connection::Handler {
     std::size_t size{0};
   };
 
-  // Requests: link.ipp.
+  // These functions send the requests. They are defined in link.ipp.
   void on_progress() noexcept override;
   void on_message(const Connection&, std::string_view channel, std::string_view message) override;
   [[gnu::noinline]] void update() noexcept;
@@ -97,7 +113,7 @@ class Link final : private Connection::Handler {
   void fail_backlog(Deadline up_to, const Error&) noexcept;
   Error why_not_sent(bool stopped) const;
 
-  // Connections: link_connect.ipp.
+  // These functions open and replace connections. They are defined in link_connect.ipp.
   bool needs_connection() const noexcept { return !is_usable() || is_outdated_; }
   bool is_connecting() const noexcept { return !attempts_[0].empty() || !attempts_[1].empty(); }
   bool at_connection_limit() const noexcept;
@@ -111,14 +127,14 @@ class Link final : private Connection::Handler {
   Dialer& dialer_;
   const Options options_;
   std::unique_ptr<Connection> current_;
-  bool is_outdated_{false};  // see replace()
+  bool is_outdated_{false};  // whether replace() has asked for a successor to current_
   std::vector<std::unique_ptr<Connection>> draining_;
-  std::array<Backlog, 3> backlogs_;  // by priority
+  std::array<Backlog, 3> backlogs_;  // indexed by Priority
   Error last_error_;
   ReconnectBackoff backoff_;
-  LeaseClock::duration connect_time_{};  // how long the latest attempt took that succeeded or timed out
+  LeaseClock::duration connect_time_{};  // how long connecting last took; an attempt that times out can raise it
   Deadline attempt_starts_at_{};
-  std::array<TaskGroup, 2> attempts_;
+  std::array<TaskGroup, 2> attempts_;  // at most two attempts to connect run at once; each is the other's `rival`
   TaskGroup login_watch_;
 };
 

@@ -21,25 +21,38 @@ Connection* Link::connection(bool for_idempotent_request) noexcept {
 }
 
 void Link::submit(Request& request, Priority priority, std::uint64_t behind) {
-  if (Connection* const earlier = behind != 0 ? find(behind) : nullptr) {
+  Connection* const earlier = behind != 0 ? find(behind) : nullptr;
+  if (earlier != nullptr) {
     earlier->catch_up();
-    if (earlier->is_open()) return earlier->send(request);
+    if (earlier->is_open()) {
+      earlier->send(request);
+      return;
+    }
   }
-  // connection() has sent all of the backlog that may be sent, so this request overtakes only what is held back.
+  // connection() first sends as much of the backlog as it can. So this request can overtake only acquires that
+  // admission control is holding back.
   Connection* const usable = connection(request.is_idempotent);
-  if (usable != nullptr && (priority == Priority::acquire ? usable->admits(request.time_, true) : !usable->is_full()))
-    return usable->send(request);
+  if (usable != nullptr) {
+    const bool can_send =
+        priority == Priority::acquire ? usable->admits(request.time_, /*may_probe=*/true) : !usable->is_full();
+    if (can_send) {
+      usable->send(request);
+      return;
+    }
+  }
 
   Backlog& backlog = backlogs_[static_cast<std::size_t>(priority)];
   if (backlog.size == max_backlog) {
-    return request.fail(
+    request.fail(
         Delivery::not_executed,
         {Errc::overloaded, fmt::format("this Client has reached its own limit of {} requests that wait to be sent to "
                                        "{}; nothing was sent. Start fewer calls at a time, or use several Clients",
                                        max_backlog, server())});
+    return;
   }
   backlog.requests.push_back(request);
-  request.backlog_size_ = &++backlog.size;
+  ++backlog.size;
+  request.backlog_size_ = &backlog.size;
   if (usable == nullptr) reconnect(request.time_.deadline);
 }
 
@@ -54,7 +67,9 @@ void Link::give_up(Request& request, bool stopped) {
 }
 
 Error Link::why_not_sent(bool stopped) const {
-  if (stopped) return {Errc::cancelled, fmt::format("{}; nothing was sent", no_reply(server(), true).detail)};
+  if (stopped) {
+    return {Errc::cancelled, fmt::format("{}; nothing was sent", no_reply(server(), /*stopped=*/true).detail)};
+  }
   if (is_usable()) return overload();
   if (last_error_.code && !current_) return last_error_;
   std::string_view step = dialer_.step();
@@ -82,7 +97,7 @@ bool Link::has_backlog() const noexcept {
   return renewals.size + releases.size + acquires.size > 0;
 }
 
-// Null: the backlog is empty, or all of it is held back.
+// Returns the request to send next, or null if the backlog is empty or admission control holds all of it back.
 Request* Link::next_request() const noexcept {
   const auto& [renewals, releases, acquires] = backlogs_;
   if (renewals.size > 0) return renewals.requests.front();
@@ -111,7 +126,8 @@ void Link::send_backlog() noexcept {
   while (!current_->is_full()) {
     Request* const request = next_request();
     if (request == nullptr) return;
-    // An expired request's task may not have run yet. Sending the request would only leave it in doubt.
+    // A request may be past its deadline although its task has not yet woken up to remove it. Sending it would only
+    // leave it in doubt.
     if (loop().cached_now() < request->time_.deadline) {
       current_->send(*request);
     } else {
@@ -120,7 +136,7 @@ void Link::send_backlog() noexcept {
   }
 }
 
-// It runs three times for each request, mostly with nothing to do.
+// This runs three times for each request, mostly with nothing to do, so it checks cheaply before it calls update().
 void Link::on_progress() noexcept {
   if (!is_usable() || !draining_.empty() || last_error_.code || has_backlog()) update();
   if (options_.on_progress) options_.on_progress();

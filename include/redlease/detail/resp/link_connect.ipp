@@ -1,4 +1,4 @@
-// How a Link opens and replaces its connections.
+// This file has the functions with which a Link opens and replaces its connections.
 #include <algorithm>
 #include <utility>
 
@@ -7,8 +7,9 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// An attempt outlasts a request with a short timeout, and serves the next one. The minimum is just below the default
-// op_timeout, so that a request with that timeout gets the attempt's own error.
+// An attempt to connect goes on after a request with a short timeout has given up, so that the next request finds a
+// connection. The minimum is just below the default op_timeout, so that a request with that timeout learns why the
+// attempt failed, instead of timing out first.
 constexpr Millis min_connect_timeout{900}, max_connect_timeout{60'000};
 constexpr Millis relogin_interval{1'000};
 
@@ -16,8 +17,8 @@ constexpr Millis relogin_interval{1'000};
 
 Link::Link(Dialer& dialer, Options options) : dialer_(dialer), options_(std::move(options)) {}
 
-// An attempt may hang, for example on a lost SYN, and have a much longer timeout than this request. A second one then
-// runs beside it.
+// An attempt to connect may hang, for example on a lost SYN, and have a much longer timeout than this request. A second
+// attempt then runs beside it.
 void Link::reconnect(Deadline deadline) noexcept {
   const Deadline now = loop().cached_now();
   if (!is_connecting() || time_left(now, attempt_starts_at_) > time_left(deadline, now)) start_attempt(deadline);
@@ -36,11 +37,12 @@ void Link::disconnect() noexcept {
   on_progress();
 }
 
-// Another connection would push out one that a caller still waits for, and leave its request in doubt.
+// Returns true if opening another connection would force the Link to close an old one on which a caller still waits.
+// That would leave the caller's request in doubt.
 bool Link::at_connection_limit() const noexcept {
   if (options_.repeats_requests || is_usable()) return false;
-  const auto awaited =
-      std::ranges::count_if(draining_, &Connection::is_awaited) + (current_ && current_->is_awaited() ? 1 : 0);
+  auto awaited = std::ranges::count_if(draining_, &Connection::is_awaited);
+  if (current_ && current_->is_awaited()) ++awaited;
   return std::cmp_greater(awaited, options_.max_draining);
 }
 
@@ -52,21 +54,23 @@ void Link::start_attempt(Deadline deadline) noexcept {
 
 Task<void> Link::connect(TaskGroup& rival, Deadline deadline) {
   do {
-    const Deadline start = attempt_starts_at_ = backoff_.schedule(loop());
+    const Deadline start = backoff_.schedule(loop());
+    attempt_starts_at_ = start;
     if (start > loop().cached_now()) co_await loop().sleep_until(start);
     if (!needs_connection()) break;
     co_await attempt(rival, deadline);
   } while (has_backlog() && !is_usable() && rival.empty());
 }
 
-// A failure ends only the requests that allowed no more time. The others get an attempt of their own.
+// Makes one attempt to connect. If it fails, so do the waiting requests whose deadline is no later than the attempt's.
+// Requests with more time stay in the backlog for the next attempt.
 Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   const Deadline begun = loop().now();
   deadline = std::max(deadline, begun + min_connect_timeout);
-  // The timeout doubles until a slow server can meet it. A second attempt stays short, since it is made to get around a
-  // first one that hangs.
+  // After each timeout the next attempt gets twice the time, until that is enough for a slow server. An attempt that
+  // runs beside another stays short, since it is only made to get around the one that hangs.
   if (rival.empty()) deadline = std::max({deadline, latest_deadline(), begun + 2 * connect_time_});
-  // The attempt ends just before its request does, which then gets the precise error.
+  // The attempt times out just before its request would, so that the request gets the attempt's more precise error.
   const Cancellation cancellation{std::min(deadline, begun + max_connect_timeout) - LeaseClock::duration(1), {}};
   Opened opened = co_await dialer_.open(cancellation);
   dialer_.report_tls_warning();
@@ -80,7 +84,8 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
   if (error == nullptr) {
     connect_time_ = elapsed;
     rival.cancel();
-    co_return install(std::move(opened).value());
+    install(std::move(opened).value());
+    co_return;
   }
   if (error->code == Errc::timed_out) connect_time_ = std::max(connect_time_, elapsed);
   if (is_usable()) co_return;
@@ -89,18 +94,19 @@ Task<void> Link::attempt(TaskGroup& rival, Deadline deadline) {
 }
 
 void Link::install(std::unique_ptr<Connection> connection) {
-  if (!needs_connection()) return;  // the old one has recovered, and keeps the requests in order
-  // A connection that still works is about to get its replies, so it may exceed the bound for that long.
-  const std::size_t room = std::max<std::size_t>(options_.max_draining, is_usable() ? 1 : 0);
+  // If the old connection has recovered meanwhile, drop the new one. Staying on one connection keeps requests in order.
+  if (!needs_connection()) return;
+  // If the old connection still works, its replies are about to come, so it may stay open even if max_draining is 0.
+  const std::size_t capacity = std::max<std::size_t>(options_.max_draining, is_usable() ? 1 : 0);
   if (current_) retire();
-  while (draining_.size() > room) {
+  while (draining_.size() > capacity) {
     const auto unused = std::ranges::find_if_not(draining_, &Connection::is_awaited);
     draining_.erase(unused != draining_.end() ? unused : draining_.begin());
   }
   current_ = std::move(connection);
   current_->state().opened_at = loop().cached_now();
   if (options_.large_replies) current_->reader().raise_cancellation();
-  current_->set_handler(*this, options_.on_message != nullptr);
+  current_->set_handler(*this, /*subscriber=*/options_.on_message != nullptr);
   on_progress();
   if (current_ && current_->login().expires) login_watch_.spawn(replace_before_expiry(current_->login()));
 }
@@ -113,7 +119,8 @@ void Link::retire() noexcept {
   if (options_.on_disconnect) options_.on_disconnect();
 }
 
-// A subscribed connection accepts no AUTH, so every connection is replaced instead.
+// Replaces a connection whose login will expire, as soon as the provider has given new credentials. Sending AUTH again
+// is no alternative, because a connection with subscriptions does not accept it.
 Task<void> Link::replace_before_expiry(LoginTicket ticket) {
   Broadcast::Listener changed(loop(), ticket.status->changed);
   while (!ticket.is_outdated()) co_await changed.wait();

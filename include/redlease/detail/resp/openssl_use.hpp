@@ -1,4 +1,6 @@
 #pragma once
+// Makes the library's calls into OpenSSL safe against exit() and fork(). All TLS code uses it, on whichever thread it
+// runs.
 #include <string_view>
 
 namespace redlease::inline v0::detail {
@@ -19,7 +21,7 @@ class OpensslUse {
 
   // If this is false, a call into OpenSSL could crash or hang.
   explicit operator bool() const noexcept { return usable_; }
-  // Says why that is so, for an error message.
+  // Says why OpenSSL cannot be used, for an error message.
   static std::string_view why_unusable() noexcept;
 
  private:

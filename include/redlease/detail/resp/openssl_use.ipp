@@ -19,22 +19,25 @@ namespace {
 // All waits here have a limit, because a thread can hang inside OpenSSL, for example on a file of a dead NFS server.
 constexpr Millis max_exit_delay{2'000};
 constexpr Millis max_fork_delay{10'000};
-// Another library's fork handler may wait for a lock that a thread holds while it waits for the fork to end.
+// How long a thread waits for a fork to end before it enters OpenSSL anyway. Without a limit there could be a deadlock,
+// because another library's fork handler may need a lock that the waiting thread holds.
 constexpr Millis max_wait_for_fork{2'000};
-// A fork that has to wait keeps other threads out of OpenSSL for this long, and then lets them in for as long.
+// While a fork waits for a thread to leave OpenSSL, it alternately keeps other threads out and lets them in, each time
+// for this long.
 constexpr Millis fork_turn{10};
 
-// The lower half counts the threads that use OpenSSL, and the upper half the forks that keep further threads out. They
-// share one word so that a thread can test the one and change the other in one step.
+// The lower 32 bits count the threads that use OpenSSL, and the upper 32 bits count the forks that keep further threads
+// out. They share one word so that a thread can check for forks and count itself in one atomic step.
 constinit std::atomic<std::uint64_t> openssl_gate{0};
 constexpr std::uint64_t one_fork = std::uint64_t{1} << 32;
 
-// The threads that a fork has kept out, and that are waiting to get in.
+// The number of threads that a fork has kept out of OpenSSL, and that are waiting to get in.
 constinit std::atomic<int> threads_at_gate{0};
 
 constinit std::atomic<bool> openssl_closing{false};
 constinit std::atomic<bool> exit_handler_set{false};
-// This process was forked while a thread was using OpenSSL, so one of its locks may never be released.
+// Set if this process was forked while a thread was using OpenSSL. One of OpenSSL's locks may then stay locked for
+// ever.
 constinit std::atomic<bool> forked_inside_openssl{false};
 constinit thread_local int openssl_uses_of_thread = 0;
 
@@ -65,7 +68,8 @@ bool becomes_true(bool (*condition)() noexcept, Millis limit) noexcept {
 void enter_openssl() noexcept {
   if (try_to_enter_openssl()) return;
   ++threads_at_gate;
-  if (!becomes_true(try_to_enter_openssl, max_wait_for_fork)) ++openssl_gate;
+  const bool has_entered = becomes_true(try_to_enter_openssl, max_wait_for_fork);
+  if (!has_entered) ++openssl_gate;
   --threads_at_gate;
 }
 
@@ -74,15 +78,17 @@ void drain_openssl_users() {
   if (!forked_inside_openssl) (void)becomes_true(is_openssl_idle, max_exit_delay);
 }
 
-// Loading certificates can take seconds. Renewals need OpenSSL too and must not wait that long, so the fork keeps them
-// out only for short turns.
+// Runs before each fork, and waits until no thread is inside OpenSSL. That can take seconds if one is loading
+// certificates. Renewals need OpenSSL too and must not wait that long, so other threads are kept out only for short
+// periods.
 void keep_threads_out_of_openssl() {
-  // Those that waited for the previous fork go first. Otherwise a program that forks again and again, as a server does
-  // when it starts its workers, would keep the renewals out until their leases are lost.
+  // Threads that waited for the previous fork go first. Otherwise a program that forks again and again, as a server
+  // does when it starts its workers, would keep the renewals out until their leases are lost.
   (void)becomes_true(is_nobody_at_gate, max_wait_for_fork);
   openssl_gate += one_fork;
   if (is_openssl_idle()) return;
-  // Waiting is useless if the user is a thread of our parent, or this thread itself, which forks in a signal handler.
+  // Waiting is useless if the thread inside OpenSSL exists only in the parent process, or if it is this very thread,
+  // forking in a signal handler.
   if (forked_inside_openssl || openssl_uses_of_thread > 0) return;
   const Deadline until = deadline_in(max_fork_delay);
   while (!becomes_true(is_openssl_idle, fork_turn) && LeaseClock::now() < until) {
@@ -100,14 +106,14 @@ void reopen_openssl_in_child() {
   threads_at_gate = 0;
 }
 
-// The handlers that are registered first run last before a fork. So registering ours at load lets the program's own
-// handlers wait for threads that are in a call of ours.
+// Registers our fork handlers when the library is loaded. Handlers that are registered first run last before a fork. So
+// the program's own handlers can wait for threads that are in a redlease call before ours lock those threads out.
 [[gnu::constructor]] void protect_openssl_from_forks() {
   ::pthread_atfork(keep_threads_out_of_openssl, reopen_openssl_in_parent, reopen_openssl_in_child);
 }
 
-// OpenSSL would do this itself when the thread ends. But it takes a global lock for it, and no fork would wait for
-// that.
+// Frees OpenSSL's per-thread state when a thread ends. OpenSSL would do this itself, but it would take a global lock
+// outside of any OpensslUse, and a fork at that moment would leave the lock held in the child.
 void free_openssl_state_of_thread() noexcept {
   if (const OpensslUse use; use) ::OPENSSL_thread_stop();
 }
@@ -115,16 +121,19 @@ void free_openssl_state_of_thread() noexcept {
 }  // namespace
 
 OpensslUse::OpensslUse() noexcept {
-  if (openssl_uses_of_thread++ == 0) enter_openssl();
-  if (openssl_closing || forked_inside_openssl || ::OPENSSL_init_ssl(0, nullptr) != 1) return;
+  ++openssl_uses_of_thread;
+  if (openssl_uses_of_thread == 1) enter_openssl();
+  if (openssl_closing || forked_inside_openssl) return;
+  if (::OPENSSL_init_ssl(0, nullptr) != 1) return;
   usable_ = true;
   set_thread_cleanup(free_openssl_state_of_thread);
-  // Registered after OpenSSL's own handler, so it runs before that.
+  // Our exit handler is registered after OpenSSL's, so it runs before OpenSSL frees its state.
   if (!exit_handler_set.exchange(true)) (void)std::atexit(drain_openssl_users);
 }
 
 OpensslUse::~OpensslUse() {
-  if (--openssl_uses_of_thread == 0) --openssl_gate;
+  --openssl_uses_of_thread;
+  if (openssl_uses_of_thread == 0) --openssl_gate;
 }
 
 std::string_view OpensslUse::why_unusable() noexcept {

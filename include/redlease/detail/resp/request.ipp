@@ -1,7 +1,5 @@
-// The life of a Request outside its Connection.
+// This file defines the members of Request, and no_reply(). Both are declared in connection.hpp.
 #include <fmt/format.h>
-
-#include <utility>
 
 #include "redlease/detail/resp/connection.hpp"
 
@@ -21,7 +19,8 @@ void Request::on_overdue() const noexcept { connection_->on_overdue(time_.deadli
 
 void Request::leave_backlog() noexcept {
   if (backlog_size_ == nullptr) return;
-  --*std::exchange(backlog_size_, nullptr);
+  --*backlog_size_;
+  backlog_size_ = nullptr;
   unlink();
 }
 

@@ -1,6 +1,7 @@
 #pragma once
-// Replies are matched to requests by their order alone, so one surplus reply would give each later request the reply to
-// another. Therefore a script's last argument is an ID, which its reply repeats as its last element.
+// Checks that a script's reply belongs to its request. Replies are matched to requests by their order, so one surplus
+// reply would give each later request the reply to another. Therefore a script's last argument is an ID, which its
+// reply repeats as its last element. The Connection checks each such reply on its event loop.
 #include <cstdint>
 #include <string_view>
 
@@ -10,8 +11,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Removes the ID from a script's reply. False: the reply does not answer the request that has this ID. An error has no
-// ID, and grants nothing.
+// Removes the ID from a script's reply. Returns false if the reply does not answer the request with this ID. An error
+// reply has no ID. It cannot grant a lease, so it is accepted unless it clearly belongs to another command.
 inline bool strip_request_id(Reply& reply, std::uint64_t id) noexcept {
   if (reply.is_error()) return may_answer_script(reply.text);
   if (reply.kind != Reply::Kind::array || reply.elements == 0) return false;

@@ -1,4 +1,6 @@
 #pragma once
+// Writes commands and parses replies in RESP2, the wire protocol of Redis. This code only works on buffers, and the
+// Connection does the I/O. Each object may be used by one thread at a time.
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
@@ -19,15 +21,14 @@ struct Reply {
   enum class Kind : std::uint8_t { nil, integer, text, status, error, array };
   Kind kind{Kind::nil};
   long long integer{0};
-  std::string text;          // for text, status and error; may hold any bytes
-  std::vector<Reply> items;  // for array; may be longer than the array: see elements
-  std::size_t elements{0};   // for array: how many of `items` are valid
+  std::string text;          // the content of a text, status or error reply, which may be any bytes
+  std::vector<Reply> items;  // the elements of an array, possibly followed by leftovers of an earlier reply
+  std::size_t elements{0};   // the size of an array: only this many of `items` are valid
 
   bool is_error() const noexcept { return kind == Kind::error; }
-  // The first word of an error: "NOSCRIPT", "ERR". The code decides by this word alone, since the texts differ between
-  // servers.
+  // Returns the first word of an error, such as "NOSCRIPT" or "ERR". The rest of the text differs between servers.
   std::string_view first_word() const noexcept { return std::string_view(text).substr(0, text.find(' ')); }
-  // For an array of names and values in turn: the value of `name`, or empty.
+  // In an array of alternating names and values, returns the value of `name`, or an empty text if there is none.
   std::string_view field(std::string_view name) const noexcept {
     for (std::size_t i = 0; kind == Kind::array && i + 1 < elements; i += 2) {
       if (items[i].text == name) return items[i + 1].text;
@@ -36,7 +37,7 @@ struct Reply {
   }
 };
 
-// The value of a line "name:value" of INFO; empty if there is none.
+// Returns the value of the line "name:value" in a reply to INFO, or an empty text if there is no such line.
 inline std::string_view info_field(std::string_view info, std::string_view name) noexcept {
   for (std::size_t at = info.find(name); at != info.npos; at = info.find(name, at + 1)) {
     const bool whole = (at == 0 || info[at - 1] == '\n') && info.substr(at + name.size()).starts_with(':');
@@ -77,20 +78,24 @@ class ReplyReader {
   // Adds received bytes, in pieces of any size.
   void feed(std::string_view bytes);
 
-  // Parses the next reply if enough bytes are there. Once broken, always broken.
+  // Parses the next reply if enough bytes have arrived. Once it has returned `broken`, it always does.
   State next();
 
   // The reply that next() parsed; valid until the next call of next(). It may be moved from.
   Reply& reply() noexcept { return root_; }
-  // Takes back the memory of an array that was moved from reply(), for a later one.
+  // Takes back the memory of an array that was moved out of reply(), so that a later reply need not allocate.
   void recycle(Reply&) noexcept;
 
   // Raises the size limits to fit the slot map of any cluster, or a fenced value.
-  void raise_cancellation() noexcept { element_limit_ = 128 * max_elements, byte_limit_ = 16 * max_bytes; }
-  // Undoes that, and frees the memory of a large reply. Only between two replies; invalidates reply().
+  void raise_cancellation() noexcept {
+    element_limit_ = 128 * max_elements;
+    byte_limit_ = 16 * max_bytes;
+  }
+  // Restores the normal size limits, and frees the memory of a large reply. Call it only between two replies. It
+  // invalidates reply().
   void restore_cancellation() noexcept;
 
-  // All bytes fed have been parsed.
+  // Returns whether all bytes that were passed to feed() have been parsed into complete replies.
   bool empty() const noexcept { return bytes_ == 0; }
 
   // Why the reader is broken.
@@ -103,7 +108,7 @@ class ReplyReader {
   };
   std::unique_ptr<redisReader, Free> reader_;
   Reply root_;
-  std::vector<std::vector<Reply>> spare_items_;  // at most as many as were in use at once
+  std::vector<std::vector<Reply>> spare_items_;  // arrays from recycle(), to be used for later replies
   std::size_t elements_{0}, bytes_{0};
   std::size_t element_limit_{max_elements}, byte_limit_{max_bytes};
   std::string last_error_;

@@ -53,7 +53,8 @@ void append_command_parts(std::string& frame, std::initializer_list<std::span<co
 // stops with an error. This enforces the size limits: hiredis passes the element count to createArray before anything
 // is allocated.
 struct ReplyBuilder {
-  // Returns the Reply to fill, below the task's parent. Null refuses the reply.
+  // Returns the Reply to fill for this parsing task: the root, or an element of the parent array. Returns null if the
+  // parent has no such element.
   static Reply* place(const redisReadTask* task) noexcept {
     auto* reader = static_cast<ReplyReader*>(task->privdata);
     if (task->parent == nullptr) {
@@ -82,11 +83,11 @@ struct ReplyBuilder {
       case REDIS_REPLY_STRING: reply->kind = Reply::Kind::text; break;
       default: return nullptr;
     }
-    reply->text.append(bytes, size);  // it is empty, and assign() costs more
+    reply->text.append(bytes, size);  // the text is empty here, and append() is faster than assign()
     return reply;
   }
 
-  // Called with an int by hiredis 0.14 and with a size_t by 1.x.
+  // This is a template because hiredis 0.14 passes the count as an int, and 1.x as a size_t.
   template <class Count>
   static void* array(const redisReadTask* task, Count count) noexcept {
     auto* reader = static_cast<ReplyReader*>(task->privdata);
@@ -120,8 +121,9 @@ struct ReplyBuilder {
 
   static void free(void*) noexcept {}  // all replies belong to the ReplyReader
 
-  // From hiredis 1.0 on the table has more members, and all of them must refuse. For a missing member hiredis stores a
-  // small number as the object, which we would use as a pointer.
+  // Returns the table of callbacks for hiredis. From version 1.0 on, it also has callbacks for RESP3 types. They must
+  // be set, and refuse the reply: without a callback, hiredis stores a small number as the object, which we would use
+  // as a pointer.
   template <class Functions>
   static constexpr Functions table() noexcept {
     Functions f{};
@@ -141,19 +143,20 @@ struct ReplyBuilder {
 void ReplyReader::Free::operator()(redisReader* reader) const noexcept { redisReaderFree(reader); }
 
 ReplyReader::ReplyReader() {
-  // constinit: otherwise this variable has a guard, which a fork could leave locked.
+  // Without constinit, the compiler could protect the initialization with a lock, which a fork could leave locked.
   static constinit auto functions = ReplyBuilder::table<redisReplyObjectFunctions>();
   reader_.reset(redisReaderCreateWithFunctions(&functions));
   if (!reader_) throw std::bad_alloc();
-  // redisReader has another layout in 0.14 than in 1.x, and so have the tasks that it passes to our functions.
+  // redisReader has another layout in hiredis 0.14 than in 1.x. If our pointer is not where the headers say, the
+  // library is of another version, and parsing would corrupt memory.
   if (reader_->fn != &functions) {
     throw std::runtime_error(
         "redlease was compiled with the headers of another hiredis than the one that is linked. Remove one of the two "
         "(one is often in /usr/local), and build redlease and this program again");
   }
   reader_->privdata = this;
-  // hiredis' buffer grows with its input and does not shrink below 16 KiB. One large reply now makes it big enough for
-  // all later small ones: see "allocates nothing" at Lease::renew.
+  // Parse a dummy reply, to grow hiredis' buffer now. hiredis keeps a buffer of up to 16 KiB, so later small replies
+  // need no allocation, which Lease::renew promises.
   feed("$2048\r\n" + std::string(2048, ' ') + "\r\n");
   next();
 }
@@ -166,7 +169,8 @@ void ReplyReader::recycle(Reply& reply) noexcept {
 }
 
 void ReplyReader::restore_cancellation() noexcept {
-  element_limit_ = max_elements, byte_limit_ = max_bytes;
+  element_limit_ = max_elements;
+  byte_limit_ = max_bytes;
   root_.elements = 0;
   if (root_.items.size() > 16) root_.items = std::vector<Reply>();
 }

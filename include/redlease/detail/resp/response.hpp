@@ -1,4 +1,6 @@
 #pragma once
+// A Response says how a request has ended: with a reply, or with an error and whether the server may have executed it
+// anyway. The Connection or Link fills it in on the event loop, and the backend that made the request reads it.
 #include <cstdint>
 #include <string_view>
 
@@ -8,30 +10,36 @@
 
 namespace redlease::inline v0::detail {
 
-// What is known about a request.
+// Says whether the server has executed a request, as far as the client can know.
 enum class Delivery : std::uint8_t {
-  not_executed,  // it was refused, or not sent completely: a server never runs part of a command
-  in_doubt,      // it may have been executed, or may still be
+  not_executed,  // the request was refused, or not sent completely: a server never runs part of a command
+  in_doubt,      // the request may have been executed, or may still be
   replied,
 };
 
-// How a request ended.
 struct Response {
   bool has_reply() const noexcept { return delivery == Delivery::replied; }
-  // The server replied, if only with an error.
+  // Returns whether any reply has arrived, even if it was an error.
   bool was_received() const noexcept { return received_at != Deadline::max(); }
 
   Delivery delivery{Delivery::not_executed};
-  bool resent{false};  // an earlier attempt may have been executed
-  Reply reply{};       // to the request's last command
-  Error error{};       // unless has_reply()
+  bool resent{false};  // the request was sent more than once, and an earlier copy may have been executed
+  Reply reply{};       // the reply to the request's last command
+  Error error{};       // what went wrong, if has_reply() is false
 
-  std::string_view server{};         // for messages
-  std::string_view script_source{};  // of the request's last script, whose errors name only a line
-  std::uint64_t connection{0};       // its id; 0: the request never reached one
+  // The name of the server, for error messages.
+  std::string_view server{};
+  // The Lua text of the request's last script. An error may name only a line, and the refused command is looked up
+  // here.
+  std::string_view script_source{};
+  // The id of the connection that took the request, or 0 if none did.
+  std::uint64_t connection{0};
   Deadline sent_at{}, received_at{Deadline::max()};
-  Deadline counted_from{};                  // before it was sent, by the clock of leases
-  Deadline refused_after{Deadline::min()};  // see InDoubtRequests
+  // A time just before the request was sent, read from ClientOptions::clock. The ttl of a lease is counted from it.
+  Deadline counted_from{};
+  // The local time after which the server is sure to refuse the request as too late. Until then, a request in doubt may
+  // still take effect.
+  Deadline refused_after{Deadline::min()};
 };
 
 }  // namespace redlease::inline v0::detail

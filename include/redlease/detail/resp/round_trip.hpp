@@ -1,16 +1,23 @@
 #pragma once
+// Estimates the round-trip time to a server. A Connection records the samples under the lock of its event loop, and
+// uses the estimate for admission control and to recognize a stall.
 #include "redlease/clock.hpp"
 
 namespace redlease::inline v0::detail {
 
-// Estimates the round-trip time to a server, without occasional delays on this machine or a busy server: close to the
-// shortest recent sample. A shorter sample replaces the estimate; a longer one moves it by an eighth of the difference.
+// The estimate stays close to the shortest recent sample, so occasional delays on this machine or at the server hardly
+// affect it. A shorter sample replaces the estimate; a longer one moves it by an eighth of the difference.
 class RoundTrip {
  public:
   void record(LeaseClock::duration took) noexcept {
-    known_ = known_ == LeaseClock::duration::zero() || took < known_ ? took : known_ + (took - known_) / 8;
+    const bool is_first = known_ == LeaseClock::duration::zero();
+    if (is_first || took < known_) {
+      known_ = took;
+    } else {
+      known_ += (took - known_) / 8;
+    }
   }
-  // Zero: not known yet.
+  // Returns the estimate, or zero before the first sample.
   LeaseClock::duration known() const noexcept { return known_; }
 
  private:

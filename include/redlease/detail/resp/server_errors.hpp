@@ -1,4 +1,7 @@
 #pragma once
+// Interprets the error replies of servers: which Errc they stand for, whether the command may have run, and what the
+// user can do. The Connection, the Handshake and the backends use these functions. They have no state, so any thread
+// may call them.
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -13,9 +16,9 @@ namespace redlease::inline v0::detail {
 
 // What an error reply proves about its command.
 enum class Proof : std::uint8_t {
-  not_executed,  // raised before a script starts
-  needs_eval,    // not executed; sending the script's text with EVAL helps
-  may_have_run,  // possibly raised while the script ran
+  not_executed,  // the server refused the command before it ran
+  needs_eval,    // the server lacks the script, so it must be sent again with EVAL
+  may_have_run,  // the script may have run, in whole or in part
 };
 
 struct ErrorReply {
@@ -27,31 +30,34 @@ struct ErrorReply {
 // passwords and tokens.
 std::string_view quotable(std::string_view error_text) noexcept;
 
-// Decides by the reply's first word alone, since the rest differs between servers and versions. The exceptions are
-// "ERR unknown command" and "ERR max number of clients", which prove that nothing was executed.
+// Returns the code for an error reply, and whether its command may have run. Only the first word is considered, since
+// the rest differs between servers and versions. The exceptions are "ERR unknown command" and "ERR max number of
+// clients", which prove that nothing was executed.
 REDLEASE_EXPORT ErrorReply classify(std::string_view error_text) noexcept;
 
-// A command that a script called was refused, and that has ended the script.
+// Describes a script that has ended because the server refused one of the commands that it called.
 struct ScriptRefusal {
-  std::string_view reason;  // the command's error, without the position
-  std::size_t line{0};      // of the script, from 1 on; 0: the server does not say
+  std::string_view reason;  // the error of the refused command, without the script's name and line
+  std::size_t line{0};      // the line in the script, counted from 1, or 0 if the server does not say
 };
 
-// Returns nothing for any other reply. That includes an error of Lua itself, which proves nothing about what the script
-// has done.
+// Returns the details if the reply says that a command inside a script was refused, and otherwise nothing. An error of
+// Lua itself does not count, because it proves nothing about what the script has done.
 std::optional<ScriptRefusal> script_refusal_in(const Reply&) noexcept;
 
-// As classify, for the reason of such a refusal. Older servers put a position and a dash in front of its first word. A
-// refusal by ACL has no first word of its own inside a script, and neither has a renamed command.
+// Returns the error code for a ScriptRefusal::reason. classify() would not do here: older servers put a position and a
+// dash before the first word, and inside a script neither an ACL error nor an unknown command has a first word of its
+// own.
 Errc classify_refusal(std::string_view error_text) noexcept;
 
-// False if the error names another command than EVAL or EVALSHA, as the reply to a stray line of text does.
+// Returns whether this error can be the reply to a script. It cannot if it complains about an unknown command other
+// than EVAL or EVALSHA, as happens when other code writes stray text to the socket.
 bool may_answer_script(std::string_view error_text) noexcept;
 
 // Whether the server turns the connection away because it has reached maxclients.
 bool is_server_full(std::string_view error_text) noexcept;
 
-// Whether the server refused a command because it is a replica. `error_text`: of any command, also inside a script.
+// Whether the server refused a command because it is a replica. The command may also have been called by a script.
 bool is_from_replica(std::string_view error_text) noexcept;
 
 // Whether the server refused a command because the connection is not logged in.
@@ -60,7 +66,7 @@ bool is_logged_out(std::string_view error_text) noexcept;
 // A sentence that says how to fix the error; empty if there is none.
 std::string_view advice(Errc, std::string_view error_text) noexcept;
 
-// Appends that sentence to the error's detail.
+// Returns the error with the sentence from advice() appended to its detail.
 Error advised(Error, std::string_view error_text);
 
 }  // namespace redlease::inline v0::detail

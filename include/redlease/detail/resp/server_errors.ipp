@@ -14,7 +14,7 @@ struct Row {
   std::string_view advice;
 };
 
-// Sources: the servers' own error lists (Redis 6.0 to 8, Valkey 7.2 to 9).
+// The first words of error replies, as Redis 6.0 to 8 and Valkey 7.2 to 9 send them.
 constexpr std::array<Row, 20> error_table{{
     {"NOSCRIPT", {Errc::server_error, Proof::needs_eval}, ""},
     {"NOAUTH", {Errc::denied, Proof::not_executed}, "Put the password into the URL"},
@@ -86,7 +86,8 @@ bool unknown_inside(std::string_view text) noexcept {
   return text.find("nknown command") != text.npos || text.find("nknown Redis command") != text.npos;
 }
 
-// The command that such an error names, without its quotes. Empty if it names none, as some proxies do.
+// Returns the command that an "ERR unknown command" error names, without its quotes. The result is empty if the error
+// names none, as with some proxies.
 std::string_view unknown_command(std::string_view text) noexcept {
   text.remove_prefix(unknown_outside.size());
   if (!text.starts_with(" '") && !text.starts_with(" `")) return {};
@@ -99,12 +100,13 @@ bool refused_by_cluster(std::string_view text) noexcept {
   return text.find("cript attempted to access a ") != text.npos || text.find("while the cluster is down") != text.npos;
 }
 
-// The wording of Redis up to 7.0, and that of later servers.
+// Recognizes an ACL error inside a script. The first wording is that of Redis up to 7.0, the second that of later
+// servers.
 bool refused_by_acl(std::string_view text) noexcept {
   return text.find("The user executing the script can't") != text.npos || text.find("ACL failure") != text.npos;
 }
 
-// Removes ":12" from the start of the text, and returns the number.
+// Removes a line number such as ":12" from the start of the text, and returns it, or 0 if there is none.
 std::size_t take_line_number(std::string_view& text) noexcept {
   take_char(text, ':');
   return static_cast<std::size_t>(take_digits(text).value_or(0));
@@ -188,15 +190,11 @@ std::string_view advice(Errc code, std::string_view error_text) noexcept {
   if (code == Errc::denied && error_text.find("'eval") != std::string_view::npos) {
     return "Leases need Lua scripts. Allow them with `ACL SETUSER <user> +eval +evalsha`";
   }
-  return code == Errc::denied
-             ? "The user needs +eval +evalsha +get +set +del +exists +pttl +pexpire +pexpireat +time on keys that "
-               "begin with "
-               "the lease's name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) "
-               "+zadd +zcard "
-               "+zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
-               "+ping; +hmget +hgetall too for semaphores and readers; +hget +hset +exists for fenced_set, +ping for "
-               "ping"
-             : "";
+  if (code != Errc::denied) return "";
+  return "The user needs +eval +evalsha +get +set +del +exists +pttl +pexpire +pexpireat +time on keys that begin with "
+         "the lease's name; for the queue &redlease:notify:* (unless it may use all channels, as on Redis 6.0) +zadd "
+         "+zcard +zpopmin +zrange +zrank +zrem +zscore +hget +hset +hdel +publish +subscribe +unsubscribe +pubsub "
+         "+ping; +hmget +hgetall too for semaphores and readers; +hget +hset +exists for fenced_set, +ping for ping";
 }
 
 Error advised(Error error, std::string_view error_text) {

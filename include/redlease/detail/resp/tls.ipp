@@ -41,7 +41,8 @@ Error openssl_unusable(const ServerConfig& endpoint) {
 
 std::string expected_name(const ServerConfig& endpoint) {
   std::string name = endpoint.tls.server_name.empty() ? endpoint.host : endpoint.tls.server_name;
-  // Certificates and SNI have no final dot. An empty name would switch the check off.
+  // Remove a final dot, which names in certificates and SNI do not have. A lone "." is kept, because an empty name
+  // would switch the name check off.
   if (name.size() > 1 && name.back() == '.') name.pop_back();
   return name;
 }
@@ -53,14 +54,14 @@ Result<TlsSession> make_session(const ServerConfig& endpoint) {
   TlsSession session(::SSL_new(endpoint.tls_context->openssl.get()));
   std::unique_ptr<BIO, OpensslFree> in(::BIO_new(::BIO_s_mem()));
   std::unique_ptr<BIO, OpensslFree> out(::BIO_new(::BIO_s_mem()));
-  // These fail only for lack of memory, which may pass.
+  // These allocations fail only for lack of memory, which may be temporary, so the error is one that callers retry.
   if (session == nullptr || in == nullptr || out == nullptr) return setup_failed(Errc::not_ready, endpoint);
   SSL* raw = session.get();
   ::SSL_set_bio(raw, in.release(), out.release());
   ::SSL_set_connect_state(raw);
 
   const std::string name = expected_name(endpoint);
-  const std::string literal = name.substr(0, name.find('%'));  // certificates have no IPv6 zone
+  const std::string literal = name.substr(0, name.find('%'));  // without an IPv6 zone, which certificates lack
   unsigned char ignored[sizeof(in6_addr)];
   const bool address =
       ::inet_pton(AF_INET, name.c_str(), ignored) == 1 || ::inet_pton(AF_INET6, literal.c_str(), ignored) == 1;
@@ -96,7 +97,8 @@ std::vector<std::string> host_names_in(const X509* certificate) {
   }
   if (!names.empty()) return names;
 
-  // Without such entries, OpenSSL compares a host name with the common name. It never compares an address with it.
+  // If a certificate has no DNS names, OpenSSL compares the host name with its common name, so report that. A common
+  // name that is an IP address is left out, because OpenSSL never compares addresses with it.
   auto* const subject = ::X509_get_subject_name(certificate);
   const int common_name = ::X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (common_name >= 0) add(::X509_NAME_ENTRY_get_data(::X509_NAME_get_entry(subject, common_name)));
@@ -104,7 +106,8 @@ std::vector<std::string> host_names_in(const X509* certificate) {
   return names;
 }
 
-// The fix that keeps the name check comes first. The other one is offered only where validate() would allow it.
+// Says what to do if the certificate is for another name. Setting server_name is suggested first, because it keeps the
+// name check. Switching the check off is suggested only with a ca_file, since validate() refuses it otherwise.
 std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& options) {
   std::string advice;
   const std::vector<std::string> names = host_names_in(stream.server_certificate());
@@ -117,7 +120,8 @@ std::string advice_for_wrong_name(const TlsStream& stream, const TlsOptions& opt
                       options.ca_file);
 }
 
-// Says why a handshake has failed. The status of `end` is would_block if the limits were reached.
+// Says why a TLS handshake has failed. `end` is the result of its last step, which is would_block if the deadline has
+// passed or a stop was requested.
 //
 // Only a reply that is not TLS leads to the advice to use redis://. Silence or a closed connection may as well come
 // from a TLS server that is slow or full, and whoever followed the advice would then send the password unencrypted.
@@ -162,7 +166,8 @@ Error explained(const Transfer& end, const TlsStream& stream, const ServerConfig
                  "the server closed it before the handshake, as one does that has reached maxclients",
                  ". If it has not, is this its TLS port?");
   }
-  const bool by_tls = is_tls_error(end.error);  // otherwise the network failed, and a retry may help
+  // An error that does not come from OpenSSL comes from the network, and then a retry may help.
+  const bool by_tls = is_tls_error(end.error);
   return error(by_tls ? Errc::tls_failed : Errc::connection_closed,
                fmt::format("the handshake failed: {}", end.error.message()));
 }
@@ -177,7 +182,8 @@ Task<std::optional<Error>> start_tls(Loop& loop, std::unique_ptr<Stream>& stream
   if (!session.has_value()) co_return session.error();
 
   auto encrypted = std::make_unique<TlsStream>(std::move(stream), std::move(session).value());
-  for (short events = 0;;) {
+  short events = 0;
+  for (;;) {
     const Transfer step = encrypted->handshake(events);
     if (step.status == Transfer::Status::ok) break;
     if (step.status != Transfer::Status::would_block || loop.expired(cancellation))
@@ -195,7 +201,7 @@ namespace redlease::inline v0::detail {
 
 bool is_tls_error(const std::error_code&) noexcept { return false; }
 
-// parse_server refuses a URL with TLS in such a build, so no call comes here.
+// In a build without TLS, parse_server refuses URLs that ask for it, so this function is never called.
 Task<std::optional<Error>> start_tls(Loop&, std::unique_ptr<Stream>&, const ServerConfig& endpoint,
                                      const Cancellation&) {
   co_return tls_error(Errc::tls_failed, endpoint, tls_missing);

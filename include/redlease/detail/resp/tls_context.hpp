@@ -1,4 +1,6 @@
 #pragma once
+// Reads the certificate and key files of TlsOptions into an OpenSSL context. Reading blocks, so the TlsLoader does it
+// in the Client's constructor, and later on helper threads.
 #include <openssl/ssl.h>
 
 #include <cstddef>
@@ -13,11 +15,12 @@
 
 namespace redlease::inline v0::detail {
 
-// A file or folder that a context is made from, as it was at one time.
+// The state of one file or folder from which a TLS context is loaded. Comparing two states shows whether it has
+// changed.
 struct TlsSource {
   std::string path;
-  std::size_t fingerprint{0};  // changes when the content does
-  std::error_code error{};     // why it could not be read
+  std::size_t fingerprint{0};  // a number that changes when the content does
+  std::error_code error{};     // why the file could not be read, if it could not
   bool operator==(const TlsSource&) const = default;
 };
 

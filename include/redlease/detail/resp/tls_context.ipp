@@ -59,7 +59,8 @@ Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& option
                            options.key_file);
     }
   }
-  // The authorities come last because they take longest, and every connection repeats a load that has failed.
+  // The CA certificates are loaded last, because they take longest. If the client's certificate or key is bad, every
+  // new connection repeats this function, so it should fail early.
   if (options.verify) {
     if (options.ca_file.empty()) {
       if (::SSL_CTX_set_default_verify_paths(raw) != 1) return no_context();
@@ -70,7 +71,7 @@ Result<std::shared_ptr<const TlsContext>> parse_context(const TlsOptions& option
   return std::make_shared<const TlsContext>(std::move(context));
 }
 
-// The files and folders that parse_context() reads. Equal lists give equal contexts.
+// Returns the files and folders that parse_context() reads. Options with the same list can share one context.
 std::vector<std::string> paths_of(const TlsOptions& options) {
   if (!options.verify) return {options.cert_file, options.key_file};
   if (!options.ca_file.empty()) return {options.cert_file, options.key_file, options.ca_file};
@@ -80,7 +81,8 @@ std::vector<std::string> paths_of(const TlsOptions& options) {
   };
   std::vector<std::string> paths{options.cert_file, options.key_file,
                                  setting(::X509_get_default_cert_file_env(), ::X509_get_default_cert_file())};
-  for (std::string_view folders = setting(::X509_get_default_cert_dir_env(), ::X509_get_default_cert_dir());;) {
+  std::string_view folders = setting(::X509_get_default_cert_dir_env(), ::X509_get_default_cert_dir());
+  for (;;) {
     const std::size_t colon = folders.find(':');
     paths.emplace_back(folders.substr(0, colon));
     if (colon == folders.npos) return paths;
@@ -93,7 +95,8 @@ TlsSource unreadable_source(const std::string& path) {
   return {.path = path, .error = error};
 }
 
-// A file is read, since two writes in a row may have the same time stamp.
+// Computes the fingerprint of a file or folder. For a file it hashes the content, since two writes in quick succession
+// may leave the same time stamp.
 TlsSource examine_source(const std::string& path) {
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return unreadable_source(path);
@@ -108,10 +111,12 @@ TlsSource examine_source(const std::string& path) {
   if (file.get() < 0) return unreadable_source(path);
   std::array<char, 16'384> chunk;
   std::size_t hash = 0;
-  for (ssize_t size = 0; (size = ::read(file.get(), chunk.data(), chunk.size())) > 0;) {
+  for (;;) {
+    const ssize_t size = ::read(file.get(), chunk.data(), chunk.size());
+    if (size <= 0) break;
     hash = hash * 31 + std::hash<std::string_view>{}({chunk.data(), static_cast<std::size_t>(size)});
   }
-  ::OPENSSL_cleanse(chunk.data(), chunk.size());  // it may hold a private key
+  ::OPENSSL_cleanse(chunk.data(), chunk.size());  // the buffer may hold a private key
   return {path, hash};
 }
 
@@ -129,7 +134,7 @@ std::optional<Error> lost_source(const std::vector<TlsSource>& before, const std
 struct CachedContext {
   explicit CachedContext(std::vector<std::string> of) : paths(std::move(of)) {}
   const std::vector<std::string> paths;
-  Mutex mutex;  // held while parsing, so that Clients which begin together parse once
+  Mutex mutex;  // held while parsing, so that Clients which start at the same time parse the files only once
   std::shared_ptr<const TlsContext> context REDLEASE_GUARDED_BY(mutex);
 };
 
@@ -149,7 +154,8 @@ class ContextCache {
 
  private:
   Mutex mutex_;
-  std::vector<std::shared_ptr<CachedContext>> entries_ REDLEASE_GUARDED_BY(mutex_);  // the most recently used last
+  // The most recently used entry is last.
+  std::vector<std::shared_ptr<CachedContext>> entries_ REDLEASE_GUARDED_BY(mutex_);
 };
 
 }  // namespace

@@ -1,4 +1,6 @@
 #pragma once
+// Lets a running Client pick up rotated certificates. The Dialer asks the Client's TlsLoader for a context before each
+// TLS connection. It does so on an event loop, which must not block, so a helper thread reads the files.
 #include <memory>
 #include <optional>
 #include <span>
@@ -21,8 +23,8 @@ REDLEASE_EXPORT void set_up_tls(std::span<ServerConfig> servers, const TlsOption
 // The context with which one connection is made.
 struct TlsChoice {
   std::shared_ptr<const TlsContext> context;
-  // Says why a failed handshake may be due to a rotation of our own files that is not complete yet. It is empty if the
-  // files are still those with which the Client last connected, or if it has never connected with any.
+  // If the client's TLS files may be in the middle of a rotation, this sentence says so, and is added to the error of a
+  // failed handshake. It is empty if there is no sign of a rotation.
   std::string rotation{};
 };
 
@@ -39,10 +41,11 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   // Has a helper thread call load(), and returns the context for a connection to this server. If there is an earlier
   // context, the wait takes at most a quarter of the time that is left. Errors: tls_failed, timed_out, cancelled.
   Task<Result<TlsChoice>> choose(Loop&, const ServerConfig&, const Cancellation&);
-  // A server has accepted a connection with this choice.
+  // Records that a server has accepted a connection with this context, so that later changes to the files are
+  // recognized as a rotation.
   void on_connected(const TlsChoice&);
 
-  // Returns why the files could not be loaded again, but only once until a load has succeeded.
+  // Returns a warning if reloading the files has failed. It returns no further warning until a load has succeeded.
   std::optional<Error> take_warning();
 
  private:
@@ -52,13 +55,16 @@ class TlsLoader : public std::enable_shared_from_this<TlsLoader> {
   Result<TlsChoice> current_choice(const ServerConfig&, const Cancellation&, bool is_reloaded);
 
   const TlsOptions options_;
-  // It is locked only by a thread that holds an OpensslUse. A fork waits for those, so the child finds it unlocked.
+  // Lock this mutex only while holding an OpensslUse. A fork waits until no thread holds one, so the child finds the
+  // mutex unlocked.
   Mutex mutex_;
-  std::shared_ptr<const TlsContext> context_ REDLEASE_GUARDED_BY(mutex_);   // of the latest load that succeeded
-  std::shared_ptr<const TlsContext> accepted_ REDLEASE_GUARDED_BY(mutex_);  // of the latest connection
-  std::string failure_ REDLEASE_GUARDED_BY(mutex_);                         // why the latest load failed, if it did
+  // The context from the latest load that succeeded.
+  std::shared_ptr<const TlsContext> context_ REDLEASE_GUARDED_BY(mutex_);
+  // The context with which the latest successful connection was made.
+  std::shared_ptr<const TlsContext> accepted_ REDLEASE_GUARDED_BY(mutex_);
+  std::string failure_ REDLEASE_GUARDED_BY(mutex_);  // why the latest load failed, if it did
   bool has_warned_ REDLEASE_GUARDED_BY(mutex_){false};
-  std::shared_ptr<Reload> reload_ REDLEASE_GUARDED_BY(mutex_);  // the one that is running
+  std::shared_ptr<Reload> reload_ REDLEASE_GUARDED_BY(mutex_);  // the reload that is running, or null
 };
 
 }  // namespace redlease::inline v0::detail

@@ -67,7 +67,8 @@ void TlsLoader::load() {
   has_warned_ = false;
 }
 
-// Connections share a running reload, so a file that hangs costs one thread. Returns null if OpenSSL cannot be used.
+// Returns the running reload, or starts one. Connections share it, so a file that hangs blocks only one thread. Returns
+// null if OpenSSL cannot be used.
 std::shared_ptr<TlsLoader::Reload> TlsLoader::join_or_start_reload(Deadline now) {
   std::shared_ptr<Reload> reload;
   {
@@ -88,7 +89,8 @@ std::shared_ptr<TlsLoader::Reload> TlsLoader::join_or_start_reload(Deadline now)
   try {
     HelperPool::get().submit(job);
   } catch (const std::exception&) {
-    job();  // without a thread, delaying the loop is better than never noticing a new certificate
+    // No helper thread could be started. Blocking the event loop is better than never noticing a new certificate.
+    job();
   }
   return reload;
 }
@@ -99,7 +101,8 @@ Task<Result<TlsChoice>> TlsLoader::choose(Loop& loop, const ServerConfig& server
   std::optional<Unit> end;
   if (reload) {
     Cancellation for_reload = cancellation;
-    // A slow reload must not cost a renewal its connection. It goes on, and serves the next one.
+    // If there is an older context to use, wait only briefly, so that a slow reload cannot make a renewal fail. The
+    // reload goes on, and a later connection gets its result.
     if (context()) for_reload.deadline = deadline_after(reload->begun, time_left(cancellation.deadline, now) / 4);
     end = co_await reload->end.get(loop, for_reload);
   }
@@ -150,7 +153,7 @@ std::optional<Error> TlsLoader::take_warning() {
 
 #else
 
-// parse_server refuses a URL with TLS in such a build, so there is never anything to load.
+// In a build without TLS, parse_server refuses URLs that ask for it, so there is never anything to load.
 void TlsLoader::load() {}
 
 Task<Result<TlsChoice>> TlsLoader::choose(Loop&, const ServerConfig& server, const Cancellation&) {

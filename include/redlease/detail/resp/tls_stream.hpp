@@ -1,4 +1,6 @@
 #pragma once
+// TlsStream encrypts the traffic of a Connection with OpenSSL. start_tls() creates it, and the Connection then uses it
+// like a plain socket, under the lock of its event loop.
 #include <openssl/ssl.h>
 
 #include <memory>
@@ -10,7 +12,8 @@ namespace redlease::inline v0::detail {
 // The category of OpenSSL's errors. Their values are packed as ERR_get_error returns them.
 const std::error_category& tls_category();
 
-// Returns the oldest error and clears the thread's error queue, since other users of OpenSSL expect it to be empty.
+// Returns the oldest error in OpenSSL's error queue for this thread. It also clears the queue, since other users of
+// OpenSSL expect it to be empty.
 std::error_code take_openssl_error();
 
 struct OpensslFree {
@@ -20,7 +23,8 @@ struct OpensslFree {
 };
 using TlsSession = std::unique_ptr<SSL, OpensslFree>;
 
-// TLS over another stream. OpenSSL reads and writes only memory buffers.
+// Runs TLS over another stream. OpenSSL reads and writes only memory buffers, and this class moves the bytes between
+// those and the socket.
 class TlsStream final : public Stream {
  public:
   TlsStream(std::unique_ptr<Stream> socket, TlsSession session) noexcept
@@ -39,7 +43,8 @@ class TlsStream final : public Stream {
   const X509* server_certificate() const noexcept { return sk_X509_value(::SSL_get0_verified_chain(ssl_.get()), 0); }
 
   int descriptor() const noexcept override { return socket_->descriptor(); }
-  // Bytes count as sent only when their whole record is, since the server can read none of them before.
+  // Reports bytes as sent only when their whole TLS record has been sent, since the server cannot decrypt part of a
+  // record.
   Transfer send(std::string_view bytes) noexcept override;
   Transfer receive(std::span<char> buffer) noexcept override;
   bool has_buffered_input() const noexcept override { return buffered_; }
@@ -52,11 +57,11 @@ class TlsStream final : public Stream {
 
   const std::unique_ptr<Stream> socket_;
   TlsSession ssl_;
-  BIO* in_;                    // received from the socket, encrypted
-  BIO* out_;                   // to be sent to the socket, encrypted
+  BIO* in_;                    // encrypted bytes that were received from the socket
+  BIO* out_;                   // encrypted bytes that are to be sent to the socket
   std::size_t flushed_{0};     // how many bytes of out_ the kernel has taken
-  std::size_t pending_{0};     // how many plain bytes out_ stands for
-  std::size_t record_end_{0};  // where they end in out_; receive() may append an alert
+  std::size_t pending_{0};     // how many of the caller's bytes are encrypted in out_, but not yet reported as sent
+  std::size_t record_end_{0};  // where the record with those bytes ends in out_; a TLS alert may follow it
   bool received_{false}, buffered_{false};
 };
 

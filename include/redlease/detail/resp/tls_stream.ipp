@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "redlease/detail/base/immortal.hpp"
 #include "redlease/detail/resp/openssl_use.hpp"
@@ -13,7 +14,8 @@
 namespace redlease::inline v0::detail {
 namespace {
 
-// Room for one record, so that one recv usually reads a whole reply.
+// The most data in one TLS record. A Chunk holds such a record and its overhead, so one recv usually reads a whole
+// reply.
 constexpr std::size_t record_size = 16'384;
 using Chunk = char[record_size + 512];
 
@@ -51,7 +53,7 @@ class TlsCategory final : public std::error_category {
   }
 };
 
-Transfer at_exit() noexcept { return {Transfer::Status::failed, 0, {openssl_is_gone, tls_category()}}; }
+Transfer failed_without_openssl() noexcept { return {Transfer::Status::failed, 0, {openssl_is_gone, tls_category()}}; }
 
 }  // namespace
 
@@ -80,7 +82,8 @@ Transfer TlsStream::flush() noexcept {
     if (sent.status != Transfer::Status::ok) return sent;
     flushed_ += sent.bytes;
   }
-  if (std::exchange(flushed_, 0) > 0) (void)BIO_reset(out_);
+  if (flushed_ > 0) (void)BIO_reset(out_);
+  flushed_ = 0;
   return {};
 }
 
@@ -94,7 +97,7 @@ Transfer TlsStream::fill() noexcept {
   return {};
 }
 
-// What the result of a call into OpenSSL means.
+// Converts the return value of SSL_read, SSL_write or SSL_do_handshake to a Transfer.
 Transfer TlsStream::outcome(int result) noexcept {
   if (result > 0) return {Transfer::Status::ok, static_cast<std::size_t>(result)};
   const int reason = ::SSL_get_error(ssl_.get(), result);
@@ -106,11 +109,12 @@ Transfer TlsStream::outcome(int result) noexcept {
 
 Transfer TlsStream::handshake(short& events) noexcept {
   const OpensslUse use;
-  if (!use) return at_exit();
+  if (!use) return failed_without_openssl();
   const Transfer received = fill();
   ::ERR_clear_error();
   const Transfer step = outcome(::SSL_do_handshake(ssl_.get()));
-  const Transfer sent = flush();  // also sends an alert, so that the server's log shows the reason
+  // Flush even if the handshake has failed. That sends our TLS alert, so that the server's log shows the reason.
+  const Transfer sent = flush();
   events = sent.status == Transfer::Status::would_block ? POLLOUT : POLLIN;
   if (step.status == Transfer::Status::ok) return sent;
   if (step.status != Transfer::Status::would_block) return step;
@@ -120,7 +124,7 @@ Transfer TlsStream::handshake(short& events) noexcept {
 
 Transfer TlsStream::send(std::string_view bytes) noexcept {
   const OpensslUse use;
-  if (!use) return at_exit();
+  if (!use) return failed_without_openssl();
   if (pending_ == 0) {
     ::ERR_clear_error();
     const Transfer encrypted =
@@ -136,13 +140,14 @@ Transfer TlsStream::send(std::string_view bytes) noexcept {
 
 Transfer TlsStream::receive(std::span<char> buffer) noexcept {
   const OpensslUse use;
-  if (!use) return at_exit();
+  if (!use) return failed_without_openssl();
   const Transfer received = buffered_ ? Transfer{} : fill();
-  // Also if the socket has failed: an alert that came with the handshake may say why.
+  // Decrypt even if the socket has failed, because a TLS alert that was received earlier may say why.
   ::ERR_clear_error();
   const Transfer decrypted = outcome(::SSL_read(ssl_.get(), buffer.data(), static_cast<int>(buffer.size())));
   buffered_ = ::SSL_pending(ssl_.get()) > 0 || ::BIO_ctrl_pending(in_) > 0;
-  // The server may wait for the reply to a KeyUpdate. A pending record is left to send(), which must count it.
+  // Reading can produce output, such as the answer to a KeyUpdate, for which the server may be waiting. But if a record
+  // is partly sent, leave the flush to send(), which must report that record's bytes as sent.
   if (pending_ == 0) (void)flush();
   const bool starved = decrypted.status == Transfer::Status::would_block && received.status != Transfer::Status::ok;
   return starved ? received : decrypted;
