@@ -10,6 +10,7 @@
 
 #include "redlease/detail/backend/redis/holders.hpp"
 #include "redlease/detail/backend/redis/queue_entry.hpp"
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/share.hpp"
 
 namespace redlease::inline v0::detail {
@@ -26,10 +27,10 @@ AcquireReply not_acquired(Response& response) {
     const bool lasting = response.error.code != Errc::not_ready && response.error.code != Errc::connection_closed;
     return {.outcome = response.error, .queue_refused = lasting && refused_command(response) == "ZADD"};
   }
-  const std::string_view opening =
-      response.was_received() ? "The" : "The request was sent but no reply arrived, so the";
-  return {InDoubt{
-      {Errc::unknown_outcome, fmt::format("{}. {} lease may be ours on the server", response.error.detail, opening)}}};
+  const std::string_view consequence =
+      response.was_received() ? "The lease may be ours on the server"
+                              : "The request was sent but no reply arrived, so the lease may be ours on the server";
+  return {InDoubt{{Errc::unknown_outcome, with_sentence(response.error.detail, consequence)}}};
 }
 
 std::optional<AcquireReply> read_grant(const Response& response) {
@@ -75,7 +76,7 @@ std::optional<AcquireReply> read_place_in_queue(const Response& response, std::s
                       .subscribers_unknown = subscription == "unknown"};
 }
 
-// Returns why the token holds nothing, if the reply says that it does not.
+// If the reply says that the token does not hold the lease, returns whether the key is gone or taken.
 std::optional<LossCause> loss_in(const Reply& reply) noexcept {
   if (matches(reply, "gone")) return LossCause::gone;
   if (matches(reply, "taken")) return LossCause::taken;
@@ -91,8 +92,8 @@ Renewal not_renewed(Response& response) {
           .error = failure_of(response)};
 }
 
-// The release was sent twice, since the first got no reply, and then found no lease.
-Released gone_after_doubt(std::string_view server) {
+// Returns the result of a release that got no reply, was sent again, and then found no lease.
+Released gone_after_resend(std::string_view server) {
   return {
       ReleaseOutcome::unknown,
       {},
@@ -102,7 +103,7 @@ Released gone_after_doubt(std::string_view server) {
                    server)}};
 }
 
-// The two refusals of a break never quote the value, since it may be private data.
+// This error and the next explain why a key was not broken. They never quote its value, which may be private data.
 Error no_lock_has_that_size(std::string_view server, long long size) {
   return {Errc::not_a_lease,
           fmt::format("the key at {} holds a value of {} bytes, but a lock has 1 to 256. It may be data, so it was "
@@ -125,7 +126,7 @@ Error foreign_value(std::string_view server, long long remaining_ms) {
                       server, remaining_ms)};
 }
 
-// Each entry is followed by its arrival.
+// Adds the waiters to `info`. In `entries`, each queue entry is followed by the time at which its waiter arrived.
 void read_waiters(LeaseInfo& info, std::span<const Reply> entries, std::int64_t now_us) {
   for (std::size_t i = 0; i + 1 < entries.size(); i += 2) {
     const std::string_view entry = entries[i].text;
@@ -162,7 +163,7 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
   if (std::optional<AcquireReply> granted = read_grant(response)) return *std::move(granted);
   if (std::optional<AcquireReply> queued = read_place_in_queue(response, token)) return *std::move(queued);
 
-  // acquire.lua replies with the state alone, and the other scripts put it behind the word "busy".
+  // acquire.lua replies with only the description of the holder. The other scripts put the word "busy" in front of it.
   const Reply* state = nullptr;
   if (!matches(response.reply, "busy", state)) state = &response.reply;
   if (std::optional<BusyState> found = read_busy_state(*state, token)) return {std::move(found->busy)};
@@ -177,8 +178,8 @@ AcquireReply decode_acquire(Response& response, std::string_view token) {
 }
 
 std::optional<Acquisition> decode_plain_acquire(Response& response, std::string_view token) {
-  // The scripts can deal with a key of another type, which may be the hash of shares. They also work for a user or a
-  // proxy that has no GETRANGE.
+  // These errors are left to the scripts. They can deal with a key that is no string, such as a semaphore's hash, and
+  // they work for a user or a proxy that does not allow GETRANGE.
   const std::error_code refusal = response.was_received() ? response.error.code : std::error_code();
   if (refusal == Errc::not_a_lease || refusal == Errc::denied || refusal == Errc::unsupported) return std::nullopt;
   const Reply& reply = response.reply;
@@ -217,14 +218,15 @@ Released decode_release(Response& response, ReleaseKind kind) {
     return {ReleaseOutcome::not_held, LossCause::gone};
   }
   if (const std::optional<LossCause> cause = loss_in(reply)) {
-    if (response.resent && !is_withdrawal) return gone_after_doubt(response.server);
+    if (response.resent && !is_withdrawal) return gone_after_resend(response.server);
     return {ReleaseOutcome::not_held, cause};
   }
 
   reject_reply(response);
   if (response.error.code == Errc::not_a_lease) {
-    // The key has another type now. After an unanswered attempt, this release may have handed it to shares itself.
-    if (response.resent && !is_withdrawal) return gone_after_doubt(response.server);
+    // The key is no longer a string. If an earlier attempt got no reply, that attempt may itself have handed the name
+    // to readers or to a semaphore, which are stored as a hash.
+    if (response.resent && !is_withdrawal) return gone_after_resend(response.server);
     return {ReleaseOutcome::not_held, LossCause::taken};
   }
   const bool is_in_doubt = response.delivery == Delivery::in_doubt;
@@ -292,7 +294,7 @@ Result<std::optional<std::string>> decode_fenced_get(Response& response) {
   if (matches(response.reply, "missing")) return std::optional<std::string>();
   if (matches(response.reply, "not_a_fenced_value")) return no_fenced_value(response.server);
   reject_reply(response);
-  return response.error;  // a read leaves nothing in doubt
+  return response.error;  // a read changes nothing, so its outcome is never reported as unknown
 }
 
 }  // namespace redlease::inline v0::detail

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "redlease/detail/base/helper_names.hpp"
 #include "redlease/detail/base/key_names.hpp"
 #include "redlease/detail/resp/server_errors.hpp"
 
@@ -48,8 +49,9 @@ std::string helper_key_in(std::string_view call, std::string_view key) {
   return {};
 }
 
-// The scripts are written so that nothing has been granted, extended or released when a redis.call fails. Only leaving
-// the queue comes after a release.
+// Makes the error for a command that the server has refused inside a script. The scripts are written so that nothing
+// has been granted, extended or released when a redis.call fails. The one exception is the ZREM that removes a queue
+// entry, which can come after a release.
 Error refused_in_script(const Response& response, std::string_view reason, std::string_view key) {
   const std::string_view command = refused_command(response);
   const std::string_view effect =
@@ -111,10 +113,10 @@ void reject_reply(Response& response) {
 
 Error failure_of(const Response& response) {
   if (response.delivery != Delivery::in_doubt) return response.error;
-  return {Errc::unknown_outcome,
-          response.error.detail + (response.was_received()
-                                       ? ". It may have been executed"
-                                       : ". The request was sent but no reply arrived: it may have been executed")};
+  const std::string_view consequence = response.was_received()
+                                           ? "It may have been executed"
+                                           : "The request was sent but no reply arrived: it may have been executed";
+  return {Errc::unknown_outcome, with_sentence(response.error.detail, consequence)};
 }
 
 }  // namespace redlease::inline v0::detail
