@@ -1,4 +1,7 @@
 #pragma once
+// MemoryBackend serves the URL `memory:`. It keeps leases inside this process, by the same rules as a server. Each of a
+// Client's two loops has one, which is used under that loop's lock. They share a MemoryTable, which has its own mutex.
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,8 +13,8 @@
 
 namespace redlease::inline v0::detail {
 
-// Leases in this process, with the same rules as on a server. No operation waits, so none ends in doubt or
-// times out once it has begun. A release hands the lease to the first waiter, and wakes that one alone.
+// No operation of this backend waits, so none ends in doubt or times out once it has begun. A release hands the lease
+// to the first waiter, and wakes only that waiter.
 class MemoryBackend final : public Backend {
  public:
   // inspect() shows the fence of a free name for at most `retention`.
@@ -32,8 +35,11 @@ class MemoryBackend final : public Backend {
   Task<Result<RecordReply>> swap_record(const RecordRequest&, const Cancellation&) override;
 
  private:
+  // What a caller has expected to find at a key.
+  enum class Expected : std::uint8_t { lease, fenced_value };
+
   WaitReply enqueue(MemoryWaiter&, QueueMode);
-  Error wrong_type(std::string_view key, bool wanted_lease) const;
+  Error wrong_type(std::string_view key, Expected) const;
 
   const std::shared_ptr<MemoryTable> shared_table_;
   MemoryTable& table_;

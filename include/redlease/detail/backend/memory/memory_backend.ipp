@@ -17,39 +17,42 @@ namespace {
 
 constexpr std::size_t shown_waiters = 100;
 
-// Microseconds on the table's clock, in the form of Redis' server time.
+// Converts a time on the table's clock to microseconds, the unit in which a real server reports its time.
 std::int64_t micros(Deadline at) noexcept {
   return std::chrono::floor<std::chrono::microseconds>(at.time_since_epoch()).count();
 }
 
 class MemoryMailbox final : public Mailbox {
  public:
-  using Standing = MemoryWaiter::Standing;
+  using State = MemoryWaiter::State;
 
   MemoryMailbox(MemoryTable& table, Waiter& waiter) : self{waiter.request, waiter.wakeup}, table_(table) {}
 
   ~MemoryMailbox() override {
     const MutexLock lock(table_.mutex);
-    if (self.standing == Standing::queued) table_.leave(*table_.find(self.request.key), self, table_.clock.now());
-    if (self.standing == Standing::granted) table_.release(self.request.key, self.request.token, table_.clock.now());
+    if (self.state == State::queued) table_.leave(*table_.find(self.request.key), self, table_.clock.now());
+    if (self.state == State::granted) table_.release(self.request.key, self.request.token, table_.clock.now());
   }
 
   std::optional<Notification> take() override {
     const MutexLock lock(table_.mutex);
     const Deadline now = table_.clock.now();
     Entry* const entry = table_.find(self.request.key);
-    if (entry != nullptr) table_.serve(*entry, now);  // there is no timer for the end of a lease
-    if (self.standing == Standing::granted) {
-      self.standing = Standing::apart;
-      if (const MemoryHolder* holder = entry != nullptr ? entry->holder_of(self.request.token, now) : nullptr) {
+    // No timer runs when a lease expires, so the waiter itself checks whether its turn has come.
+    if (entry != nullptr) table_.serve(*entry, now);
+    if (self.state == State::granted) {
+      self.state = State::idle;
+      const MemoryHolder* const holder = entry != nullptr ? entry->holder_of(self.request.token, now) : nullptr;
+      if (holder != nullptr) {
         return Notification{.kind = Notification::Kind::grant,
                             .fence = holder->fence,
                             .server_time = micros(holder->since),
                             .slot = holder->slot.value_or(0)};
       }
-      self.hinted = true;  // it has expired or was broken already. The next request gets the position back
+      // The grant has already expired or was broken. The waiter must ask again, and gets its old position back.
+      self.hinted = true;
     }
-    if (self.hinted || self.standing == Standing::refused) return Notification{Notification::Kind::hint};
+    if (self.hinted || self.state == State::refused) return Notification{Notification::Kind::hint};
     return std::nullopt;
   }
 
@@ -61,10 +64,11 @@ class MemoryMailbox final : public Mailbox {
 
 }  // namespace
 
-Error MemoryBackend::wrong_type(std::string_view key, bool wanted_lease) const {
-  return {Errc::not_a_lease,
-          fmt::format("the key {} in {} holds {}; nothing was changed. Choose another name", in_quotes(key), server(),
-                      wanted_lease ? "a fenced value, not a lease" : "a lease, not a fenced value")};
+Error MemoryBackend::wrong_type(std::string_view key, Expected expected) const {
+  const std::string_view found =
+      expected == Expected::lease ? "a fenced value, not a lease" : "a lease, not a fenced value";
+  return {Errc::not_a_lease, fmt::format("the key {} in {} holds {}; nothing was changed. Choose another name",
+                                         in_quotes(key), server(), found)};
 }
 
 bool MemoryBackend::attach(Waiter& waiter) {
@@ -79,27 +83,28 @@ Task<WaitReply> MemoryBackend::acquire(Waiter& waiter, QueueMode how, Millis, co
 }
 
 WaitReply MemoryBackend::enqueue(MemoryWaiter& self, QueueMode how) {
-  using Standing = MemoryWaiter::Standing;
+  using State = MemoryWaiter::State;
   const AcquireRequest& request = self.request;
   const Deadline sent = table_.clock.now();
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();  // read again, since waiting for the mutex may have taken long
   Entry& entry = table_.at(request.key, now);
   self.hinted = false;
-  if (entry.resource) return {wrong_type(request.key, true)};
+  if (entry.value_fence) return {wrong_type(request.key, Expected::lease)};
 
-  const bool settled = self.standing == Standing::queued || self.standing == Standing::refused;
-  // A waiter that has missed its grant gets its old position back, maybe the first, so it joins before any is served.
-  if (!settled && !entry.held_by(request.token, now)) table_.join(entry, self, now);
+  const bool has_joined = self.state == State::queued || self.state == State::refused;
+  // A waiter that has missed its grant gets its old position back, which may be the first. So it must join before the
+  // queue is served.
+  if (!has_joined && !entry.held_by(request.token, now)) table_.join(entry, self, now);
   table_.serve(entry, now);
-  if (self.standing == Standing::refused) {
+  if (self.state == State::refused) {
     return {
         Error{Errc::server_error,
               fmt::format("the fence of {} in {} cannot grow beyond 2^53 - 2; nothing was granted. Choose another name",
                           in_quotes(request.key), server())}};
   }
   if (MemoryHolder* const holder = entry.holder_of(request.token, now)) {
-    self.standing = Standing::apart;
+    self.state = State::idle;
     holder->extend(now, request.ttl);
     return {holder->granted(sent)};
   }
@@ -138,7 +143,7 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Cance
   const Entry* const entry = table_.find(key);
   LeaseInfo info;
   if (entry == nullptr || entry->expired(now, retention_)) co_return std::move(info);
-  if (entry->resource) co_return wrong_type(key, true);
+  if (entry->value_fence) co_return wrong_type(key, Expected::lease);
   info.fence = FencingToken{entry->fence};
   info.waiters = entry->queue.size();
   for (const MemoryWaiter* waiter : std::span(entry->queue).first(std::min(entry->queue.size(), shown_waiters))) {
@@ -160,12 +165,12 @@ Task<Result<LeaseInfo>> MemoryBackend::inspect(std::string_view key, const Cance
   co_return std::move(info);
 }
 
-// Only this library writes to the table, so there is no foreign lock for which the mode would matter.
+// The BreakMode matters only for another library's locks, and the table never contains any.
 Task<Result<bool>> MemoryBackend::break_lease(std::string_view key, std::optional<FencingToken> only, BreakMode,
                                               const Cancellation&) {
   const MutexLock lock(table_.mutex);
   Entry* const entry = table_.find(key);
-  if (entry != nullptr && entry->resource) co_return wrong_type(key, true);
+  if (entry != nullptr && entry->value_fence) co_return wrong_type(key, Expected::lease);
   co_return Result<bool>(entry != nullptr && table_.free(*entry, only, table_.clock.now()));
 }
 
@@ -175,24 +180,24 @@ Task<Result<Fenced>> MemoryBackend::fenced_set(std::string_view key, std::string
   const Deadline now = table_.clock.now();
   Entry& entry = table_.at(key, now);
   table_.serve(entry, now);
-  if (entry.held(now)) co_return wrong_type(key, false);
-  if (entry.resource && fence < *entry.resource) co_return Fenced{false, *entry.resource};
+  if (entry.held(now)) co_return wrong_type(key, Expected::fenced_value);
+  if (entry.value_fence && fence < *entry.value_fence) co_return Fenced{/*=*/false, *entry.value_fence};
   entry.value = value;
-  entry.resource = fence;
-  co_return Fenced{true, fence};
+  entry.value_fence = fence;
+  co_return Fenced{/*=*/true, fence};
 }
 
 Task<Result<std::optional<std::string>>> MemoryBackend::fenced_get(std::string_view key, const Cancellation&) {
   const MutexLock lock(table_.mutex);
   const Entry* const entry = table_.find(key);
-  if (entry != nullptr && entry->held(table_.clock.now())) co_return wrong_type(key, false);
+  if (entry != nullptr && entry->held(table_.clock.now())) co_return wrong_type(key, Expected::fenced_value);
   std::optional<std::string> value;
-  if (entry != nullptr && entry->resource) value = entry->value;
+  if (entry != nullptr && entry->value_fence) value = entry->value;
   co_return std::move(value);
 }
 
 Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& request, const Cancellation& cancellation) {
-  if (cancellation.stop.stop_requested()) co_return not_sent(server(), true);
+  if (cancellation.stop.stop_requested()) co_return not_sent(server(), /*stopped=*/true);
   const MutexLock lock(table_.mutex);
   const Deadline now = table_.clock.now();
   Entry& entry = table_.at(request.key, now);
@@ -205,7 +210,7 @@ Task<Result<RecordReply>> MemoryBackend::swap_record(const RecordRequest& reques
                               ? std::chrono::floor<Millis>(std::chrono::system_clock::now())
                               : ServerTime(std::chrono::floor<Millis>(now.time_since_epoch()));
   std::string_view words = entry.record;
-  take_word(words);  // the version
+  take_word(words);  // skip the format's version, which the owner token follows
   RecordReply reply{entry.record, entry.held_by(take_word(words), now), time};
   co_return std::move(reply);
 }

@@ -1,5 +1,7 @@
 #pragma once
-// The data of `memory:`: leases and their waiters.
+// A MemoryTable plays the part of the server for `memory:` URLs. It stores leases, waiters, fenced values and the
+// records of jobs, by the same rules as the Lua scripts. Only MemoryBackend works on it. Several loops and Clients can
+// share a table, so every access needs its mutex.
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -17,25 +19,25 @@
 
 namespace redlease::inline v0::detail {
 
-// One waiter. It belongs to its Mailbox. The table's mutex guards all members but `request`. `wakeup` is posted
-// while that mutex is locked, so that the waiter cannot be destroyed during the call.
+// The table's view of one waiter, which the waiter's Mailbox owns. The table's mutex guards all members but `request`.
+// `wakeup` is posted while that mutex is locked, so that the waiter cannot be destroyed during the call.
 struct MemoryWaiter {
-  enum class Standing : std::uint8_t {
-    apart,
-    queued,   // in the queue
-    granted,  // it holds the lease, and has not been notified yet
-    refused,  // its turn came, but there is no higher fence
+  enum class State : std::uint8_t {
+    idle,     // the waiter is not in the queue, and has no result to collect
+    queued,   // the waiter is in the queue
+    granted,  // the waiter holds the lease, but does not know it yet
+    refused,  // the waiter's turn came, but the name has run out of fencing tokens
   };
 
   AcquireRequest request;
   Signal& wakeup;
-  std::uint64_t arrival{0};  // its place in the order, which never changes; 0: not queued yet
-  Deadline since{};          // the time of its arrival
-  Standing standing{Standing::apart};
-  bool hinted{false};  // the lease ends earlier than it was told, so it should ask again
+  std::uint64_t arrival{0};  // the sequence number that orders the queue; 0 until the waiter first joins
+  Deadline since{};          // when the waiter first joined the queue
+  State state{State::idle};
+  bool hinted{false};  // the lease may be free earlier than the waiter was told, so it should ask again
 };
 
-// One grant: a lease or a share.
+// One holder of a name: an exclusive lease, a reader, or the holder of a semaphore's permits.
 struct MemoryHolder {
   Millis remaining(Deadline now) const noexcept { return std::chrono::ceil<Millis>(expires - now); }
   void extend(Deadline now, Millis ttl) noexcept { expires = std::max(expires, deadline_after(now, ttl)); }
@@ -48,43 +50,45 @@ struct MemoryHolder {
   std::optional<std::uint32_t> slot;
   FencingToken fence;
   Deadline since, expires;
-  bool released{false};  // released, but busy until its min_hold is over
+  bool released{false};  // the holder has released the lease, which stays busy until its min_hold is over
 };
 
-// "host:pid label"
-std::string shown(std::string_view holder, std::string_view label);
+// Returns the text that describes a holder to users: "host:pid label", or "host:pid" if there is no label.
+std::string holder_with_label(std::string_view holder, std::string_view label);
 
 // What is stored under one name: holders and waiters, the fence of a former lease, or a fenced value.
 struct Entry {
   bool held(Deadline now) const noexcept;
-  // Null if the token holds nothing.
+  // Returns the holder with this owner token, or null if the token holds nothing now.
   MemoryHolder* holder_of(std::string_view token, Deadline now) noexcept;
   bool held_by(std::string_view token, Deadline now) noexcept { return holder_of(token, now) != nullptr; }
-  // Whether the share may be held beside the holders that are left at this time.
+  // Returns whether the share could be granted at the time `at`, beside the holders that have not expired by then.
   bool fits(const Share&, Deadline at) const noexcept;
-  // Why the token gets nothing. The queue has just been served.
+  // Describes the holders that keep this token from getting the lease. MemoryTable::serve() must have run just before,
+  // so that there is a holder and none has expired.
   Busy busy_for(std::string_view token, Deadline now) const;
-  // Whether a server would have nothing left of the name. The memory is freed by a sweep, which may come sooner or
-  // later.
+  // Returns whether a real server would have forgotten the name by now. This is independent of when
+  // MemoryTable::sweep() frees the entry's memory.
   bool expired(Deadline now, Millis retention) const noexcept;
 
-  std::vector<MemoryHolder> holders{};     // oldest first. Those that have expired stay until the queue is served
-  Deadline freed{Deadline::min()};         // the latest end of a holder that was removed
-  std::uint64_t fence{0};                  // of the last grant
-  std::optional<FencingToken> resource{};  // the fence of a fenced value
-  std::string value{};                     // that value
-  std::vector<MemoryWaiter*> queue{};      // by arrival; empty if `resource` is set
+  std::vector<MemoryHolder> holders{};        // oldest first; expired holders stay until MemoryTable::serve() runs
+  Deadline freed{Deadline::min()};            // the latest time at which a former holder's lease ended
+  std::uint64_t fence{0};                     // the fence of the last grant
+  std::optional<FencingToken> value_fence{};  // if the name stores a fenced value, the fence of its last write
+  std::string value{};                        // the text that fenced_set has stored
+  std::vector<MemoryWaiter*> queue{};         // the waiters in order of arrival; a fenced value has none
 
   // Who got the last grant, and when. inspect() reports them once the name is free.
   std::string last_holder{};
   std::string last_label{};
   Deadline last_granted{};
 
-  std::string record{};  // see backend/record.hpp
+  std::string record{};  // the record of a job's last run, which backend/record.hpp describes
   Deadline record_expires{Deadline::min()};
 };
 
-// Leases and waiters by name. There is no timer for the end of a lease: the next request serves the queue.
+// Maps names to their entries. No timer runs when a lease expires: the next request for the name notices the expiry,
+// and grants the lease to the first waiter.
 class MemoryTable {
  public:
   explicit MemoryTable(const Clock& of) noexcept : clock(of) {}
@@ -95,20 +99,21 @@ class MemoryTable {
   Entry* find(std::string_view key) REDLEASE_REQUIRES(mutex);
   Entry& at(std::string_view key, Deadline now) REDLEASE_REQUIRES(mutex);
 
-  // Adds a holder that fits. False: there is no higher fence.
+  // Adds a holder, whose share must fit. Returns false if the name has run out of fencing tokens.
   bool grant(Entry&, const AcquireRequest&, Deadline now) REDLEASE_REQUIRES(mutex);
   // Removes expired holders, and grants to the waiters at the head of the queue while they fit.
   void serve(Entry&, Deadline now) REDLEASE_REQUIRES(mutex);
-  // Ends all grants, or the one with this fence, and serves the queue. Returns whether there was one.
+  // Ends all grants of the name, or only the one with the given fence, and then calls serve(). Returns whether it has
+  // ended any.
   bool free(Entry&, std::optional<FencingToken> only, Deadline now) REDLEASE_REQUIRES(mutex);
-  // Why the token does not hold the lease; none if it does.
+  // Returns why the token does not hold the lease, or nothing if it does hold it.
   static std::optional<LossCause> loss(Entry*, std::string_view token, Deadline now) noexcept;
   Released release(std::string_view key, std::string_view token, Deadline now, Millis min_hold = {})
       REDLEASE_REQUIRES(mutex);
 
   // Adds the waiter to the queue, at the place that it had before, or at the end.
   void join(Entry&, MemoryWaiter&, Deadline now) REDLEASE_REQUIRES(mutex);
-  // Serves those behind it.
+  // Removes the waiter from the queue, and grants the lease to any waiters that it was holding up.
   void leave(Entry&, MemoryWaiter&, Deadline now) REDLEASE_REQUIRES(mutex);
   static std::size_t ahead_of(const MemoryWaiter&, const Entry&) noexcept;
 
@@ -129,8 +134,9 @@ class MemoryTable {
   std::uint64_t arrivals_ REDLEASE_GUARDED_BY(mutex){0};
 };
 
-// Returns the table of this name in this process, or a new one for an empty name. It lives as long as somebody has a
-// pointer to it. Throws std::invalid_argument if it has another clock.
+// Returns the table of `memory:NAME`, which all Clients of that URL in this process share. An empty name always gets a
+// new table. A table lives as long as somebody has a pointer to it. Throws std::invalid_argument if the table exists
+// and uses another clock.
 std::shared_ptr<MemoryTable> table_called(const std::string& name, const Clock&);
 
 }  // namespace redlease::inline v0::detail

@@ -14,15 +14,18 @@ namespace redlease::inline v0::detail {
 
 namespace {
 
-// How many waiters are notified that the lease ends earlier. More than one, since the first may leave before that.
+// A release before the min_hold moves the lease's expiry, and this many waiters are told so. One would not be enough,
+// since the first waiter may leave before the lease ends.
 constexpr std::size_t hinted_waiters = 3;
 
-// From so many shares on, a busy reply names no holder: see src/lua/lib/grant_share.lua.
+// If a name has at least this many holders, a busy result names none of them. src/lua/lib/grant_share.lua has the same
+// rule.
 constexpr std::size_t many_shares = 16;
 
 constexpr auto highest_fence = static_cast<std::uint64_t>(highest_fencing_token);
 
-// Follows the wall clock, as on a server, so that fences from before a restart are not used again.
+// Returns the lowest fence that a grant may have now. As on a server, fences follow the wall clock, so that a restarted
+// process does not issue old ones again.
 std::uint64_t clock_fence() noexcept {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const auto whole = std::chrono::floor<std::chrono::seconds>(now);
@@ -46,7 +49,7 @@ std::uint32_t lowest_free_slot(const Entry& entry) {
 
 }  // namespace
 
-std::string shown(std::string_view holder, std::string_view label) {
+std::string holder_with_label(std::string_view holder, std::string_view label) {
   std::string text(holder);
   if (!label.empty()) text.append(" ").append(label);
   return text;
@@ -58,11 +61,13 @@ bool Entry::held(Deadline now) const noexcept {
 
 MemoryHolder* Entry::holder_of(std::string_view token, Deadline now) noexcept {
   const auto found = std::ranges::find(holders, token, &MemoryHolder::token);
-  return found != holders.end() && now < found->expires && !found->released ? &*found : nullptr;
+  if (found == holders.end() || now >= found->expires || found->released) return nullptr;
+  return &*found;
 }
 
 bool Entry::fits(const Share& share, Deadline at) const noexcept {
-  std::uint32_t permits = share.permits, limit = share.limit;
+  std::uint32_t permits = share.permits;
+  std::uint32_t limit = share.limit;
   for (const MemoryHolder& each : holders) {
     if (at >= each.expires) continue;
     if (each.share.kind != share.kind) return false;
@@ -73,25 +78,29 @@ bool Entry::fits(const Share& share, Deadline at) const noexcept {
 }
 
 Busy Entry::busy_for(std::string_view token, Deadline now) const {
-  const MemoryHolder& binding =
+  // The result names the oldest of the holders that have the lowest limit.
+  const MemoryHolder& strictest =
       *std::ranges::min_element(holders, {}, [](const MemoryHolder& each) { return each.share.limit; });
-  Busy busy{binding.remaining(now), shown(binding.holder, binding.label), binding.released};
-  if (binding.share.kind == Share::Kind::exclusive) return busy;
+  Busy busy{strictest.remaining(now), holder_with_label(strictest.holder, strictest.label), strictest.released};
+  if (strictest.share.kind == Share::Kind::exclusive) return busy;
 
-  // As on a server, the first waiter counts only while a permit is free.
-  const bool blocked = !queue.empty() && fits({binding.share.kind, 1, Share::max_limit}, now);
-  const Share own = share_of(token), first = blocked ? share_of(queue.front()->request.token) : own;
+  // The remaining time lasts until both this request and the first waiter fit. As on a server, the first waiter is
+  // considered only while a permit is free.
+  const bool blocked = !queue.empty() && fits({strictest.share.kind, 1, Share::max_limit}, now);
+  const Share own = share_of(token);
+  const Share first = blocked ? share_of(queue.front()->request.token) : own;
   busy.remaining = Millis::max();
   busy.shares = static_cast<std::uint32_t>(holders.size());
   busy.permits_held = 0;
-  busy.limit = binding.share.limit;
-  busy.kind = binding.share.kind;
+  busy.limit = strictest.share.limit;
+  busy.kind = strictest.share.kind;
   const bool are_many = holders.size() >= many_shares;
   if (are_many) busy.holder.clear();
   for (const MemoryHolder& each : holders) {
     busy.permits_held += each.share.permits;
-    if (each.remaining(now) < busy.remaining && (are_many || (fits(own, each.expires) && fits(first, each.expires))))
-      busy.remaining = each.remaining(now);
+    if (each.remaining(now) >= busy.remaining) continue;
+    // With many holders, a server reports the earliest expiry without checking whether that frees enough permits.
+    if (are_many || (fits(own, each.expires) && fits(first, each.expires))) busy.remaining = each.remaining(now);
   }
   return busy;
 }
@@ -99,7 +108,7 @@ Busy Entry::busy_for(std::string_view token, Deadline now) const {
 bool Entry::expired(Deadline now, Millis retention) const noexcept {
   Deadline end = freed;
   for (const MemoryHolder& each : holders) end = std::max(end, each.expires);
-  return !resource && queue.empty() && now >= deadline_after(end, retention) && fence <= clock_fence();
+  return !value_fence && queue.empty() && now >= deadline_after(end, retention) && fence <= clock_fence();
 }
 
 Entry* MemoryTable::find(std::string_view key) {
@@ -113,7 +122,8 @@ Entry& MemoryTable::at(std::string_view key, Deadline now) {
   return entries_.try_emplace(std::string(key)).first->second;
 }
 
-// Greater than every earlier fence of this name. `forgotten_` is the highest fence of all names that were removed.
+// Returns a fence above every earlier one of this name, or nothing if none is left. sweep() may have removed an earlier
+// entry of the name, so the fence also exceeds `forgotten_`, the highest fence of all removed entries.
 std::optional<std::uint64_t> MemoryTable::next_fence(const Entry& entry, std::optional<FencingToken> floor) const {
   const auto lowest = static_cast<std::uint64_t>(floor.value_or(FencingToken{}));
   const std::uint64_t past = std::max({entry.fence, forgotten_, lowest});
@@ -149,7 +159,7 @@ void MemoryTable::serve(Entry& entry, Deadline now) {
     MemoryWaiter& first = *entry.queue.front();
     const bool granted = grant(entry, first.request, now);
     entry.queue.erase(entry.queue.begin());
-    first.standing = granted ? MemoryWaiter::Standing::granted : MemoryWaiter::Standing::refused;
+    first.state = granted ? MemoryWaiter::State::granted : MemoryWaiter::State::refused;
     first.wakeup.post();
   }
 }
@@ -163,11 +173,11 @@ bool MemoryTable::free(Entry& entry, std::optional<FencingToken> only, Deadline 
 }
 
 std::optional<LossCause> MemoryTable::loss(Entry* entry, std::string_view token, Deadline now) noexcept {
-  if (entry != nullptr && entry->resource) return LossCause::taken;
+  if (entry != nullptr && entry->value_fence) return LossCause::taken;
   if (entry == nullptr || !entry->held(now)) return LossCause::gone;
   if (entry->held_by(token, now)) return std::nullopt;
   const MemoryHolder& first = entry->holders.front();
-  // Other shares do not take a name from a share.
+  // Shares are meant to be held together, so a lost share is "gone" and not "taken" if only other shares hold the name.
   if (first.share.kind != Share::Kind::exclusive && share_of(token).kind != Share::Kind::exclusive)
     return LossCause::gone;
   return first.released && first.token == token ? LossCause::gone : LossCause::taken;
@@ -201,12 +211,12 @@ void MemoryTable::join(Entry& entry, MemoryWaiter& waiter, Deadline now) {
     waiter.since = now;
   }
   entry.queue.insert(place_of(waiter, entry.queue), &waiter);
-  waiter.standing = MemoryWaiter::Standing::queued;
+  waiter.state = MemoryWaiter::State::queued;
 }
 
 void MemoryTable::leave(Entry& entry, MemoryWaiter& waiter, Deadline now) {
   entry.queue.erase(place_of(waiter, entry.queue));
-  waiter.standing = MemoryWaiter::Standing::apart;
+  waiter.state = MemoryWaiter::State::idle;
   serve(entry, now);
 }
 
@@ -220,8 +230,8 @@ void MemoryTable::sweep(Deadline now) {
   const std::uint64_t current = clock_fence();
   for (auto it = entries_.begin(); it != entries_.end();) {
     const Entry& entry = it->second;
-    if (entry.held(now) || entry.resource || !entry.queue.empty() || entry.fence > current ||
-        now < entry.record_expires) {
+    const bool is_in_use = entry.held(now) || entry.value_fence || !entry.queue.empty() || now < entry.record_expires;
+    if (is_in_use || entry.fence > current) {
       ++it;
     } else {
       forgotten_ = std::max(forgotten_, entry.fence);
